@@ -108,16 +108,19 @@ export class ObservedLogs {
   readonly observers: LogObserver[] = [];
   /** Whether a topic is compacted; asked once, as its first replica's log begins. */
   isCompacted: (topicId: TopicId) => boolean = () => false;
-  readonly #logs = new Map<string, ObservedLog>();
+  readonly #logs: ObservedLog[] = [];
   readonly #originals = new Map<string, Originals | undefined>();
   readonly #replicas = new Map<string, ObservedLog[]>();
-  /** By the path of a store; undefined where it is no segment. */
-  readonly #keys = new Map<string, readonly [TopicId, PartitionIndex] | undefined>();
 
   attach(node: SimNode): void {
+    const byPath = new Map<string, ObservedLog | undefined>();
+    const logOf = (path: string): ObservedLog | undefined => {
+      if (!byPath.has(path)) byPath.set(path, this.#logOfPath(node.name, path));
+      return byPath.get(path);
+    };
     node.disk.onStoreChange = (path, key, before, after) => {
       if (!isBatchKey(key)) return;
-      const log = this.#logOfPath(node.name, path);
+      const log = logOf(path);
       if (log === undefined) return;
       const alive = node.incarnation !== undefined;
       const end = keyOffset(key) + 1;
@@ -128,7 +131,7 @@ export class ObservedLogs {
       if (after !== undefined) this.#insert(log, path, after, !alive);
     };
     node.disk.onStoreGone = (path) => {
-      const log = this.#logOfPath(node.name, path);
+      const log = logOf(path);
       const base = segmentBase(path.slice(path.lastIndexOf("/") + 1));
       if (log === undefined || base === undefined) return;
       if (log.originals !== undefined && isSwappedOut(node, log.key, path, base)) return;
@@ -138,7 +141,7 @@ export class ObservedLogs {
   }
 
   log(node: string, key: string): ObservedLog | undefined {
-    return this.#logs.get(`${node} ${key}`);
+    return this.#replicas.get(key)?.find((log) => log.node === node);
   }
 
   all(): IterableIterator<ObservedLog> {
@@ -151,16 +154,14 @@ export class ObservedLogs {
   }
 
   #logOfPath(node: string, path: string): ObservedLog | undefined {
-    if (!this.#keys.has(path)) this.#keys.set(path, partitionOfSegment(path));
-    const of = this.#keys.get(path);
+    const of = partitionOfSegment(path);
     if (of === undefined) return undefined;
-    const id = `${node} ${partitionKey(...of)}`;
-    const existing = this.#logs.get(id);
+    const existing = this.log(node, partitionKey(...of));
     if (existing !== undefined) return existing;
     const [topicId, partition] = of;
     const place = { topicId, partition };
     const log = new ObservedLog(node, place, this.#originalsOf(topicId, partition));
-    this.#logs.set(id, log);
+    this.#logs.push(log);
     const replicas = this.#replicas.get(log.key);
     if (replicas === undefined) this.#replicas.set(log.key, [log]);
     else replicas.push(log);

@@ -31,49 +31,57 @@ export interface StateObserver {
   onCheckpoint?(node: string, key: string, checkpoint: Checkpoint, restored: boolean): void;
 }
 
+/** What lies on one machine, by the keys of partitions. */
+interface Saved {
+  readonly machine: SimNode;
+  readonly highWatermarks: Map<string, Offset>;
+  readonly heads: Map<string, ReplicaHead>;
+}
+
 export class ObservedStates {
   readonly observers: StateObserver[] = [];
-  readonly #machines = new Map<string, SimNode>();
-  readonly #highWatermarks = new Map<string, Offset>();
-  readonly #heads = new Map<string, ReplicaHead>();
+  readonly #machines = new Map<string, Saved>();
 
   attach(machine: SimNode): void {
     const { disk, name } = machine;
-    this.#machines.set(name, machine);
+    const saved: Saved = { machine, highWatermarks: new Map(), heads: new Map() };
+    this.#machines.set(name, saved);
     const { onStoreChange, onStoreGone } = disk;
     disk.onStoreChange = (path, key, before, after) => {
       onStoreChange(path, key, before, after);
-      if (path === STATES_PATH) this.#changed(machine, text(key), after);
+      if (path === STATES_PATH) this.#changed(saved, text(key), after);
     };
     disk.onStoreGone = (path) => {
       onStoreGone(path);
       if (path !== STATES_PATH) return;
-      for (const map of [this.#highWatermarks, this.#heads]) {
-        for (const id of [...map.keys()]) if (id.startsWith(`${name} `)) map.delete(id);
-      }
+      saved.highWatermarks.clear();
+      saved.heads.clear();
     };
   }
 
   savedHighWatermark(node: string, key: string): Offset {
-    return this.#highWatermarks.get(`${node} ${key}`) ?? 0;
+    return this.#machines.get(node)?.highWatermarks.get(key) ?? 0;
   }
 
   head(node: string, key: string): ReplicaHead | undefined {
-    return this.#heads.get(`${node} ${key}`);
+    return this.#machines.get(node)?.heads.get(key);
   }
 
   /** By key; empty if there is no file, or it is damaged. */
   marks(node: string): ReadonlyMap<string, DurableMark> {
-    const file = this.#machines.get(node)?.disk.node(MARKS_PATH);
+    const file = this.#machines.get(node)?.machine.disk.node(MARKS_PATH);
     if (file?.type !== "file") return new Map();
     return decodeMarks(file.content, crc32c) ?? new Map();
   }
 
-  #changed(machine: SimNode, path: string, after: Uint8Array | undefined): void {
+  #changed(
+    { machine, highWatermarks, heads }: Saved,
+    path: string,
+    after: Uint8Array | undefined,
+  ): void {
     const [family, key, kind] = path.split("/");
     if (key === undefined || kind === undefined) return;
     const node = machine.name;
-    const id = `${node} ${key}`;
     const value = after === undefined ? undefined : decodeChecked(after, crc32c);
     const restored = machine.incarnation === undefined;
     if (family === "c") {
@@ -83,10 +91,10 @@ export class ObservedStates {
       }
     } else if (kind === "hw") {
       if (value === undefined) {
-        this.#highWatermarks.delete(id);
+        highWatermarks.delete(key);
         return;
       }
-      this.#highWatermarks.set(id, value as Offset);
+      highWatermarks.set(key, value as Offset);
       for (const observer of this.observers) {
         observer.onSavedHighWatermark?.(node, key, value as Offset, restored);
       }
@@ -97,11 +105,11 @@ export class ObservedStates {
       }
     } else if (kind === "head") {
       if (value === undefined) {
-        this.#heads.delete(id);
+        heads.delete(key);
         return;
       }
-      const replaced = this.#heads.get(id);
-      this.#heads.set(id, value as ReplicaHead);
+      const replaced = heads.get(key);
+      heads.set(key, value as ReplicaHead);
       for (const observer of this.observers) {
         observer.onHead?.(node, key, value as ReplicaHead, restored, replaced);
       }

@@ -2,6 +2,8 @@
  * A message on its way from one process to another: a deep copy, so that no two brokers share
  * bytes (leaders patch batches in place), and about how large it is.
  */
+import { copyBytes } from "./copy-bytes.ts";
+
 export interface CopiedMessage {
   readonly message: unknown;
   readonly sizeBytes: number;
@@ -38,7 +40,7 @@ function copyNull(sized: { bytes: number }): null {
 function copyObject(value: object, sized: { bytes: number }): unknown {
   if (value instanceof Uint8Array) {
     sized.bytes += value.length + 4;
-    return value.slice();
+    return copyBytes(value);
   }
   sized.bytes += 2;
   if (Array.isArray(value)) {
@@ -50,10 +52,13 @@ function copyObject(value: object, sized: { bytes: number }): unknown {
   if (prototype !== Object.prototype && prototype !== null) {
     throw new TypeError(`a ${value.constructor.name} cannot be sent to another process`);
   }
-  const out: Record<string, unknown> = {};
-  for (const key of Object.keys(value)) {
+  // Cloned in one step: to add keys one by one costs a change of shape each.
+  const out: Record<string, unknown> = { ...value };
+  for (const key in out) {
     sized.bytes += 2;
-    out[key] = copy((value as Record<string, unknown>)[key], sized);
+    const field = out[key];
+    const copied = copy(field, sized);
+    if (copied !== field) out[key] = copied;
   }
   return out;
 }

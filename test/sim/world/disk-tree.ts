@@ -48,6 +48,8 @@ const WRITEBACK_MS = 30_000;
 export class DiskTree {
   readonly #options: DiskTreeOptions;
   readonly #nodes = new Map<string, FileNode>();
+  /** By path: it and all below it, oldest first. Small segments make thousands of names on a disk. */
+  readonly #subtrees = new Map<string, Map<string, FileNode>>();
   #unsynced: UnsyncedChange[] = [];
   /** The names that the present call has changed, if it is one that is not synced. */
   #recording: NameChange[] | undefined;
@@ -69,11 +71,8 @@ export class DiskTree {
   }
 
   /** The node at `path` and all below it. */
-  *below(path: string): IterableIterator<readonly [string, FileNode]> {
-    const prefix = `${path}/`;
-    for (const [key, node] of this.#nodes) {
-      if (key === path || key.startsWith(prefix)) yield [key, node];
-    }
+  below(path: string): Iterable<readonly [string, FileNode]> {
+    return path === "" || path === "/" ? this.#nodes : (this.#subtrees.get(path) ?? []);
   }
 
   /** The names that `change` changes may be as before after a loss of power. */
@@ -116,6 +115,7 @@ export class DiskTree {
   clear(): void {
     const stores = [...this.stores()];
     this.#nodes.clear();
+    this.#subtrees.clear();
     this.#unsynced = [];
     for (const [path] of stores) this.#options.onStoreGone(path);
   }
@@ -123,6 +123,11 @@ export class DiskTree {
   /** Gone without a trace. */
   lose(path: string): void {
     this.#nodes.delete(path);
+    for (let at = path; at !== ""; at = parentOf(at)) {
+      const subtree = this.#subtrees.get(at);
+      subtree?.delete(path);
+      if (subtree?.size === 0) this.#subtrees.delete(at);
+    }
   }
 
   put(path: string, node: FileNode): void {
@@ -159,7 +164,7 @@ export class DiskTree {
     if (this.#nodes.get(path)?.type === "store") return ["CURRENT", "LOCK"];
     const prefix = path === "/" ? "/" : `${path}/`;
     const names = new Set<string>();
-    for (const key of this.#nodes.keys()) {
+    for (const [key] of this.below(path)) {
       if (!key.startsWith(prefix)) continue;
       const rest = key.slice(prefix.length);
       const slash = rest.indexOf("/");
@@ -219,12 +224,19 @@ export class DiskTree {
     return used;
   }
 
+  #add(path: string, node: FileNode): void {
+    this.#nodes.set(path, node);
+    for (let at = path; at !== ""; at = parentOf(at)) {
+      this.#subtrees.set(at, (this.#subtrees.get(at) ?? new Map()).set(path, node));
+    }
+  }
+
   /** What a name stands for from now on; watchers of stores are told where one comes or goes. */
   #set(path: string, node: FileNode | undefined): void {
     const before = this.#nodes.get(path);
     this.#recording?.push({ path, before });
-    if (node === undefined) this.#nodes.delete(path);
-    else this.#nodes.set(path, node);
+    if (node === undefined) this.lose(path);
+    else this.#add(path, node);
     if (before?.type === "store") {
       before.state.onChange = () => {};
       this.#options.onStoreGone(path);

@@ -1,70 +1,17 @@
 /**
- * Checksums and compression without native code. The CRC-32C is the real one, because batches of
+ * Checksums and compression on virtual time. The CRC-32C is the real one, because batches of
  * the simulation are read by production code. The codecs are stand-ins with the same contract (a
  * declared size that is checked before anything is opened), made of runs of equal bytes: to set up
  * zlib costs more than all else that an event does, and its versions give the same bytes other sizes.
  */
+import { crc32c as nativeCrc32c } from "@node-rs/crc32";
 import { concatBytes, readInt32, readUint32, writeInt32 } from "../../../src/base/bytes.ts";
 import { type Compression, compressionId } from "../../../src/model/compression.ts";
 import { OttlaError } from "../../../src/model/errors.ts";
-import type { Codecs } from "../../../src/ports/codecs.ts";
+import type { Codecs, Crc32c } from "../../../src/ports/codecs.ts";
 import type { Incarnation } from "./sim-node.ts";
 
-/** Eight tables, so that eight bytes are folded at a time. */
-const TABLES: readonly Uint32Array[] = makeTables();
-
-function makeTables(): Uint32Array[] {
-  const tables = Array.from({ length: 8 }, () => new Uint32Array(256));
-  const first = tables[0] as Uint32Array;
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-    first[byte] = crc;
-  }
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = first[byte] as number;
-    for (let index = 1; index < 8; index++) {
-      crc = (first[crc & 0xff] as number) ^ (crc >>> 8);
-      (tables[index] as Uint32Array)[byte] = crc;
-    }
-  }
-  return tables;
-}
-
-export function crc32c(bytes: Uint8Array, seed = 0): number {
-  const [t0, t1, t2, t3, t4, t5, t6, t7] = TABLES as unknown as readonly [
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-    Uint32Array,
-  ];
-  let crc = ~seed;
-  let at = 0;
-  for (; at + 8 <= bytes.length; at += 8) {
-    crc ^=
-      (bytes[at] as number) |
-      ((bytes[at + 1] as number) << 8) |
-      ((bytes[at + 2] as number) << 16) |
-      ((bytes[at + 3] as number) << 24);
-    crc =
-      (t7[crc & 0xff] as number) ^
-      (t6[(crc >>> 8) & 0xff] as number) ^
-      (t5[(crc >>> 16) & 0xff] as number) ^
-      (t4[crc >>> 24] as number) ^
-      (t3[bytes[at + 4] as number] as number) ^
-      (t2[bytes[at + 5] as number] as number) ^
-      (t1[bytes[at + 6] as number] as number) ^
-      (t0[bytes[at + 7] as number] as number);
-  }
-  for (; at < bytes.length; at++) {
-    crc = (t0[(crc ^ (bytes[at] as number)) & 0xff] as number) ^ (crc >>> 8);
-  }
-  return ~crc >>> 0;
-}
+export const crc32c: Crc32c = nativeCrc32c;
 
 const HEAD_BYTES = 8;
 const MARK = 0x53494d00;

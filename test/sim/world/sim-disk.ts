@@ -373,7 +373,7 @@ export class SimDisk {
   }
 
   /** The node at `path` and all below it. */
-  below(path: string): IterableIterator<readonly [string, FileNode]> {
+  below(path: string): Iterable<readonly [string, FileNode]> {
     return this.#tree.below(path);
   }
 

@@ -10,6 +10,7 @@ import type {
   StoreOptions,
   WriteOperation,
 } from "../../../src/ports/key-value-store.ts";
+import { copyBytes } from "./copy-bytes.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import type { Incarnation } from "./sim-node.ts";
 import { type StoreState, withFlippedBit } from "./store-state.ts";
@@ -80,7 +81,7 @@ class SimStore implements KeyValueStore {
       const value = known === undefined ? this.#state.get(copy) : known.value;
       if (value === undefined) return undefined;
       const flips = value.length > 0 && this.#disk.takeFault("flipped-read", this.#path);
-      return flips ? withFlippedBit(value, this.#disk.prng) : value.slice();
+      return flips ? withFlippedBit(value, this.#disk.prng) : copyBytes(value);
     });
   }
 
@@ -232,7 +233,7 @@ class SimIterator implements EntryIterator {
         this.#position++;
         bytes += entry.key.length + entry.value.length;
         const damaged = entry.value.length > 0 && disk.takeFault("damaged-iterator", path);
-        const value = damaged ? withFlippedBit(entry.value, disk.prng) : entry.value.slice();
+        const value = damaged ? withFlippedBit(entry.value, disk.prng) : copyBytes(entry.value);
         out.push({ key: entry.key.slice(), value });
       }
       return out;
@@ -255,11 +256,11 @@ function bytesOf(operations: readonly WriteOperation[]): number {
 
 function copyOf(operation: WriteOperation): WriteOperation {
   return operation.type === "put"
-    ? { type: "put", key: operation.key.slice(), value: operation.value.slice() }
+    ? { type: "put", key: operation.key.slice(), value: copyBytes(operation.value) }
     : { type: "delete", key: operation.key.slice() };
 }
 
 function sameOperation(left: WriteOperation, right: WriteOperation): boolean {
   if (left.type !== right.type || !equalBytes(left.key, right.key)) return false;
-  return left.type === "delete" || equalBytes(left.value, (right as typeof left).value);
+  return left.type === "delete" || Buffer.compare(left.value, (right as typeof left).value) === 0;
 }

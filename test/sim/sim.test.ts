@@ -6,7 +6,7 @@ import {
   reportReceivedAsDurable,
   withBug,
 } from "./planted-bugs.ts";
-import { runSimulation } from "./simulation.ts";
+import { hasFeatures, runSimulation } from "./simulation.ts";
 
 // Whole clusters of production brokers on virtual time. A seed that fails here is run again, with
 // its story, by `npm run sim -- --seed N --verbose`.
@@ -34,6 +34,18 @@ test("two runs of one seed take the same course", async () => {
     expect(second.traceHash).toBe(first.traceHash);
     expect(second.eventsCount).toBe(first.eventsCount);
   }
+});
+
+test("what a seed is said to have is what its run has", async () => {
+  const said: boolean[] = [];
+  const seen: boolean[] = [];
+  for (let seed = 1; seed <= 8; seed++) {
+    const { history } = await runSimulation({ seed, startBroker, faultsMs: 0 });
+    said.push(hasFeatures(seed, ["groups"]));
+    seen.push(JSON.stringify(history).includes('"group-1"'));
+  }
+  expect(said).toEqual(seen);
+  expect(new Set(said).size).toBe(2);
 });
 
 /** Invariants that a broker with the bug was found to break, by the seeds up to `seeds`. */

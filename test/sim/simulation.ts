@@ -97,6 +97,26 @@ function draw(prng: Prng): Drawn {
   };
 }
 
+/** What a campaign may ask its seeds to have. */
+export const FEATURES = {
+  groups: ({ groups }) => groups.length > 0,
+  compaction: ({ topics }) => topics.some(({ keysCount }) => keysCount !== undefined),
+  kafka: ({ kafkaDoor }) => kafkaDoor,
+  admin: ({ admin }) => admin !== undefined,
+  reassignments: ({ moveMs }) => moveMs > 0,
+} as const satisfies Record<string, (workload: WorkloadPlan) => boolean>;
+
+export type Feature = keyof typeof FEATURES;
+
+/**
+ * Whether the run of a seed has all of these, told without playing it. Seeds are picked, and no
+ * feature is forced on one: so a seed stays all that a report of a failure needs.
+ */
+export function hasFeatures(seed: number, features: readonly Feature[]): boolean {
+  const { workload } = draw(new Prng(seed).fork("shape"));
+  return features.every((feature) => FEATURES[feature](workload));
+}
+
 function drawnOf(
   brokersCount: number,
   prng: Prng,
@@ -180,8 +200,7 @@ class Run implements Play {
     await this.#come("every client comes to its end", () => this.#workload.ended);
     this.#workload.readFinally();
     await this.#come("everything is read at the end", () => this.#workload.finallyRead);
-    const { topics } = this.#drawn.workload;
-    const isCompacted = topics.some(({ keysCount }) => keysCount !== undefined);
+    const isCompacted = FEATURES.compaction(this.#drawn.workload);
     if (this.#own("idle producer").chance(1, 4) && !isCompacted) {
       const isTold = returnLate(this.#cluster, this.#workload.topics);
       await this.#come("a producer that was idle is told", isTold);

@@ -40,6 +40,8 @@ test.each([
   [["--log", "--faults", "disk"], "cannot be used with"],
   [["--scenario", "all", "--faults", "disk"], "cannot be used with"],
   [["--faults", "crash,earthquake"], 'fault "earthquake" is neither a class (process'],
+  [["--with", "groups,queues"], '"queues" is none of groups, compaction'],
+  [["--with", "groups", "--raft"], "cannot be used with"],
   [["--scenario", "no-such-story"], "no such scenario"],
   [["--plan", "/no/such/file"], "cannot be read"],
   [["--workers", "0"], "integer from 1 to 64"],

@@ -3,6 +3,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from "commander
 import { integer } from "../../../src/cli/arguments.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
+import { FEATURES, type Feature, hasFeatures } from "../simulation.ts";
 import { playAll, shrinkFailure, TRACES_DIFFER } from "./campaign.ts";
 import { currentCommit } from "./commit.ts";
 import type { Job, Kind } from "./job.ts";
@@ -29,6 +30,7 @@ const SHRINKS_MAX = 3;
 /** Of processor time for one run: this much, and so much for each virtual second of its faulty phase. */
 const LIMIT_SECONDS = 60;
 const LIMIT_PER_VIRTUAL_SECOND = 1;
+const FEATURE_NAMES = Object.keys(FEATURES).join(", ");
 const LEDGER = "test/sim/LEDGER.md";
 
 interface Options {
@@ -37,6 +39,7 @@ interface Options {
   readonly minutes?: number;
   readonly from?: number;
   readonly faults?: readonly string[];
+  readonly with?: readonly Feature[];
   readonly scenario?: string;
   readonly plan?: string;
   readonly quorum?: boolean;
@@ -61,6 +64,13 @@ function faultNames(text: string): readonly string[] {
   } catch (thrown) {
     throw new InvalidArgumentError((thrown as Error).message);
   }
+}
+
+function featureNames(text: string): readonly Feature[] {
+  const names = text.split(",").map((name) => name.trim());
+  const unknown = names.find((name) => !Object.hasOwn(FEATURES, name));
+  if (unknown === undefined) return names as Feature[];
+  throw new InvalidArgumentError(`"${unknown}" is none of ${FEATURE_NAMES}.`);
 }
 
 function minutesOf(text: string): number {
@@ -115,6 +125,11 @@ function makeProgram(): Command {
       ).argParser(faultNames),
     )
     .addOption(
+      new Option("--with <list>", `only seeds that have all of these: ${FEATURE_NAMES}`)
+        .argParser(featureNames)
+        .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
+    )
+    .addOption(
       new Option(
         "--duration-ms <n>",
         `of the faulty phase, virtual; default ${DURATION_MS}`,
@@ -141,6 +156,7 @@ Examples:
   $ npm run sim -- --seed 4711 --verbose
   $ npm run sim -- --seeds 1000 --from 1 --workers 2
   $ npm run sim -- --minutes 10 --faults network,disk
+  $ npm run sim -- --seeds 100 --with groups,compaction
   $ npm run sim -- --scenario all
 
 Exit codes: 0 all held, 1 something failed, 2 wrong usage, 3 nothing failed but something is unknown.`,
@@ -206,27 +222,25 @@ function jobsOf(options: Options): Jobs {
     (["quorum", "raft", "log"] as const).find((part) => options[part] === true) ?? "cluster";
   const durationMs = options.durationMs ?? DURATION_MS;
   const { faults } = options;
-  const jobOf = (seed: number): Job => ({
-    kind,
-    seed,
-    durationMs,
-    ...(faults === undefined ? {} : { faults }),
-  });
-  const common = { label: kind, virtualMs: durationMs };
-  if (options.minutes !== undefined) {
-    const endMs = Date.now() + options.minutes * 60_000;
-    let seed = options.from ?? Date.now() % SEED_MAX;
-    const next = (): Job | undefined =>
-      Date.now() >= endMs || seed > SEED_MAX ? undefined : jobOf(seed++);
-    return { ...common, next, total: Math.ceil(options.minutes * 60), unit: "s" };
+  const { minutes, with: features } = options;
+  let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
+  const nextJob = (): Job | undefined => {
+    while (seed <= SEED_MAX && features !== undefined && !hasFeatures(seed, features)) seed++;
+    if (seed > SEED_MAX) return undefined;
+    return { kind, seed: seed++, durationMs, ...(faults === undefined ? {} : { faults }) };
+  };
+  const common = { label: [kind, ...(features ?? [])].join("-"), virtualMs: durationMs };
+  if (minutes !== undefined) {
+    const endMs = Date.now() + minutes * 60_000;
+    const next = (): Job | undefined => (Date.now() < endMs ? nextJob() : undefined);
+    return { ...common, next, total: Math.ceil(minutes * 60), unit: "s" };
   }
-  const first = options.seed ?? options.from ?? 1;
-  const count = options.seed === undefined ? (options.seeds ?? 1) : 1;
-  if (first + count - 1 > SEED_MAX) {
-    throw new RangeError(`seeds end at ${SEED_MAX}, and ${count} from ${first} go beyond`);
+  const count = options.seeds ?? 1;
+  if (seed + count - 1 > SEED_MAX) {
+    throw new RangeError(`seeds end at ${SEED_MAX}, and ${count} from ${seed} go beyond`);
   }
   let given = 0;
-  const next = (): Job | undefined => (given < count ? jobOf(first + given++) : undefined);
+  const next = (): Job | undefined => (given++ < count ? nextJob() : undefined);
   return { ...common, next, total: count, unit: "runs" };
 }
 

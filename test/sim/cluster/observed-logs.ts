@@ -7,6 +7,8 @@ import type { Offset, PartitionIndex, TopicId } from "../../../src/model/ids.ts"
 import { partitionKey } from "../../../src/model/ids.ts";
 import { lastOffset, readBatchHeader } from "../../../src/record/batch.ts";
 import { isBatchKey, keyOffset, segmentBase } from "../../../src/storage/segment-keys.ts";
+import { CLEANED_SUFFIX } from "../../../src/storage/segment-swap.ts";
+import { parentOf } from "../world/disk-tree.ts";
 import { crc32c } from "../world/sim-codecs.ts";
 import type { SimNode } from "../world/sim-node.ts";
 import { type CompactedBatch, isSwappedOut, Originals } from "./observed-compaction.ts";
@@ -131,6 +133,12 @@ export class ObservedLogs {
       if (after !== undefined) this.#insert(log, path, after, !alive);
     };
     node.disk.onStoreGone = (path) => {
+      if (path.endsWith(CLEANED_SUFFIX) && node.disk.node(parentOf(path)) === undefined) {
+        // The whole replica goes amid a swap: segments that had made room already go with this one.
+        const log = logOf(path.slice(0, -CLEANED_SUFFIX.length));
+        if (log !== undefined) this.#remove(log, 0, Number.MAX_SAFE_INTEGER, "directory");
+        return;
+      }
       const log = logOf(path);
       const base = segmentBase(path.slice(path.lastIndexOf("/") + 1));
       if (log === undefined || base === undefined) return;

@@ -8,6 +8,7 @@
  */
 import { access, open, readdir } from "node:fs/promises";
 import { ClassicLevel } from "classic-level";
+import { EMPTY_BYTES } from "../base/bytes.ts";
 import { type ErrorCode, OttlaError } from "../model/errors.ts";
 import type {
   Entry,
@@ -19,6 +20,7 @@ import type {
   WriteOperation,
 } from "../ports/key-value-store.ts";
 import { isMissing, makeDurableDirectory, syncDirectory } from "./durable-directory.ts";
+import { IdleWriteBuffer } from "./idle-write-buffer.ts";
 import { isPlace, ValueFile } from "./value-file.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -115,6 +117,7 @@ class LevelStore implements KeyValueStore {
   readonly #iterators = new Set<LevelEntryIterator>();
   /** Calls on the native side; `close` waits for them. */
   readonly #running = new Set<Promise<unknown>>();
+  readonly #buffer = new IdleWriteBuffer(() => this.#emptyBuffer());
   #lastWrite: Promise<void> = Promise.resolve();
   #failure: OttlaError | undefined;
   /** Writes have settled that no sync has covered. */
@@ -185,10 +188,20 @@ class LevelStore implements KeyValueStore {
       await writeTo(this.#level, placed, sync);
       if (sync && this.#hasUnsynced) await syncOlderLogs(this.#path);
       this.#hasUnsynced = !sync;
+      this.#buffer.noteWritten(valueBytes(placed));
     } catch (thrown) {
       this.#failure = levelError(thrown, `cannot write ${this.#path}`);
       throw this.#failure;
     }
+  }
+
+  /**
+   * A compaction begins by making a table of the write buffer, as if that were full; of a range without
+   * keys it does no more. If that fails the log still has everything, and the next write is told.
+   */
+  async #emptyBuffer(): Promise<void> {
+    if (this.#closing !== undefined || this.#failure !== undefined) return;
+    await this.#run(this.#level.compactRange(EMPTY_BYTES, EMPTY_BYTES)).catch(() => undefined);
   }
 
   /** Writes the values that are to lie apart; the operations then bear their places. */
@@ -356,6 +369,10 @@ function iterate(level: Level, { gte, lt, reverse, limit }: KeyRange, signal: Ab
 }
 
 type Put = Extract<WriteOperation, { type: "put" }>;
+
+function valueBytes(operations: readonly WriteOperation[]): number {
+  return operations.reduce((sum, each) => sum + (each.type === "put" ? each.value.length : 0), 0);
+}
 
 function valuesApart(operations: readonly WriteOperation[], appendOnly: boolean): readonly Put[] {
   const puts = operations.filter((operation) => operation.type === "put");

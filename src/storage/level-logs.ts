@@ -596,6 +596,7 @@ export class LevelLogs implements Logs {
 
   async #work(): Promise<void> {
     const slow = this.#ticksCount++ % SLOW_TICKS_COUNT === 0;
+    this.#shared.tailBudget.trimIdle();
     for (const directory of this.#directories) {
       try {
         if (directory.states.failure !== undefined) throw directory.states.failure;

@@ -12,6 +12,9 @@ const BATCH_OVERHEAD_BYTES = 400;
 /** A view is copied if it and its neighbours use less than this part of the buffer they pin. */
 const PINNED_RATIO = 4;
 
+/** What a cache keeps once nothing is appended: by then whoever reads at the tail has had the rest. */
+const IDLE_BYTES = 64 * 1024;
+
 export function cost(batch: Batch): number {
   return batch.bytes.length + BATCH_OVERHEAD_BYTES;
 }
@@ -21,6 +24,8 @@ export class TailBudget {
   readonly #limitBytes: number;
   /** In order of last append. */
   readonly #caches = new Set<TailCache>();
+  /** Appended to since the last `trimIdle`. */
+  readonly #busy = new Set<TailCache>();
   #bytes = 0;
 
   constructor(limitBytes: number = LIMITS.tailCacheTotalBytes) {
@@ -35,11 +40,20 @@ export class TailBudget {
     this.#bytes += bytes;
     this.#caches.delete(cache);
     this.#caches.add(cache);
+    this.#busy.add(cache);
     if (this.#bytes <= this.#limitBytes) return;
     for (const other of this.#caches) {
       other.evict(this.#bytes - this.#limitBytes);
       if (this.#bytes <= this.#limitBytes) return;
     }
+  }
+
+  /** Caches that were not appended to since the call before this one give back all but a little. */
+  trimIdle(): void {
+    for (const cache of this.#caches) {
+      if (!this.#busy.has(cache)) cache.evict(cache.bytes - IDLE_BYTES);
+    }
+    this.#busy.clear();
   }
 
   shrink(cache: TailCache, bytes: number): void {

@@ -491,6 +491,23 @@ describe("offsets by timestamp", () => {
 });
 
 describe("idle logs", () => {
+  test("a log that falls idle keeps only its last batches in memory", async () => {
+    const { log } = await openLog();
+    const isInMemory = async (offset: number): Promise<boolean> => {
+      const read = log.read(offset, END);
+      expect(baseOffsets(await read)[0]).toBe(offset);
+      return Array.isArray(read);
+    };
+    for (let step = 0; step < 10; step++) {
+      appendRecords(log, 50);
+      await memory.ports.timers.sleep(500);
+    }
+    expect(await isInMemory(0)).toBe(true);
+    await memory.ports.timers.sleep(3_000);
+    expect(await isInMemory(0)).toBe(false);
+    expect(await isInMemory(499)).toBe(true);
+  });
+
   test("a log that was never written opens no database; an idle one closes it", async () => {
     const { logs, log } = await openLog();
     const none = logs.openDatabasesCount();

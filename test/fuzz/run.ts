@@ -2,27 +2,23 @@
  * `npm run fuzz -- [--only codec|connection] [--inputs N] [--seed N]`: damaged frames to the codec of
  * Kafka's protocol, and hostile streams to its connections with a broker behind them.
  */
-import { parseArgs } from "node:util";
+import { Command, Option } from "commander";
+import { integer } from "../../src/cli/arguments.ts";
 import { fuzzKafkaDoor } from "./kafka-door.ts";
 import { fuzzKafkaWire } from "./kafka-wire.ts";
 
-const { values } = parseArgs({
-  options: {
-    only: { type: "string" },
-    inputs: { type: "string", default: "10000000" },
-    seed: { type: "string", default: "1" },
-  },
-});
-const { only } = values;
-const inputs = number("inputs", values.inputs);
-const seed = number("seed", values.seed);
+const positive = integer(1, Number.MAX_SAFE_INTEGER);
+const { only, inputs, seed } = new Command("fuzz")
+  .description("Sends what nobody should to the codec and the connections of Kafka's protocol.")
+  .addOption(new Option("--only <part>", "one of the two").choices(["codec", "connection"]))
+  .option("--inputs <n>", "for each part", positive, 10_000_000)
+  .option("--seed <n>", "decides the inputs", positive, 1)
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+  .parse()
+  .opts<{ only?: "codec" | "connection"; inputs: number; seed: number }>();
 const PROGRESS_COUNT = 1_000_000;
 let shown = 0;
 
-if (only !== undefined && only !== "codec" && only !== "connection") {
-  console.error(`--only '${only}': codec and connection are allowed`);
-  process.exit(2);
-}
 if (only !== "connection") {
   const startedMs = Date.now();
   const result = fuzzKafkaWire({ seed, inputs, onProgress });
@@ -55,11 +51,4 @@ function report(what: string, count: number, startedMs: number): void {
 function list(kinds: ReadonlyMap<string, number>): void {
   const sorted = [...kinds].sort(([, left], [, right]) => right - left);
   for (const [kind, count] of sorted) console.log(`${String(count).padStart(10)}  ${kind}`);
-}
-
-function number(name: string, text: string): number {
-  const value = Number(text);
-  if (Number.isSafeInteger(value) && value >= 1) return value;
-  console.error(`--${name} '${text}': a positive integer is allowed`);
-  process.exit(2);
 }

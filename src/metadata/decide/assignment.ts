@@ -57,10 +57,14 @@ export function checkAssignment(
   });
 }
 
-/** Whoever is alive is in sync: there is nothing yet that one could lack. */
+/**
+ * Whoever is alive is in sync: there is nothing yet that one could lack. If they are fewer than `minIsr`,
+ * the topic's `min.insync.replicas`, nothing is committed until others have joined, so that those are
+ * eligible (KIP-966): else one lost disk would leave a partition without a leader that has lost nothing.
+ */
 export function newPartition(
   image: MetadataImage,
-  topicId: TopicId,
+  { topicId, minIsr }: { readonly topicId: TopicId; readonly minIsr: number },
   partition: PartitionIndex,
   replicas: readonly BrokerId[],
 ): PartitionRecord {
@@ -74,7 +78,7 @@ export function newPartition(
     replicas,
     directories: replicas.map(() => ""),
     isr,
-    elr: [],
+    elr: isr.length < minIsr ? replicas.filter((id) => !isr.includes(id)) : [],
     lastKnownLeader: NONE,
     adding: [],
     removing: [],

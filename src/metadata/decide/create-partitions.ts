@@ -3,6 +3,7 @@ import { OttlaError } from "../../model/errors.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
 import type { CreatePartitions } from "../commands.ts";
 import { type MetadataImage, topicByName } from "../image.ts";
+import { configuredMinIsr } from "../image-configs.ts";
 import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
 import { checkPartitionsCount, checkTotal } from "./create-topics.ts";
 import type { DecideContext, Decision } from "./decision.ts";
@@ -61,6 +62,7 @@ export function decideCreatePartitions(
           onFenced: true,
           seed: context.seed,
         });
-  const records = replicas.map((ids, index) => newPartition(image, topic.id, now + index, ids));
+  const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
+  const records = replicas.map((ids, index) => newPartition(image, of, now + index, ids));
   return { records: request.validateOnly ? [] : records, reply: {} };
 }

@@ -9,6 +9,7 @@ import { NONE, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
+import { MIN_INSYNC_REPLICAS, topicSources } from "../image-configs.ts";
 import type { MetadataRecord } from "../records.ts";
 import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
@@ -184,13 +185,17 @@ function topicRecords(
   plan: Plan,
 ): readonly MetadataRecord[] {
   const { name } = topic;
+  const minIsr = configNumber("topic", MIN_INSYNC_REPLICAS, {
+    ...topicSources(image, name, new Map()),
+    topic: new Map(Object.entries(topic.configs)),
+  });
   return [
     { type: "topic", topicId, name },
     ...Object.entries(topic.configs).map(
       ([key, value]): MetadataRecord => ({ type: "config", resource: "topic", name, key, value }),
     ),
     ...plan.replicas.map((replicas, partition) =>
-      newPartition(image, topicId, partition, replicas),
+      newPartition(image, { topicId, minIsr }, partition, replicas),
     ),
   ];
 }

@@ -103,17 +103,19 @@ export class Plan {
     const { admin, judge } = this.#world;
     const replicationFactor = this.#world.brokerIds.length;
     const request = { topic: this.#data, partitions: PARTITIONS, replicationFactor };
+    // Not asked of a broker: the one that answers may not have heard of it yet.
+    let isThere = false;
     await this.#step(
       "creates a topic",
       async () => {
         await this.#client.create?.(request);
+        isThere = true;
         return [];
       },
       "create",
     );
     await this.#step("has its topics", async () => {
       // A client that cannot, or could not, create its topic has it created, and goes on.
-      const isThere = (await admin.listTopics()).some(({ name }) => name === this.#data);
       const ours = isThere ? [] : [{ name: this.#data, partitions: PARTITIONS }];
       const topics = [...ours, { name: this.#shared, partitions: GROUP_PARTITIONS }];
       await admin.createTopics(topics.map((topic) => ({ ...topic, replicationFactor })));

@@ -68,7 +68,10 @@ function intrude(
   const { cluster } = stage;
   const { machine, leader, follower, form, durationMs } = how;
   const image = cluster.newestImage();
-  const epoch = image.brokers.get(follower)?.epoch ?? 0;
+  // Former as the leader knows it. A life of whose end it has not heard it has to believe, and may:
+  // a real one reports what it has.
+  const known = form === "former life" ? leader.image : image;
+  const epoch = known?.brokers.get(follower)?.epoch ?? 0;
   const { starts, progress } = claimsOf(stage, leader, follower);
   const { ports, incarnation } = createIncarnation(machine, cluster.network);
   const stream = ports.network.open({ host: leader.node.name, port: INTERNAL_PORT }, "replication");

@@ -39,9 +39,14 @@ export async function until(
   }
 }
 
-/** All are in one generation, which has divided all partitions. */
+/**
+ * All are in one generation, which has divided all partitions evenly. Between the two rounds of a
+ * cooperative rebalance they are in one too, while the first member still has everything.
+ */
 export function areSettled(members: readonly Consumer[], partitionsCount: number): boolean {
   const generations = new Set(members.map((each) => each.groupMetadata()?.generationId ?? -1));
   if (generations.size !== 1 || generations.has(-1)) return false;
-  return members.reduce((sum, each) => sum + each.assignment().length, 0) === partitionsCount;
+  const counts = members.map((each) => each.assignment().length);
+  const isEven = Math.max(...counts) - Math.min(...counts) <= 1;
+  return isEven && counts.reduce((sum, count) => sum + count, 0) === partitionsCount;
 }

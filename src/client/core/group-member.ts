@@ -116,6 +116,8 @@ export class GroupMember {
   #holdsCommits = false;
   #heartbeatId = 0;
   #heartbeatAtMs = NEVER;
+  /** News of a rebalance came before the answer to the sync, which may wait for the coordinator's log. */
+  #wasOvertaken = false;
   #polledMs = 0;
   #pulls = -1;
   #waiting = true;
@@ -251,6 +253,7 @@ export class GroupMember {
   /** The group begins to rebalance, says the coordinator: perhaps old news, so it is asked. */
   onRebalancing(nowMs: number): void {
     if (this.#phase === "stable") this.#heartbeatAtMs = nowMs;
+    else if (this.#phase === "syncing") this.#wasOvertaken = true;
   }
 
   /** By topic; one that does not exist is absent. `request`: of `drain`, whose answer this is. */
@@ -526,6 +529,7 @@ export class GroupMember {
     assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[],
   ): void {
     this.#phase = "syncing";
+    this.#wasOvertaken = false;
     const attempt = this.#attempt;
     const sent = this.#identity();
     const { protocolName, protocolType } = this.#joined as JoinGroupResponse;
@@ -564,7 +568,7 @@ export class GroupMember {
     this.#isNew = false;
     this.#joined = undefined;
     this.#last = { generationId: this.#generationId, partitions: target };
-    this.#heartbeatAtMs = nowMs + this.#options.heartbeatIntervalMs;
+    this.#heartbeatAtMs = nowMs + (this.#wasOvertaken ? 0 : this.#options.heartbeatIntervalMs);
     const revoked = without(this.#owned, target);
     const added = without(target, this.#owned);
     this.#owned = together(this.#owned, added);

@@ -28,9 +28,12 @@ test("40 seeds hold", async () => {
 });
 
 // See LEDGER.md. As the code changes a seed may take another course, and show less.
-test.each([1_200_029, 1_403_882, 1_404_177])("seed %i, which once failed, holds", async (seed) => {
-  expect((await runSimulation({ seed, startBroker })).failure).toBeUndefined();
-});
+test.each([1_200_029, 1_403_882, 1_404_177, 1_506_744])(
+  "seed %i, which once failed, holds",
+  async (seed) => {
+    expect((await runSimulation({ seed, startBroker })).failure).toBeUndefined();
+  },
+);
 
 test("two runs of one seed take the same course", async () => {
   for (const seed of [2, 71, 82]) {

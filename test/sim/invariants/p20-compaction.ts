@@ -126,6 +126,15 @@ class Written {
   }
 }
 
+/** A flipped bit may lie outside the checksum's range, in the length or the magic byte. */
+function isDamaged(bytes: Uint8Array): boolean {
+  try {
+    return crc32c(bytes.subarray(CRC_FROM)) >>> 0 !== readBatchHeader(bytes).crc;
+  } catch {
+    return true;
+  }
+}
+
 function placeOf(key: string, { baseOffset, leaderEpoch }: ObservedBatch): string {
   return `${key} ${baseOffset} ${leaderEpoch}`;
 }
@@ -281,7 +290,7 @@ export function compaction(context: RunContext): Invariant {
       if (store?.type !== "store") return undefined;
       for (const { key, value: bytes } of store.state.entries()) {
         if (!isBatchKey(key)) continue;
-        if (crc32c(bytes.subarray(CRC_FROM)) >>> 0 !== readBatchHeader(bytes).crc) return undefined;
+        if (isDamaged(bytes)) return undefined;
         const { lastOffsetDelta, ...header } = readBatchHeader(bytes);
         batches.push({ ...header, endOffset: header.baseOffset + lastOffsetDelta + 1, bytes });
       }

@@ -5,7 +5,7 @@ export default defineConfig({
     include: ["test/**/*.test.ts"],
     exclude: [...configDefaults.exclude, "test/containers/**"],
     pool: "forks",
-    setupFiles: ["test/support/fixed-seed.ts"],
+    setupFiles: ["test/support/fixed-seed.ts", "test/support/own-environment.ts"],
     // They stop what hangs: how fast the machine is decides nothing.
     testTimeout: 600_000,
     hookTimeout: 600_000,

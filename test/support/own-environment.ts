@@ -1,0 +1,5 @@
+// Brokers take `KAFKA_...` for their settings and refuse what they do not know, as `KAFKA_PEER` in the
+// shell of somebody who also runs `npm run compat`.
+for (const name of Object.keys(process.env)) {
+  if (name.startsWith("KAFKA_")) delete process.env[name];
+}

@@ -28,7 +28,7 @@ test("40 seeds hold", async () => {
 });
 
 // See LEDGER.md. As the code changes a seed may take another course, and show less.
-test.each([1_200_029, 1_403_882, 1_404_177, 1_506_744])(
+test.each([1_200_029, 1_403_882, 1_404_177, 1_506_744, 2_869_771_534])(
   "seed %i, which once failed, holds",
   async (seed) => {
     expect((await runSimulation({ seed, startBroker })).failure).toBeUndefined();

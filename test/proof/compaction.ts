@@ -67,14 +67,19 @@ async function sizes(cluster: Cluster): Promise<readonly number[]> {
   );
 }
 
-/** Until no replica's size has changed for a while. */
+/**
+ * Until every replica is small, and none has changed for a while. Quiet alone says nothing: a cleaner that
+ * has fallen behind reads hundreds of megabytes before it removes the first.
+ */
 async function settled(cluster: Cluster): Promise<void> {
   const deadline = performance.now() + WAIT_MS;
   let before = "";
   for (let quietMs = 0; quietMs < QUIET_MS; ) {
     await sleep(500);
-    const now = (await sizes(cluster)).join();
-    quietMs = now === before ? quietMs + 500 : 0;
+    const found = await sizes(cluster);
+    const now = found.join();
+    const isSmall = found.every((bytes) => bytes < 3 * SEGMENT_BYTES);
+    quietMs = isSmall && now === before ? quietMs + 500 : 0;
     before = now;
     if (performance.now() > deadline) throw new Error("the log cleaner does not come to an end");
   }

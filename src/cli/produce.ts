@@ -33,6 +33,8 @@ const PAUSE_MS = 5;
 const METADATA_WAIT_MS = 15_000;
 /** As the SDK's `deliveryTimeoutMs`: an outage of a minute fails nothing. */
 const DELIVERY_TIMEOUT_MS = 120_000;
+/** Longer than a failover, shorter than `docker stop` waits before it kills and the summary is lost. */
+const STOP_WAIT_MS = 8_000;
 const FAILURES_SHOWN = 5;
 
 export function registerProduce(program: Command): void {
@@ -63,7 +65,7 @@ export function registerProduce(program: Command): void {
         "after",
         `
 The last line on standard output is {"acknowledged":N,"failed":N,"seconds":S}; the exit code is 5 if
-some records failed.
+some records failed. After Ctrl-C what was read has ${STOP_WAIT_MS / 1_000} seconds to be acknowledged.
 
 Examples:
   $ echo 'hello' | ottla produce greetings
@@ -86,7 +88,7 @@ async function produce(topic: string, options: Options): Promise<number> {
     maxBlockMs: Math.min(METADATA_WAIT_MS, options.timeoutMs),
   });
   const run = new ProduceRun(producer, topic, options);
-  onStopSignals({ onStop: () => run.stop() });
+  onStopSignals({ onStop: () => run.interrupt() });
   await run.read(process.stdin);
   return await run.finish();
 }
@@ -124,6 +126,17 @@ class ProduceRun {
   stop(): void {
     this.#stopped = true;
     process.stdin.destroy();
+  }
+
+  /** As `stop`, for somebody who waits: a cluster that is gone is not waited for until `--timeout-ms`. */
+  interrupt(): void {
+    this.stop();
+    const giveUp = (): void => {
+      const message = `stopped: what was not acknowledged within ${STOP_WAIT_MS} ms may be written or not`;
+      this.#fatal ??= new OttlaError("REQUEST_TIMED_OUT", message);
+      void this.#producer.close({ timeoutMs: 0 });
+    };
+    setTimeout(giveUp, STOP_WAIT_MS).unref();
   }
 
   async read(input: AsyncIterable<Uint8Array>): Promise<void> {

@@ -1,8 +1,11 @@
 /** Too few brokers: for the quorum, for min.insync.replicas, for anything at all. */
-import { describe, expect, it } from "vitest";
+import { once } from "node:events";
+import type { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
-import { jsonLines, ottla } from "../support/cli.ts";
+import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 import { eventually } from "../support/eventually.ts";
 import { RawClient, rawBatch } from "../support/raw-client.ts";
 
@@ -67,6 +70,34 @@ describe("too few brokers", () => {
     const created = await ottla([...words, "--output", "json"]);
     expect(created.code, created.stderr).toBe(0);
     expect(jsonLines(created.stdout)).toMatchObject([{ name: "new" }]);
+  });
+
+  it("lets `ottla produce` be stopped, which tells what was not acknowledged", async () => {
+    await using cluster = await startCluster({ brokers: 1 });
+    const { bootstrapServers } = cluster;
+    await using admin = new Admin({ bootstrapServers });
+    await admin.createTopics([{ name: "t", partitions: 1 }]);
+    const words = "produce t --key-separator : --timeout-ms 3600000 --bootstrap-server".split(" ");
+    const command = spawnCommand([...words, bootstrapServers.join(",")]);
+    onTestFinished(() => void command.kill("SIGKILL"));
+    const ended = once(command, "close");
+    const summary = text(command.stdout as Readable);
+    let said = "";
+    command.stderr?.on("data", (chunk: Buffer) => {
+      said += chunk.toString();
+    });
+    command.stdin?.write("first:1\n");
+    await eventually("the first record is written", async () => {
+      const [end] = await admin.listOffsets([{ topic: "t", partition: 0, offset: "end" }]);
+      return end?.offset === 1;
+    });
+    await cluster.stopBroker(1);
+    command.stdin?.write("second:2\nno key\n");
+    await eventually("all is read", () => said.includes("line 3"));
+    command.kill("SIGTERM");
+    expect(await ended).toEqual([5, null]);
+    expect(jsonLines(await summary)).toMatchObject([{ acknowledged: 1, failed: 2 }]);
+    expect(said).toContain("may be written or not");
   });
 
   it("says that no broker can be reached", async () => {

@@ -21,6 +21,8 @@ import { SparePace } from "./spare-pace.ts";
 export interface CleanerCall {
   /** Below `from` nothing is mapped; with `rules` the batches are cleaned. */
   readonly call: { readonly from: Offset } | { readonly rules: CleaningRules };
+  /** No rest follows it. */
+  readonly isUrgent: boolean;
   readonly batches: readonly OpenBatch[];
   /** Holds the records of all these batches; goes back with the answer, to be used again. */
   readonly buffer: ArrayBuffer;
@@ -104,6 +106,6 @@ port.on("message", (call: CleanerCall) => {
   const beganMs = performance.now();
   const answer: CleanerAnswer = { result: resultOf(cleaner, call), buffer: call.buffer };
   const bytes = call.batches.reduce((sum, { section }) => sum + section.length, 0);
-  rests.after(bytes, beganMs);
+  if (!call.isUrgent) rests.after(bytes, beganMs);
   port.postMessage(answer, buffersOf(answer));
 });

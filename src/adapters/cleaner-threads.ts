@@ -18,7 +18,7 @@ import { PACKAGE_ROOT } from "./package-root.ts";
 const THREAD_FILE = join(PACKAGE_ROOT, "dist", "adapters", "cleaner-thread.js");
 
 export const cleanerThreads: BatchCleaners = {
-  open: (options, signal) => new CleanerThread(options, signal),
+  open: (options, signal, isUrgent) => new CleanerThread(options, signal, isUrgent),
 };
 
 interface Waiting {
@@ -28,12 +28,14 @@ interface Waiting {
 
 class CleanerThread implements BackgroundCleaner {
   readonly #worker: Worker;
+  readonly #isUrgent: () => boolean;
   /** Fresh memory costs as much as what is copied into it. */
   #buffer = new ArrayBuffer(0);
   #waiting: Waiting | undefined;
   #closed: OttlaError | undefined;
 
-  constructor(options: OffsetMapOptions, signal: AbortSignal) {
+  constructor(options: OffsetMapOptions, signal: AbortSignal, isUrgent: () => boolean) {
+    this.#isUrgent = isUrgent;
     this.#worker = new Worker(THREAD_FILE, { name: "log-cleaner", workerData: options });
     // A process that has nothing else to do need not wait for it.
     this.#worker.unref();
@@ -64,7 +66,8 @@ class CleanerThread implements BackgroundCleaner {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       const copies = this.#copied(batches);
-      const message: CleanerCall = { call, batches: copies, buffer: this.#buffer };
+      const isUrgent = this.#isUrgent();
+      const message: CleanerCall = { call, isUrgent, batches: copies, buffer: this.#buffer };
       this.#worker.postMessage(message, [this.#buffer]);
     });
   }

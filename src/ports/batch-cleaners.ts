@@ -14,9 +14,10 @@ import type { OffsetMapOptions } from "../record/offset-map.ts";
 export interface BatchCleaners {
   /**
    * `signal` has to abort in the end: only then is the cleaner's memory given back. From then on its
-   * calls reject with CLOSED, and with UNKNOWN_SERVER_ERROR if it fails.
+   * calls reject with CLOSED, and with UNKNOWN_SERVER_ERROR if it fails. For a call at which `isUrgent`
+   * holds it does not wait for others to leave time.
    */
-  open(options: OffsetMapOptions, signal: AbortSignal): BackgroundCleaner;
+  open(options: OffsetMapOptions, signal: AbortSignal, isUrgent: () => boolean): BackgroundCleaner;
 }
 
 /** One call at a time; the batches are the caller's again when it settles. */

@@ -122,6 +122,7 @@ export class LevelLogs implements Logs {
       tailBudget: new TailBudget(),
       pacer: new CommitPacer(ports.clock),
       onCompacted: () => this.#cleaner.begin(),
+      onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),
     };
   }
 

@@ -423,6 +423,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.producers.update(header, nowMs);
     const timeIndex = active.add(batch, nowMs);
     this.#layout.grow(bytes.length);
+    if (this.isCompacted) this.#shared.onDirtied(bytes.length);
     this.#logEndOffset = active.endOffset;
     this.#queue.push({ type: "batch", batch, segment: active, timeIndex });
     this.#cache.push(batch);

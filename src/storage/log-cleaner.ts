@@ -130,6 +130,11 @@ export class LogCleaner {
     });
   }
 
+  /** A compacted log has grown. */
+  onDirtied(bytes: number): void {
+    this.#pace.appended(bytes);
+  }
+
   /** The cleanings that run are ended by the logs themselves, which are closed next. */
   async close(): Promise<void> {
     this.#abort.abort();
@@ -142,16 +147,20 @@ export class LogCleaner {
     const { signal } = this.#abort;
     // One at a time: what a cleaning's end cuts short goes on, and would be one more for each.
     let idle: Promise<void> | undefined;
+    let hasRested = true;
     while (!signal.aborted) {
       const { cleaningsAtOnceCount, backoffMs } = this.#options.config();
       if (this.#running.size < cleaningsAtOnceCount) {
         const candidate = await this.#pick();
         if (signal.aborted) return;
         if (candidate !== undefined) {
+          if (hasRested) this.#pace.begin();
+          hasRested = false;
           this.#start(candidate);
           continue;
         }
       }
+      hasRested = this.#running.size === 0;
       idle ??= sleep(this.#ports.timers, Math.max(1, backoffMs), signal).then(() => {
         idle = undefined;
       });

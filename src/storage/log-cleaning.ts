@@ -112,7 +112,7 @@ export class LogCleaning {
     const { bufferBytes: bytes, hashKey, loadFactor, signal } = options;
     const entriesCountMax = end - firstDirtyOffset;
     const map = { bytes, loadFactor, entriesCountMax, hashKey };
-    this.#cleaner = log.context.ports.cleaners.open(map, signal);
+    this.#cleaner = log.context.ports.cleaners.open(map, signal, () => options.pace.isBehind);
   }
 
   /**

@@ -44,4 +44,6 @@ export interface SharedResources {
   readonly pacer: CommitPacer;
   /** A log is compacted from now on. */
   readonly onCompacted: () => void;
+  /** So much was appended to a compacted log. */
+  readonly onDirtied: (bytes: number) => void;
 }

@@ -33,7 +33,7 @@ export function batchCleanersSuite(name: string, make: () => BatchCleaners): voi
   describe(`${name} as BatchCleaners`, () => {
     test("takes out what was superseded, and leaves the caller's batches alone", async () => {
       const over = new AbortController();
-      const cleaner = make().open(OPTIONS, over.signal);
+      const cleaner = make().open(OPTIONS, over.signal, () => false);
       const batches = [
         opened(["a", "b"], 0),
         opened(["a", "c"], 2),
@@ -55,7 +55,7 @@ export function batchCleanersSuite(name: string, make: () => BatchCleaners): voi
 
     test("says how many batches its memory has room for", async () => {
       const over = new AbortController();
-      const cleaner = make().open(OPTIONS, over.signal);
+      const cleaner = make().open(OPTIONS, over.signal, () => false);
       const batches = Array.from({ length: 200 }, (_, index) => opened([`key-${index}`], index));
       const { count, keysCount, utilization } = await cleaner.map(batches, 0);
       expect(count).toBe(keysCount);
@@ -66,7 +66,7 @@ export function batchCleanersSuite(name: string, make: () => BatchCleaners): voi
 
     test("refuses records that are malformed, and goes on", async () => {
       const over = new AbortController();
-      const cleaner = make().open(OPTIONS, over.signal);
+      const cleaner = make().open(OPTIONS, over.signal, () => false);
       const good = opened(["a"], 0);
       const bad = { ...good, section: good.section.subarray(1) };
       const corrupt = { code: "CORRUPT_MESSAGE" };
@@ -78,13 +78,13 @@ export function batchCleanersSuite(name: string, make: () => BatchCleaners): voi
 
     test("answers nobody once it is over", async () => {
       const over = new AbortController();
-      const cleaner = make().open(OPTIONS, over.signal);
+      const cleaner = make().open(OPTIONS, over.signal, () => false);
       const closed = { code: "CLOSED" };
       const pending = expect(cleaner.map([opened(["a"], 0)], 0)).rejects.toMatchObject(closed);
       over.abort();
       await pending;
       await expect(cleaner.map([], 0)).rejects.toMatchObject(closed);
-      const late = make().open(OPTIONS, over.signal);
+      const late = make().open(OPTIONS, over.signal, () => false);
       await expect(late.clean([], RULES)).rejects.toMatchObject(closed);
     });
   });

@@ -173,7 +173,8 @@ async function main(): Promise<void> {
       await cluster.startBroker(id);
     }
     await writing;
-    say(`${to} records are acknowledged`);
+    const megabytes = (await sizes(cluster)).map((bytes) => Math.round(bytes / 1e6));
+    say(`${to} records are acknowledged, replicas have ${megabytes.join(", ")} MB`);
   }
   await settled(cluster);
   // A record: length, attributes, two deltas, key, value, headers, as a batch of many holds it.

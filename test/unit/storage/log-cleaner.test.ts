@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { utf8, writeInt32 } from "../../../src/base/bytes.ts";
 import type { TopicConfig } from "../../../src/model/topic-config.ts";
 import {
@@ -147,6 +147,28 @@ describe("cleaning", () => {
     const told = memory.logs.filter(({ message }) => message.includes("has no room for that"));
     expect(told).toHaveLength(1);
   });
+
+  test.each([
+    { cleanupPolicy: "compact", valueBytes: 2_000_000, hurries: true },
+    { cleanupPolicy: "compact", valueBytes: 2_000, hurries: false },
+    { cleanupPolicy: "delete", valueBytes: 2_000_000, hurries: false },
+  ] as const)(
+    "hurries only if it is outrun: $valueBytes bytes to a log of policy $cleanupPolicy",
+    async ({ cleanupPolicy, valueBytes, hurries }) => {
+      const open = vi.spyOn(memory.ports.cleaners, "open");
+      await start({}, { bytesPerSecond: 1_000 });
+      const config = { ...TOPIC_CONFIG, cleanupPolicy: [cleanupPolicy] };
+      const other = await logs.open({ ...REPLICA, partition: 1 }, config);
+      const records = [{ key: "k", value: "x".repeat(valueBytes) }];
+      other.append([keyedBatch(records, { baseOffset: 0 })]);
+      fill(200);
+      await cleaned();
+      const isUrgent = open.mock.lastCall?.[2];
+      expect(isUrgent?.()).toBe(false);
+      other.append([keyedBatch(records, { baseOffset: 1 })]);
+      expect(isUrgent?.()).toBe(hurries);
+    },
+  );
 
   test("makes room on a full disk", async () => {
     const disk = await dirtyAtRestart();

@@ -44,6 +44,7 @@ import { GroupMetrics } from "./groups/group-metrics.ts";
 import { LogEnds } from "./groups/log-ends.ts";
 import { offsetsTopic } from "./groups/offsets-topic.ts";
 import { Machinery } from "./machinery.ts";
+import { MetadataBarrier } from "./metadata-barrier.ts";
 import { deleteRecordsOf, leaderEpochEnd, listOffset } from "./offsets.ts";
 import { OneFetch } from "./one-fetch.ts";
 import { Partitions } from "./partitions.ts";
@@ -83,7 +84,8 @@ export class Broker implements DoorApi {
     const image = (): MetadataImage => loader.image;
     const groups = groupsConfig(config.properties);
     const isCurrent = (): boolean => machinery.hasCurrentMetadata;
-    this.#partitions = new Partitions({ self, image, replicas, isCurrent });
+    const barrier = metadataBarrier(ports, machinery);
+    this.#partitions = new Partitions({ self, image, replicas, isCurrent, barrier });
     this.#selector = config.rackAwareReads
       ? new RackAwareSelector({ self, image })
       : LEADER_SELECTOR;
@@ -341,4 +343,13 @@ export class Broker implements DoorApi {
     const reason = this.#machinery.notReadyBecause();
     return { live: true, ready: reason === "", reason };
   }
+}
+
+function metadataBarrier(ports: Ports, { loader, session }: Machinery): MetadataBarrier {
+  const barrier = new MetadataBarrier(ports.timers, {
+    appliedIndex: () => loader.image.index,
+    readIndex: (timeoutMs) => session.readIndex(timeoutMs),
+  });
+  loader.subscribe(() => barrier.onMetadata());
+  return barrier;
 }

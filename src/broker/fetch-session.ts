@@ -23,6 +23,7 @@ import {
   epochRefusal,
   follows,
   leaderKnows,
+  outOfRange,
   type Partitions,
   partitionError,
   topicRefusal,
@@ -54,6 +55,8 @@ class Reader implements LeaderListener {
   lastEpoch: LeaderEpoch;
   /** The first answer also comes without data: it tells the high watermark. */
   answered = false;
+  /** Its offset was not in the log, and it waits to be told why: what is written there meanwhile is not its. */
+  isBeyond = false;
 
   constructor(session: OpenFetch, start: FetchStartOne, replica: ReadableReplica) {
     this.session = session;
@@ -252,7 +255,7 @@ export class OpenFetch implements FetchSession {
     maxBytes: number,
   ): FetchedOne | Promise<FetchedOne | undefined> | undefined {
     const { replica, offset, start } = reader;
-    if (replica.closed) return undefined;
+    if (replica.closed || reader.isBeyond) return undefined;
     const { log, highWatermark } = replica;
     const nearest = this.#options.selector.nearest(replica, start.clientRack ?? "", offset);
     if (nearest !== NONE) {
@@ -262,12 +265,9 @@ export class OpenFetch implements FetchSession {
       return { ...told, preferredReadReplica: nearest };
     }
     if (offset < log.logStartOffset || offset > log.logEndOffset) {
-      if (follows(reader.replica)) {
-        this.#end(reader, leaderKnows(replica, offset));
-        return undefined;
-      }
-      const message = `offset ${offset} is outside ${log.logStartOffset} to ${highWatermark}`;
-      this.#end(reader, { code: "OFFSET_OUT_OF_RANGE", message });
+      if (follows(replica)) this.#end(reader, leaderKnows(replica, offset));
+      else if (offset < log.logStartOffset) this.#end(reader, outOfRange(replica, offset));
+      else this.#endBeyond(reader);
       return undefined;
     }
     if (offset >= highWatermark) {
@@ -294,6 +294,17 @@ export class OpenFetch implements FetchSession {
     } catch (thrown) {
       return this.#onReadFailed(reader, thrown);
     }
+  }
+
+  /** The other partitions do not wait for it. */
+  #endBeyond(reader: Reader): void {
+    reader.isBeyond = true;
+    this.#options.partitions
+      .beyondEnd(reader.replica, reader.offset)
+      .then((error) => {
+        if (this.#readers.get(reader.start.handle) === reader) this.#end(reader, error);
+      })
+      .catch((error: unknown) => this.#ports.fatal("a fetch failed", error));
   }
 
   #onReadFailed(reader: Reader, thrown: unknown): undefined {

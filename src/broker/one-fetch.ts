@@ -2,6 +2,7 @@
  * One fetch of Kafka's kind: answered once, when enough is there, when something is wrong, or when
  * it has waited long enough. It sleeps until a high watermark rises; nothing polls.
  */
+import type { ItemError } from "../metadata/commands.ts";
 import { NONE, type Offset } from "../model/ids.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Ports } from "../ports/ports.ts";
@@ -14,6 +15,7 @@ import {
   epochRefusal,
   follows,
   leaderKnows,
+  outOfRange,
   type Partitions,
   partitionError,
 } from "./partitions.ts";
@@ -91,8 +93,10 @@ export class OneFetch implements FetchOnce, LeaderListener {
     this.done = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    for (const part of this.#parts) this.#check(part);
-    this.#gather();
+    const doubts: Promise<void>[] = [];
+    for (const part of this.#parts) this.#check(part, doubts);
+    if (doubts.length === 0) this.#gather();
+    else this.#gatherAfter(doubts);
   }
 
   get settled(): boolean {
@@ -117,8 +121,8 @@ export class OneFetch implements FetchOnce, LeaderListener {
     this.#wake.schedule();
   }
 
-  /** What can be refused before anything is read. */
-  #check(part: Part): void {
+  /** What can be refused before anything is read; a refusal that takes a while is added to `doubts`. */
+  #check(part: Part, doubts: Promise<void>[]): void {
     const { one, replica } = part;
     const { partitions, selector, clientRack } = this.#options;
     if (replica === undefined) {
@@ -131,22 +135,35 @@ export class OneFetch implements FetchOnce, LeaderListener {
       this.#end(part, { error: stale, leader: partitions.hint(one.topic, one.partition) });
       return;
     }
-    const { log, highWatermark } = replica;
+    const { log } = replica;
     const preferredReadReplica = selector.nearest(replica, clientRack ?? "", one.offset);
     if (preferredReadReplica !== NONE) {
       this.#end(part, { preferredReadReplica });
       return;
     }
     if (one.offset < log.logStartOffset || one.offset > log.logEndOffset) {
-      if (follows(replica)) {
-        this.#end(part, { error: leaderKnows(replica, one.offset) });
-        return;
-      }
-      const message = `offset ${one.offset} is outside ${log.logStartOffset} to ${highWatermark}`;
-      this.#end(part, { error: { code: "OFFSET_OUT_OF_RANGE", message } });
+      this.#endOutside(part, replica, doubts);
       return;
     }
     if (one.lastFetchedEpoch >= 0) this.#compare(part, replica);
+  }
+
+  #endOutside(part: Part, replica: ReadableReplica, doubts: Promise<void>[]): void {
+    const { offset } = part;
+    const end = (error: ItemError): void => this.#end(part, { error });
+    if (follows(replica)) end(leaderKnows(replica, offset));
+    else if (offset < replica.log.logStartOffset) end(outOfRange(replica, offset));
+    else doubts.push(this.#options.partitions.beyondEnd(replica, offset).then(end));
+  }
+
+  #gatherAfter(doubts: readonly Promise<void>[]): void {
+    this.#reading = true;
+    Promise.all(doubts)
+      .then(() => {
+        this.#reading = false;
+        this.#gather();
+      })
+      .catch((error: unknown) => this.#ports.fatal("a fetch failed", error));
   }
 
   /** KIP-595: a client that read another history is told where the two part. */

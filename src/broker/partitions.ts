@@ -15,12 +15,14 @@ import { LeaderReplica } from "../runtime/leader-replica.ts";
 import type { ReadableReplica } from "../runtime/readable-replica.ts";
 import type { ReplicaManager } from "../runtime/replica-manager.ts";
 import type { LeaderHint } from "./broker-api.ts";
+import type { MetadataBarrier } from "./metadata-barrier.ts";
 
 export interface PartitionsOptions {
   readonly self: BrokerId;
   readonly image: () => MetadataImage;
   readonly replicas: ReplicaManager;
   readonly isCurrent: () => boolean;
+  readonly barrier: Pick<MetadataBarrier, "pass">;
 }
 
 /** Why a partition cannot be served here, and who may. */
@@ -97,6 +99,22 @@ export class Partitions {
       ),
       leader: { brokerId: state.leader, leaderEpoch: state.leaderEpoch },
     };
+  }
+
+  /**
+   * What a leader says of an offset beyond its log's end. One that has not heard of its fall lacks what
+   * its successor wrote, and at OFFSET_OUT_OF_RANGE a client gives up its place: so it first makes sure
+   * that it leads, and says NOT_LEADER_OR_FOLLOWER if it cannot.
+   */
+  async beyondEnd(leader: ReadableReplica, offset: Offset): Promise<ItemError> {
+    const { barrier, image, self } = this.#options;
+    const { topic, topicId, partition } = leader.name;
+    const error = outOfRange(leader, offset);
+    const isCurrent = await barrier.pass();
+    const state = image().topics.get(topicId)?.partitions[partition];
+    if (isCurrent && state?.leaderEpoch === leader.leaderEpoch) return error;
+    const message = `broker ${self} has no offset ${offset} of ${topic}-${partition}, and may not be its leader any more`;
+    return { code: "NOT_LEADER_OR_FOLLOWER", message };
   }
 
   /** As `leader`; throws the refusal's error. */
@@ -176,6 +194,11 @@ export function leaderKnows(replica: ReadableReplica, offset: Offset): ItemError
   const { topic, partition } = replica.name;
   const message = `offset ${offset} of ${topic}-${partition} is not on this follower: ask the leader`;
   return { code: "OFFSET_NOT_AVAILABLE", message };
+}
+
+export function outOfRange({ log, highWatermark }: ReadableReplica, offset: Offset): ItemError {
+  const message = `offset ${offset} is outside ${log.logStartOffset} to ${highWatermark}`;
+  return { code: "OFFSET_OUT_OF_RANGE", message };
 }
 
 function refuse(code: ErrorCode, message: string): Refusal {

@@ -18,6 +18,7 @@ import { NONE } from "../model/ids.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Ports } from "../ports/ports.ts";
 import { outOfStep } from "./clock-agreement.ts";
+import { readIndex } from "./read-index.ts";
 import { type Heartbeat, VoterLink } from "./voter-link.ts";
 
 export interface ControllerSessionOptions {
@@ -162,6 +163,11 @@ export class ControllerSession {
           if (!REPEATABLE.has(name)) throw this.#tooLate(name, timeoutMs, true);
       }
     }
+  }
+
+  /** As the function of that name; without an active controller undefined at once. */
+  async readIndex(timeoutMs: number): Promise<LogIndex | undefined> {
+    return this.#active() === undefined ? undefined : await readIndex(this.#links, timeoutMs);
   }
 
   /**

@@ -12,6 +12,7 @@ import { highWatermarkTap } from "./cluster/high-watermark-tap.ts";
 import { watchProbes } from "./cluster/probe-taps.ts";
 import type { ProbeCounts } from "./cluster/probes.ts";
 import { partitionsOf } from "./cluster/run-context.ts";
+import { sendEarlyReader } from "./early-reader.ts";
 import { Beyond } from "./faults/beyond.ts";
 import { FAULTS } from "./faults/catalogue.ts";
 import { Nemesis } from "./faults/nemesis.ts";
@@ -308,6 +309,7 @@ class Run implements Play {
     const { isReplaced, mend } = silence(cluster, broker, how);
     if (how === REFUSES) await this.#world.runFor(REFUSED_MS);
     await this.#come(`L12 others lead for who ${how}`, isReplaced, TAKEOVER_MS);
+    sendEarlyReader(cluster, broker);
     const isSettled = this.#workload.openSends();
     await this.#come(`L12 producers leave who ${how}`, isSettled, SETTLE_MS);
     mend();

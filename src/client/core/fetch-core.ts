@@ -187,8 +187,6 @@ export class FetchCore {
   readonly #streams = new Map<BrokerId, Stream>();
   readonly #stops = new Map<BrokerId, number[]>();
   readonly #down = new Set<BrokerId>();
-  /** Epochs of batches that were newer than the leader known then; they outlive seeks and assignments. */
-  readonly #newerEpochs = new Map<string, LeaderEpoch>();
   /** Not thrown yet. */
   #errors: { readonly state: PartitionState; readonly error: OttlaError }[] = [];
   #ready: ReadyBatch[] = [];
@@ -674,9 +672,6 @@ export class FetchCore {
       state.readyBytes += batch.bytes.length;
       this.#ready.push({ state, version, batch, brokerId });
     }
-    if (brokerId !== state.leader && state.fetchedEpoch > state.leaderEpoch) {
-      this.#newerEpochs.set(`${state.topicId}-${state.partition}`, state.fetchedEpoch);
-    }
     const shareBytes = Math.floor(stream.windowBytes / (2 * this.#atOnce));
     if (this.#atOnce === 1 || state.readyBytes <= shareBytes || state.handle === 0) return;
     this.#stop(state);
@@ -696,12 +691,8 @@ export class FetchCore {
       this.#leaveNearest(state, nowMs);
       return;
     }
-    // A leader that has not heard of its fall lacks what its successor wrote: it resets no position.
-    const seenEpoch = this.#newerEpochs.get(`${state.topicId}-${partition}`) ?? NONE;
-    const isFallen = error.code === "OFFSET_OUT_OF_RANGE" && seenEpoch > state.leaderEpoch;
-    const code = isFallen ? "FENCED_LEADER_EPOCH" : error.code;
-    const refusal = new OttlaError(code, `${topic}-${partition}: ${error.message}`);
-    if (code === "OFFSET_OUT_OF_RANGE") {
+    const refusal = new OttlaError(error.code, `${topic}-${partition}: ${error.message}`);
+    if (error.code === "OFFSET_OUT_OF_RANGE") {
       const { autoOffsetReset } = this.#options;
       // What lies ready goes too: the log it came from was cut at one end or the other.
       if (divergedAt !== undefined && (state.position ?? divergedAt) < divergedAt) {

@@ -323,4 +323,12 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     scenario: "broken-disk-at-start",
     seeds: "cluster",
   },
+  {
+    name: "fallen-leader-sure-of-its-end",
+    file: "src/broker/partitions.ts",
+    find: "await barrier.pass();",
+    replace: "true;",
+    scenario: "fallen-leader",
+    seeds: "cluster",
+  },
 ];

@@ -10,6 +10,7 @@ import { crashLoop } from "./crash-loop.ts";
 import { divergentAfterPowerLoss } from "./divergent-after-power-loss.ts";
 import { failedBesideLost } from "./failed-beside-lost.ts";
 import { failedSync } from "./failed-sync.ts";
+import { fallenLeader } from "./fallen-leader.ts";
 import { fastFailover } from "./fast-failover.ts";
 import { fullDisk } from "./full-disk.ts";
 import { GOLDEN } from "./golden.ts";
@@ -67,6 +68,7 @@ export const SCENARIOS: readonly Scenario[] = [
   divergentAfterPowerLoss,
   fastFailover,
   zombieLeader,
+  fallenLeader,
   isolatedLeader,
   leaderWithoutFollowers,
   isrChangeUnderWay,

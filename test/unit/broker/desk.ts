@@ -28,6 +28,8 @@ export class Desk {
   readonly producers: ProducerDesk;
   image: MetadataImage;
   isCurrent = true;
+  /** What the metadata barrier says. */
+  passed = Promise.resolve(true);
 
   private constructor(cluster: ReplicaCluster, image: MetadataImage) {
     this.cluster = cluster;
@@ -38,6 +40,7 @@ export class Desk {
       image: () => this.image,
       replicas: cluster.member(1).manager,
       isCurrent: () => this.isCurrent,
+      barrier: { pass: () => this.passed },
     });
     this.selector = new RackAwareSelector({ self: 1, image: () => this.image });
     this.traffic = new Traffic(this.ports, { isTopic: (name) => name === "topic" });

@@ -236,6 +236,23 @@ describe("a fetch that cannot be served", () => {
     expect(errors()).toEqual(["1 OFFSET_OUT_OF_RANGE"]);
   });
 
+  test("beyond the end of a leader in doubt: gets nothing that comes meanwhile, others do", async () => {
+    let pass: (passed: boolean) => void = () => undefined;
+    desk.passed = new Promise((resolve) => {
+      pass = resolve;
+    });
+    fetch.start(start(1, { offset: 1 }));
+    fetch.start(start(2));
+    fetch.credit(1_000_000);
+    await desk.cluster.run(10);
+    await desk.produce(desk.batch("a"));
+    await desk.produce(desk.batch("b"));
+    await desk.cluster.until(() => offsets(2).length === 2);
+    pass(false);
+    await desk.cluster.until(() => errors().length > 0);
+    expect([errors(), offsets(1)]).toEqual([["1 NOT_LEADER_OR_FOLLOWER"], []]);
+  });
+
   test("unknown names, other leader epochs", async () => {
     fetch.start(start(1, { topic: "nothing" }));
     fetch.start(start(2, { partition: 9 }));

@@ -245,6 +245,7 @@ describe("a fetch that is answered once", () => {
 describe("what is wrong is told at once, beside what is right", () => {
   async function errorsOf(...ones: FetchOne[]): Promise<(string | undefined)[]> {
     const fetch = desk.fetchOnce([...ones, one()], { minBytes: 1_000_000, maxWaitMs: 60_000 });
+    await desk.cluster.run(0);
     expect(fetch.settled).toBe(true);
     const results = await done(fetch);
     expect(offsets(results.at(-1))).toEqual([0]);
@@ -270,6 +271,18 @@ describe("what is wrong is told at once, beside what is right", () => {
       "FENCED_LEADER_EPOCH",
       "UNKNOWN_LEADER_EPOCH",
     ]);
+  });
+
+  test("a leader that cannot tell whether it still is one does not know where the log ends", async () => {
+    desk.passed = Promise.resolve(false);
+    const errors = await errorsOf(one({ offset: 2 }), one({ offset: -1 }));
+    expect(errors).toEqual(["NOT_LEADER_OR_FOLLOWER", "OFFSET_OUT_OF_RANGE"]);
+  });
+
+  test("nor does one that learns of its successor by asking", async () => {
+    const fetch = desk.fetchOnce([one({ offset: 2 })]);
+    await desk.publish(image([partition({ leader: 2, leaderEpoch: 2, partitionEpoch: 2 })]));
+    expect(await done(fetch)).toMatchObject([{ error: { code: "NOT_LEADER_OR_FOLLOWER" } }]);
   });
 
   test("another history of the client's log (KIP-595)", async () => {

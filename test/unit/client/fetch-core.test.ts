@@ -526,22 +526,3 @@ describe("the nearest replica", () => {
     ]);
   });
 });
-
-describe("a leader that is older than what was read from another replica", () => {
-  it("resets no position, also after the partition was assigned anew; its successor does", () => {
-    const bench = new Bench({ autoOffsetReset: "earliest", clientRack: "near" });
-    const nextStart = () => bench.drain(1_000).requests.flatMap(({ start }) => start)[0];
-    bench.sentOn(bench.start(0), 2);
-    bench.fetched(nextStart()?.handle ?? -1, batch(0, 9, 10, 1), 2);
-    bench.core.remove(bench.state());
-    bench.drain();
-
-    bench.refused(bench.start(9), "OFFSET_OUT_OF_RANGE");
-    expect(bench.drain()).toMatchObject({ lookups: [], metadataWanted: true });
-    expect(bench.state().position).toBe(9);
-
-    bench.leader(1, 2);
-    bench.refused(nextStart()?.handle ?? -1, "OFFSET_OUT_OF_RANGE");
-    expect(bench.drain().lookups).toMatchObject([{ timestamp: -2 }]);
-  });
-});

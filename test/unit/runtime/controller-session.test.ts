@@ -281,6 +281,33 @@ describe("heartbeats and registration", () => {
   });
 });
 
+describe("the read index", () => {
+  const read = (): Promise<number | undefined> => broker.world.settle(session.readIndex(500));
+
+  beforeEach(async () => {
+    await registered();
+    voter(1).answer = () => ({ body: { term: 1, commitIndex: 42 } });
+    voter(2).answer = () => ({ error: "NOT_CONTROLLER" });
+    voter(3).answer = () => undefined;
+  });
+
+  test("is the controller's, as soon as a majority is in its term", async () => {
+    const askedMs = broker.world.nowMs;
+    expect(await read()).toBe(42);
+    expect(broker.world.nowMs - askedMs).toBeLessThan(500);
+  });
+
+  test("is not taken from a controller that alone answers", async () => {
+    voter(2).answer = () => undefined;
+    expect(await read()).toBeUndefined();
+  });
+
+  test("nor from one that others have left since they last spoke", async () => {
+    voter(2).term = 2;
+    expect(await read()).toBeUndefined();
+  });
+});
+
 describe("requests", () => {
   test("wait for an active controller", async () => {
     session.start();

@@ -16,6 +16,7 @@ import { minIsrOf } from "../../../src/metadata/image-configs.ts";
 import { NONE, type Offset, partitionKey } from "../../../src/model/ids.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/record/batch.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { heardOnce } from "../cluster/heard-once.ts";
 import {
   type HighWatermarkShown,
   type Invariant,
@@ -74,16 +75,20 @@ export function tappedBroker(api: DoorApi, tap: Tap): DoorApi {
     justLostLeaders: () => api.justLostLeaders(),
     topics: (names, allowAutoCreate) => api.topics(names, allowAutoCreate),
     produce: (one) => produce(api, tap, one),
-    openFetch: (sink) => {
+    openFetch: (sink, memory) => {
       const keys = new Map<number, Started>();
       const session = api.openFetch((fetched) => {
         if (tap.incarnation.alive) for (const one of fetched) tellServed(api, tap, keys, one);
         return sink(fetched);
-      });
+      }, memory);
       return tappedSession(api, session, keys);
     },
-    // Not reached yet: the simulated clients fetch over streams.
-    fetchOnce: (ones, options) => api.fetchOnce(ones, options),
+    fetchOnce: (ones, options) => {
+      const keys = new Map<number, Started>();
+      for (const [handle, one] of ones.entries()) noteStart(api, keys, { ...one, handle });
+      const fetch = api.fetchOnce(ones, options);
+      return heardOnce(fetch, tap.incarnation, (one) => tellServed(api, tap, keys, one));
+    },
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: (items) => api.listOffsets(items),
     deleteRecords: (items, timeoutMs) => api.deleteRecords(items, timeoutMs),
@@ -184,9 +189,7 @@ function tappedSession(
 ): FetchSession {
   return {
     start: (one: FetchStartOne) => {
-      const key = keyOf(api, one.topic, one.partition);
-      if (key === undefined) keys.delete(one.handle);
-      else keys.set(one.handle, { key, leaderEpoch: epochOf(api, key), highWatermark: 0 });
+      noteStart(api, keys, one);
       session.start(one);
     },
     // What is on its way for a stopped handle is not sent any more; the number is never used again.
@@ -202,6 +205,12 @@ interface Started {
   readonly leaderEpoch: number;
   /** As it was told last. */
   highWatermark: Offset;
+}
+
+function noteStart(api: BrokerApi, keys: Map<number, Started>, one: FetchStartOne): void {
+  const key = keyOf(api, one.topic, one.partition);
+  if (key === undefined) keys.delete(one.handle);
+  else keys.set(one.handle, { key, leaderEpoch: epochOf(api, key), highWatermark: 0 });
 }
 
 function epochOf(api: BrokerApi, key: string): number {

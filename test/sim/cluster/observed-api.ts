@@ -18,6 +18,7 @@ import {
   readBatchHeader,
 } from "../../../src/record/batch.ts";
 import type { Incarnation } from "../world/sim-node.ts";
+import { heardOnce } from "./heard-once.ts";
 import type { Told } from "./observation.ts";
 import { observedGroups } from "./observed-groups.ts";
 import type { FetchStarted, Where } from "./run-context.ts";
@@ -29,6 +30,9 @@ export function observedApi(api: DoorApi, incarnation: Incarnation, told: Told):
   const keyOf = (topic: string, partition: number): string | undefined => {
     const topicId = api.image().topicIds.get(topic);
     return topicId === undefined ? undefined : partitionKey(topicId, partition);
+  };
+  const startedOf = (start: FetchStarted["start"]): FetchStarted => {
+    return { where, key: keyOf(start.topic, start.partition), start, image: api.image() };
   };
   const tellListed: BrokerApi["listOffsets"] = async (items) => {
     const calls = items.map((item) => ({ where, key: keyOf(item.topic, item.partition), item }));
@@ -72,19 +76,19 @@ export function observedApi(api: DoorApi, incarnation: Incarnation, told: Told):
         return result;
       });
     },
-    openFetch: (sink) => {
+    openFetch: (sink, memory) => {
       const started = new Map<number, FetchStarted>();
       const session = api.openFetch((fetched) => {
         if (incarnation.alive) for (const one of fetched) tellFetched(told, started, one);
         return sink(fetched);
-      });
-      return observedSession(session, (start) => {
-        const key = keyOf(start.topic, start.partition);
-        started.set(start.handle, { where, key, start, image: api.image() });
-      });
+      }, memory);
+      return observedSession(session, (start) => started.set(start.handle, startedOf(start)));
     },
-    // Not reached yet: the simulated clients fetch over streams.
-    fetchOnce: (ones, options) => api.fetchOnce(ones, options),
+    fetchOnce: (ones, options) => {
+      const started = new Map(ones.map((one, handle) => [handle, startedOf({ ...one, handle })]));
+      const fetch = api.fetchOnce(ones, options);
+      return heardOnce(fetch, incarnation, (one) => tellFetched(told, started, one));
+    },
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: tellListed,
     deleteRecords: tellDeleted,

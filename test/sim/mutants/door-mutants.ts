@@ -11,4 +11,12 @@ export const DOOR_MUTANTS: readonly Mutant[] = [
     scenario: "kafka-door",
     seeds: "cluster",
   },
+  {
+    name: "kafka-fetch-above-the-high-watermark",
+    file: "src/broker/one-fetch.ts",
+    find: "{ maxBytes, upTo: highWatermark }",
+    replace: "{ maxBytes, upTo: log.logEndOffset }",
+    scenario: "read-bound",
+    seeds: "cluster",
+  },
 ];

@@ -1,7 +1,17 @@
 /** KAFKA-9835: a read races with the high watermark and must not pass it. */
-import { CONTROLLER_ASIDE, scenario } from "./story.ts";
+import { NONE } from "../../../src/model/ids.ts";
+import { CONTROLLER_ASIDE, scenario, TOPIC } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
+const AT_ONCE = { maxBytes: 10_000, minBytes: 1, maxWaitMs: 0 };
+const ALL = {
+  topic: TOPIC,
+  partition: 0,
+  offset: 0,
+  currentLeaderEpoch: NONE,
+  lastFetchedEpoch: NONE,
+  maxBytes: AT_ONCE.maxBytes,
+};
 
 export const readBound = scenario(
   "read-bound",
@@ -15,6 +25,9 @@ export const readBound = scenario(
     const { values, highWatermark } = await story.read({ from: A });
     story.expectEqual("a read ends where the ISR does", values, ["m1"]);
     story.expectEqual("and says so", highWatermark, 1);
+    const once = story.clients.call(A, "fetch", (api) => api.fetchOnce([ALL], AT_ONCE).done);
+    await story.until("a fetch of Kafka's kind is answered", () => once.settled);
+    story.expectEqual("it ends there too", once.value?.[0]?.batches.length, 1);
     story.expectEqual(
       "there is nothing behind it",
       (await story.read({ from: A, offset: 1 })).values,

@@ -1,0 +1,18 @@
+import type { FetchedOne, FetchOnce } from "../../../src/broker/broker-api.ts";
+import type { Incarnation } from "../world/sim-node.ts";
+
+/**
+ * Tells what a fetch of Kafka's kind answers as if a stream had, so that the same invariants judge both
+ * doors. A partition's place in the request is its handle.
+ */
+export function heardOnce(
+  fetch: FetchOnce,
+  incarnation: Incarnation,
+  hear: (fetched: FetchedOne) => void,
+): FetchOnce {
+  void fetch.done.then((results) => {
+    if (!incarnation.alive) return;
+    for (const [handle, result] of results.entries()) hear({ ...result, handle });
+  });
+  return fetch;
+}

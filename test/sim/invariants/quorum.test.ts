@@ -229,6 +229,18 @@ test("R9: a leader that overwrites its own entry", async () => {
   expect(await play(leaderAppendOnly, story(3))).toBeUndefined();
 });
 
+test("R9: what lies behind a hole may go, unless the mark vouches for it", async () => {
+  const story = (lastIndex: number) => async (stage: Stage) => {
+    stage.mark(1, { lastIndex });
+    await stage.hardState(1, { term: 2 });
+    await stage.entries(1, [noOp(1, 2), entry(3, 2, "a")]);
+    await stage.send(1, append(1, 2, 2, [entry(3, 2, "a")]));
+    await stage.entries(1, [entry(3, 2, "b")]);
+  };
+  expect(await play(leaderAppendOnly, story(3))).toMatch(/^R9/);
+  expect(await play(leaderAppendOnly, story(1))).toBeUndefined();
+});
+
 test("R10: a commit without a durable majority, or of an earlier term", async () => {
   const story = (second: RaftEntry, sync: boolean) => async (stage: Stage) => {
     for (const { id } of VOTERS) stage.mark(id, {});

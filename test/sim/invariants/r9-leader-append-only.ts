@@ -3,7 +3,8 @@
  * own. Source: Ongaro 2014, figure 3.2.
  *
  * A write may raise the term and replace entries at once, so the term is looked at after it. Who
- * has resigned is still bound: nobody else leads the same term.
+ * has resigned is still bound: nobody else leads the same term. A start may drop what lies behind
+ * a damaged entry, if it had not vouched for it.
  */
 import type { Term } from "../../../src/model/ids.ts";
 import type { ObservedRaftLog, StoredEntry } from "../cluster/observed-quorum.ts";
@@ -19,6 +20,8 @@ export function leaderAppendOnly(context: RunContext): Invariant {
     },
     onRaftRemoved(log, entry, how) {
       if (how !== "truncated" || leaders.get(entry.term) !== log.node) return;
+      const isStranded = log.termAt(entry.index - 1) === undefined;
+      if (isStranded && entry.index > (log.mark()?.lastIndex ?? 0)) return;
       suspects.push({ log, entry });
     },
     afterEvent() {

@@ -23,16 +23,12 @@ export interface CleanerCall {
   readonly call: { readonly from: Offset } | { readonly rules: CleaningRules };
   /** No rest follows it. */
   readonly isUrgent: boolean;
+  /** Their records lie in shared memory, which is this thread's until it has answered. */
   readonly batches: readonly OpenBatch[];
-  /** Holds the records of all these batches; goes back with the answer, to be used again. */
-  readonly buffer: ArrayBuffer;
 }
 
-export interface CleanerAnswer {
-  /** Refused is a log that is corrupt; any other failure ends the thread. */
-  readonly result: MappedBatches | CleanedBatches | { readonly refusal: string };
-  readonly buffer: ArrayBuffer;
-}
+/** Refused is a log that is corrupt; any other failure ends the thread. */
+export type CleanerAnswer = MappedBatches | CleanedBatches | { readonly refusal: string };
 
 /** Linux has priorities for threads; elsewhere this one has that of all others. */
 function giveWay(): void {
@@ -44,7 +40,7 @@ function giveWay(): void {
   }
 }
 
-function resultOf(cleaner: BatchCleaner, { batches, call }: CleanerCall): CleanerAnswer["result"] {
+function resultOf(cleaner: BatchCleaner, { batches, call }: CleanerCall): CleanerAnswer {
   try {
     return "from" in call ? cleaner.map(batches, call.from) : cleaner.clean(batches, call.rules);
   } catch (thrown) {
@@ -54,12 +50,11 @@ function resultOf(cleaner: BatchCleaner, { batches, call }: CleanerCall): Cleane
 }
 
 /** What is handed over instead of copied. */
-function buffersOf({ buffer, result }: CleanerAnswer): ArrayBuffer[] {
+function buffersOf(result: CleanerAnswer): ArrayBuffer[] {
   const cleaned = "batches" in result ? result.batches : [];
-  const buffers = cleaned.flatMap((batch) =>
+  return cleaned.flatMap((batch) =>
     typeof batch === "string" ? [] : [batch.bytes.buffer as ArrayBuffer],
   );
-  return [buffer, ...buffers];
 }
 
 const OBSERVE_MS = 100;
@@ -104,7 +99,7 @@ const port = parentPort as MessagePort;
 const cleaner = new BatchCleaner(workerData as OffsetMapOptions);
 port.on("message", (call: CleanerCall) => {
   const beganMs = performance.now();
-  const answer: CleanerAnswer = { result: resultOf(cleaner, call), buffer: call.buffer };
+  const answer = resultOf(cleaner, call);
   const bytes = call.batches.reduce((sum, { section }) => sum + section.length, 0);
   if (!call.isUrgent) rests.after(bytes, beganMs);
   port.postMessage(answer, buffersOf(answer));

@@ -29,16 +29,18 @@ interface Waiting {
 class CleanerThread implements BackgroundCleaner {
   readonly #worker: Worker;
   readonly #isUrgent: () => boolean;
-  /** Fresh memory costs as much as what is copied into it. */
-  #buffer = new ArrayBuffer(0);
+  /**
+   * Used again, for fresh memory costs as much as what is copied into it. Shared, not transferred: at the
+   * first buffer that is detached V8 throws away all compiled code that touches bytes, which is the whole
+   * path of a record, and a busy broker takes ten seconds to compile it again.
+   */
+  #buffer = new SharedArrayBuffer(0);
   #waiting: Waiting | undefined;
   #closed: OttlaError | undefined;
 
   constructor(options: OffsetMapOptions, signal: AbortSignal, isUrgent: () => boolean) {
     this.#isUrgent = isUrgent;
     this.#worker = new Worker(THREAD_FILE, { name: "log-cleaner", workerData: options });
-    // A process that has nothing else to do need not wait for it.
-    this.#worker.unref();
     this.#worker.on("message", (answer: CleanerAnswer) => this.#onAnswer(answer));
     this.#worker.on("error", (error: unknown) => this.#onEnded(error));
     this.#worker.on("exit", (code) => this.#onEnded(`exit code ${code}`));
@@ -65,17 +67,16 @@ class CleanerThread implements BackgroundCleaner {
     if (this.#closed !== undefined) return Promise.reject(this.#closed);
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
-      const copies = this.#copied(batches);
       const isUrgent = this.#isUrgent();
-      const message: CleanerCall = { call, isUrgent, batches: copies, buffer: this.#buffer };
-      this.#worker.postMessage(message, [this.#buffer]);
+      const message: CleanerCall = { call, isUrgent, batches: this.#copied(batches) };
+      this.#worker.postMessage(message);
     });
   }
 
-  /** What a view shares its memory with would be handed over with it. */
+  /** What a view shares its memory with would be copied with it. */
   #copied(batches: readonly OpenBatch[]): readonly OpenBatch[] {
     const size = batches.reduce((sum, { section }) => sum + section.length, 0);
-    if (this.#buffer.byteLength < size) this.#buffer = new ArrayBuffer(size);
+    if (this.#buffer.byteLength < size) this.#buffer = new SharedArrayBuffer(2 * size);
     const bytes = new Uint8Array(this.#buffer);
     let end = 0;
     return batches.map(({ header, section }) => {
@@ -86,10 +87,9 @@ class CleanerThread implements BackgroundCleaner {
     });
   }
 
-  #onAnswer({ buffer, result }: CleanerAnswer): void {
+  #onAnswer(result: CleanerAnswer): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
-    this.#buffer = buffer;
     if ("refusal" in result) waiting?.reject(new OttlaError("CORRUPT_MESSAGE", result.refusal));
     else waiting?.resolve(result);
   }

@@ -27,6 +27,13 @@ test("40 seeds hold", async () => {
   expect(faultsCount).toBeGreaterThan(300);
 });
 
+test.each([2_879_769_731])(
+  "seed %i, which once failed in its second minute, holds",
+  async (seed) => {
+    expect((await runSimulation({ seed, startBroker, faultsMs: 112_000 })).failure).toBeUndefined();
+  },
+);
+
 // See LEDGER.md. As the code changes a seed may take another course, and show less.
 test.each([1_200_029, 1_403_882, 1_404_177, 1_506_744, 2_869_771_534])(
   "seed %i, which once failed, holds",

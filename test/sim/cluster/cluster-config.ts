@@ -6,6 +6,7 @@ import { parseBrokerConfig } from "../../../src/model/parse-broker-config.ts";
 export const INTERNAL_PORT = 9_392;
 const GRPC_PORT = 9_192;
 export const KAFKA_PORT = 9_092;
+export const SESSION_TIMEOUT_MS = 2_000;
 export const LOG_DIR = "/data";
 
 export interface ClusterShape {
@@ -133,7 +134,7 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
     interBrokerListenerName: "INTERNAL",
     voters,
     heartbeatIntervalMs: 250,
-    sessionTimeoutMs: 2_000,
+    sessionTimeoutMs: SESSION_TIMEOUT_MS,
     sessionReconnectMs: 300,
     // Clocks jump here as they like, and brokers start with any: nothing may depend on what they show.
     clockOffsetMaxMs: 0,

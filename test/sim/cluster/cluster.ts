@@ -6,6 +6,7 @@ import { AssertionError } from "../../../src/base/assert.ts";
 import type { DoorApi } from "../../../src/broker/broker-api.ts";
 import type { MetadataImage } from "../../../src/metadata/image.ts";
 import type { BrokerConfig } from "../../../src/model/broker-config.ts";
+import { toOttlaError } from "../../../src/model/errors.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
 import type { MetadataLogStatus } from "../../../src/runtime/metadata-log.ts";
 import { parseDirectoryName } from "../../../src/storage/replica-names.ts";
@@ -17,7 +18,13 @@ import { SimNetwork } from "../world/sim-network.ts";
 import { type Incarnation, type LogLine, SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type World } from "../world/world.ts";
-import { brokerConfig, brokerName, type ClusterShape, LOG_DIR } from "./cluster-config.ts";
+import {
+  brokerConfig,
+  brokerName,
+  type ClusterShape,
+  LOG_DIR,
+  SESSION_TIMEOUT_MS,
+} from "./cluster-config.ts";
 import { type HookArguments, Observation } from "./observation.ts";
 import { observedApi } from "./observed-api.ts";
 import { ObservedLogs } from "./observed-logs.ts";
@@ -363,12 +370,23 @@ export class Cluster implements RunContext {
       const why = cause === undefined ? "" : ` (${describe(cause)})`;
       this.world.note(`broker ${id} ended itself: ${reason}${why}`);
       // A disk that fails may end it, and excuses no state that the program held to be impossible.
-      if (node.disk.faultsCount === 0 || isAssertion(cause)) {
+      const isExcused = node.disk.faultsCount > 0 || this.#isTakenForItsTwin(cause);
+      if (!isExcused || isAssertion(cause)) {
         this.fail("a broker does not end itself", reason + why);
       }
       this.#restartLater(broker);
     };
     return broker;
+  }
+
+  /** A controller whose clock stands still cannot see the session of a former life run out. */
+  #isTakenForItsTwin(cause: unknown): boolean {
+    if (toOttlaError(cause).code !== "DUPLICATE_BROKER_REGISTRATION") return false;
+    return this.brokers.some(
+      ({ node }) =>
+        this.quorumOf(node.name)?.role === "leader" &&
+        node.clock.stoodStillWithin(SESSION_TIMEOUT_MS),
+    );
   }
 
   #openDoor(

@@ -22,6 +22,8 @@ export class MachineClock {
   #sinceMs = 0;
   #driftPpm = 0;
   #frozenUntilMs = 0;
+  /** As `#frozenUntilMs`, but remembered after a healing. */
+  #stoodUntilMs = Number.NEGATIVE_INFINITY;
   #offsetAtNextStartMs: number | undefined;
 
   constructor(world: World) {
@@ -46,6 +48,12 @@ export class MachineClock {
   freeze(durationMs: number): void {
     this.#settle();
     this.#frozenUntilMs = Math.max(this.#frozenUntilMs, this.#world.nowMs + durationMs);
+    this.#stoodUntilMs = this.#frozenUntilMs;
+  }
+
+  /** At any time within the last so many true milliseconds. */
+  stoodStillWithin(durationMs: number): boolean {
+    return this.#stoodUntilMs > this.#world.nowMs - durationMs;
   }
 
   /** The next process on the machine finds the wall clock there: NTP has set it meanwhile. */

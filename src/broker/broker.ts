@@ -207,13 +207,13 @@ export class Broker implements DoorApi {
 
   fetchOnce(ones: readonly FetchOne[], options: FetchOnceOptions): FetchOnce {
     const fetch = new OneFetch(this.#ports, ones, {
-      ...options,
-      // Not while leaders move away: without a wait every consumer would ask again and again.
-      maxWaitMs: this.#stopped ? 0 : options.maxWaitMs,
       partitions: this.#partitions,
       traffic: this.#traffic,
       selector: this.#selector,
       onSettled: (settled) => this.#onceFetches.delete(settled),
+      ...options,
+      // Not while leaders move away: without a wait every consumer would ask again and again.
+      maxWaitMs: this.#stopped ? 0 : options.maxWaitMs,
     });
     if (!fetch.settled) this.#onceFetches.add(fetch);
     return fetch;

@@ -255,10 +255,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       const isRead = state?.position !== undefined && offset <= state.position;
       const leaderEpoch = isRead ? state.consumedEpoch : NONE;
       const topicId = state?.topicId ?? "";
-      return { state, topic, topicId, partition, offset, leaderEpoch, metadata };
+      return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };
     });
-    await group.commit(commits.map(({ state: _, ...commit }) => commit));
-    for (const { state, ...commit } of commits) {
+    await group.commit(commits.map(({ commit }) => commit));
+    for (const { state, commit } of commits) {
       if (state !== undefined) this.#hands.committed(state, commit);
     }
   }

@@ -54,10 +54,10 @@ function fetchedData(fetched: FetchedPartition): FetchedData {
   const { batches, error, handle, highWatermark, logStartOffset } = fetched;
   const common = { handle, highWatermark, logStartOffset, batches };
   if (error === null) {
-    return { ...common, error: undefined, sentOnTo: fetched.preferredReadReplica ?? undefined };
+    return { error: undefined, sentOnTo: fetched.preferredReadReplica ?? undefined, ...common };
   }
   const code = isErrorCode(error.code) ? error.code : "UNKNOWN_SERVER_ERROR";
   const failure = { code, message: error.message };
   const divergedAt = fetched.divergedAt ?? undefined;
-  return { ...common, error: failure, divergedAt };
+  return { error: failure, divergedAt, ...common };
 }

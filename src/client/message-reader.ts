@@ -200,7 +200,7 @@ export class MessageReader<Key, Value> {
           this.#options.deserializers,
         );
         if (decoded.messages.length === 0) finish(lane, ready);
-        else lane.current = { ...decoded, ready, index: 0 };
+        else lane.current = { ready, index: 0, ...decoded };
       } catch (thrown) {
         core.failBatch(ready, placed(ready, toOttlaError(thrown)));
       }

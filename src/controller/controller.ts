@@ -585,7 +585,7 @@ export class Controller implements LeadershipListener {
     const status = { type: "status", leaderId: this.#leaderId, term: this.#term, wallMs } as const;
     if (active === undefined) {
       const nothing = { fenced: false, registered: false, mayShutDown: false };
-      stream.send({ ...status, active: false, ...nothing });
+      stream.send({ active: false, ...nothing, ...status });
       return;
     }
     const broker = this.#loader.image.brokers.get(heartbeat.brokerId);
@@ -597,6 +597,6 @@ export class Controller implements LeadershipListener {
       (fenced ||
         (broker.inControlledShutdown && !hasLeadersToMove(active.image, heartbeat.brokerId)));
     const mayShutDown = heartbeat.wantShutdown && stopped;
-    stream.send({ ...status, active: true, registered, fenced, mayShutDown });
+    stream.send({ active: true, registered, fenced, mayShutDown, ...status });
   }
 }

@@ -74,12 +74,12 @@ export function decodeRequestHeader(frame: Uint8Array): Decoded<RequestHeader> {
     const api = apiOfKey(apiKey);
     const known = { apiKey, apiVersion, correlationId, api };
     if (api === undefined || !hasVersion(api, apiVersion)) {
-      return { ...known, supported: false, clientId: null, bodyAt: reader.position };
+      return { supported: false, clientId: null, bodyAt: reader.position, ...known };
     }
     // The client id keeps its old form in flexible headers, so that a broker can read it from any.
     const clientId = reader.nullableString();
     if (isFlexible(api, apiVersion)) reader.skipTags();
-    return { ...known, supported: true, clientId, bodyAt: reader.position };
+    return { supported: true, clientId, bodyAt: reader.position, ...known };
   });
 }
 

@@ -57,8 +57,8 @@ export class BatchCleaner {
     let recordsWithoutKeyCount = 0;
     const cleaned = batches.map(({ header, section }): CleanedBatch => {
       const compaction = new BatchCompaction(header, section, {
-        ...rules,
         lastOffsets: this.#lastOffsets,
+        ...rules,
       });
       recordsWithoutKeyCount += compaction.recordsWithoutKeyCount;
       if (compaction.isUnchanged) return "unchanged";

@@ -84,13 +84,13 @@ export function joinMessage(result: JoinGroupResult): ottla.v1.JoinGroupResponse
 
 export function syncFrom(message: ottla.v1.SyncGroupRequest.$Properties): SyncGroup {
   return {
-    ...identity(message),
     protocolType: optional(message.protocolType),
     protocolName: optional(message.protocolName),
     assignments: (message.assignments ?? []).map(({ memberId, assignment }) => ({
       memberId: memberId ?? "",
       assignment: copy(assignment),
     })),
+    ...identity(message),
   };
 }
 
@@ -126,7 +126,6 @@ export function leaveMessage(result: LeaveGroupResult): ottla.v1.LeaveGroupRespo
 
 export function commitFrom(message: ottla.v1.OffsetCommitRequest.$Properties): OffsetCommit {
   return {
-    ...identity(message),
     offsets: (message.offsets ?? []).map((one) => ({
       topic: one.topic ?? "",
       partition: one.partition ?? 0,
@@ -136,6 +135,7 @@ export function commitFrom(message: ottla.v1.OffsetCommitRequest.$Properties): O
       retentionMs: NONE,
       topicId: optional(one.topicId) ?? undefined,
     })),
+    ...identity(message),
   };
 }
 

@@ -99,10 +99,10 @@ class ProduceStream {
         );
       }
       const produced = this.#broker.produce({
-        ...about,
         batch,
         acks,
         timeoutMs: request.timeoutMs ?? 0,
+        ...about,
       });
       return produced.then((result) => this.#result(about, result));
     } catch (thrown) {
@@ -116,12 +116,12 @@ class ProduceStream {
   ): Result {
     const { baseOffset, logAppendTimeMs, logStartOffset } = result;
     return {
-      ...about,
       error: errorMessage(result.error),
       baseOffset,
       logAppendTimeMs,
       logStartOffset,
       leader: hintMessage(result.leader, this.#broker.image(), this.#listenerName),
+      ...about,
     };
   }
 
@@ -153,5 +153,5 @@ function refused(
   { code, message, field }: OttlaError,
 ): Result {
   const error = errorMessage({ code, message, ...(field === undefined ? {} : { field }) });
-  return { ...about, error, baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE };
+  return { error, baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE, ...about };
 }

@@ -68,7 +68,7 @@ const fetch: DoorHandler<"Fetch"> = async (request, context) => {
     }
     const news = newsOf(session, served);
     const responses = respond(news, request, version);
-    return { ...answer(responses, news, context), sessionId: session.id };
+    return { sessionId: session.id, ...answer(responses, news, context) };
   }
   const created =
     opened.create && targets.length > 0
@@ -76,7 +76,7 @@ const fetch: DoorHandler<"Fetch"> = async (request, context) => {
       : undefined;
   if (created !== undefined) newsOf(created, served);
   const responses = respond(served, request, version);
-  return { ...answer(responses, served, context), sessionId: created?.id ?? 0 };
+  return { sessionId: created?.id ?? 0, ...answer(responses, served, context) };
 };
 
 function targetsOf(topic: Request["topics"][number]): FetchTarget[] {

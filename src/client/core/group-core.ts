@@ -126,7 +126,9 @@ export class GroupCore {
     const commitsWakeAtMs = this.#commits.drain(nowMs);
     const calls = this.#calls.drain(nowMs);
     return {
-      ...calls,
+      sends: calls.sends,
+      drops: calls.drops,
+      lookupWanted: calls.lookupWanted,
       steps: member.steps,
       topics: member.topics,
       wakeAtMs: Math.min(calls.wakeAtMs, member.wakeAtMs, commitsWakeAtMs),

@@ -96,13 +96,13 @@ export class SessionCalls {
   send(body: GroupCallBody, options: CallOptions): number {
     const id = this.#nextId++;
     this.#calls.set(id, {
-      ...options,
       id,
       body,
       sentMs: undefined,
       retryAtMs: 0,
       failingSinceMs: undefined,
       lastError: undefined,
+      ...options,
     });
     return id;
   }
@@ -227,7 +227,7 @@ export class SessionCalls {
         }
         call.sentMs = nowMs;
         wakeAtMs = Math.min(wakeAtMs, nowMs + Math.min(call.patienceMs, this.#options.stallMs));
-        calls.push({ ...call.body, correlationId: call.id });
+        calls.push({ correlationId: call.id, ...call.body });
       }
       if (calls.length > 0) sends.push({ brokerId: this.#coordinator.brokerId, calls });
     }

@@ -85,7 +85,7 @@ export function tappedBroker(api: DoorApi, tap: Tap): DoorApi {
     },
     fetchOnce: (ones, options) => {
       const keys = new Map<number, Started>();
-      for (const [handle, one] of ones.entries()) noteStart(api, keys, { ...one, handle });
+      for (const [handle, one] of ones.entries()) noteStart(api, keys, { handle, ...one });
       const fetch = api.fetchOnce(ones, options);
       return heardOnce(fetch, tap.incarnation, (one) => tellServed(api, tap, keys, one));
     },

@@ -12,7 +12,7 @@ export function heardOnce(
 ): FetchOnce {
   void fetch.done.then((results) => {
     if (!incarnation.alive) return;
-    for (const [handle, result] of results.entries()) hear({ ...result, handle });
+    for (const [handle, result] of results.entries()) hear({ handle, ...result });
   });
   return fetch;
 }

@@ -88,7 +88,7 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
       if (fetching === undefined) continue;
       const { key, start } = fetching;
       const { highWatermark } = fetched;
-      const shown = { ...from, key, leaderEpoch: start.leaderEpoch, highWatermark };
+      const shown = { key, leaderEpoch: start.leaderEpoch, highWatermark, ...from };
       for (const invariant of watermarks) invariant.onHighWatermark?.(shown);
       for (const invariant of frames) invariant.onFrame?.({ from, fetching, fetched });
     }

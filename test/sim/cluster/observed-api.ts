@@ -85,7 +85,7 @@ export function observedApi(api: DoorApi, incarnation: Incarnation, told: Told):
       return observedSession(session, (start) => started.set(start.handle, startedOf(start)));
     },
     fetchOnce: (ones, options) => {
-      const started = new Map(ones.map((one, handle) => [handle, startedOf({ ...one, handle })]));
+      const started = new Map(ones.map((one, handle) => [handle, startedOf({ handle, ...one })]));
       const fetch = api.fetchOnce(ones, options);
       return heardOnce(fetch, incarnation, (one) => tellFetched(told, started, one));
     },

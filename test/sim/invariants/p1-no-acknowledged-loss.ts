@@ -47,7 +47,7 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       // A retry of what has been deleted since: its leader does not know the epoch of it any more.
       if (own !== undefined && baseOffset < logStart(context, node, key)) return;
       const leaderEpoch = own?.at(baseOffset)?.leaderEpoch ?? -1;
-      const ack: Held = { ...acknowledgement, leaderEpoch };
+      const ack: Held = { leaderEpoch, ...acknowledgement };
       const batches = acknowledged.get(ack.key) ?? new Map<Offset, Held>();
       acknowledged.set(ack.key, batches);
       const known = batches.get(ack.baseOffset);

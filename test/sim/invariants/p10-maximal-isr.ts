@@ -92,7 +92,8 @@ export function maximalIsr(context: RunContext): Invariant {
           const holder = context.nodeOf(id);
           const held = context.logs.log(holder, key)?.endOffset ?? 0;
           const started = context.states.head(holder, key)?.logStartOffset ?? 0;
-          const told = isOvertaken ? (reports.get(`${id} ${key} ${leaderEpoch}`) ?? 0) : 0;
+          const mayBeGone = isOvertaken || !newest.replicas.includes(id);
+          const told = mayBeGone ? (reports.get(`${id} ${key} ${leaderEpoch}`) ?? 0) : 0;
           if (context.wasWiped(holder) || Math.max(held, started, told) >= highWatermark) continue;
           context.fail(
             "P10 the high watermark waits for the maximal ISR",

@@ -16,6 +16,7 @@ import { PACKAGE_ROOT } from "./package-root.ts";
 
 /** Always the built code: Node 20 cannot run the sources. */
 const THREAD_FILE = join(PACKAGE_ROOT, "dist", "adapters", "cleaner-thread.js");
+const WORD_BYTES = 8;
 
 export const cleanerThreads: BatchCleaners = {
   open: (options, signal, isUrgent) => new CleanerThread(options, signal, isUrgent),
@@ -75,13 +76,14 @@ class CleanerThread implements BackgroundCleaner {
 
   /** What a view shares its memory with would be copied with it. */
   #copied(batches: readonly OpenBatch[]): readonly OpenBatch[] {
-    const size = batches.reduce((sum, { section }) => sum + section.length, 0);
+    const size = batches.reduce((sum, { section }) => sum + section.length + WORD_BYTES, 0);
     if (this.#buffer.byteLength < size) this.#buffer = new SharedArrayBuffer(2 * size);
     const bytes = new Uint8Array(this.#buffer);
     let end = 0;
     return batches.map(({ header, section }) => {
-      const from = end;
-      end += section.length;
+      // Into shared memory V8 copies byte by byte, seven times as slowly, unless both lie alike in a word.
+      const from = end + ((section.byteOffset - end) & (WORD_BYTES - 1));
+      end = from + section.length;
       bytes.set(section, from);
       return { header, section: bytes.subarray(from, end) };
     });

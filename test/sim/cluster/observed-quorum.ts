@@ -41,6 +41,8 @@ export interface StoredEntry {
 export interface CommittedEntry extends StoredEntry {
   /** Who applied it first. */
   readonly node: string;
+  /** The term of that node then: a leader commits entries of earlier terms too. */
+  readonly committedInTerm: Term;
 }
 
 export interface StoredSnapshot {
@@ -191,14 +193,14 @@ export class ObservedQuorum {
   }
 
   /** What the node has applied and nobody had before it; in order. */
-  takeApplied(node: string, { appliedIndex }: MetadataLogStatus): readonly CommittedEntry[] {
+  takeApplied(node: string, { appliedIndex, term }: MetadataLogStatus): readonly CommittedEntry[] {
     const log = this.log(node);
     const fresh: CommittedEntry[] = [];
     for (let index = this.committed.length + 1; index <= appliedIndex; index++) {
       const entry = log.entries.get(index);
       // It came with a snapshot; somebody has it in its log, and will be seen to.
       if (entry === undefined) break;
-      const committed = { ...entry, node };
+      const committed = { node, committedInTerm: term, ...entry };
       this.committed.push(committed);
       fresh.push(committed);
     }

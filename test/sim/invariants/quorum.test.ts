@@ -217,6 +217,17 @@ test("R8: a leader without what is committed", async () => {
   expect(await play(leaderCompleteness, story([noOp(1, 1), entry(2, 1)]))).toBeUndefined();
 });
 
+test("R8: a leader need not have what a later term has committed", async () => {
+  const story = (term: number) => async (stage: Stage) => {
+    await stage.entries(1, [noOp(1, 1), entry(2, 1)]);
+    await stage.status(1, { term, commitIndex: 2, appliedIndex: 2, lastIndex: 2 });
+    await stage.entries(2, [noOp(1, 1)]);
+    await stage.send(2, append(2, 3, 3));
+  };
+  expect(await play(leaderCompleteness, story(2))).toMatch(/^R8/);
+  expect(await play(leaderCompleteness, story(4))).toBeUndefined();
+});
+
 test("R9: a leader that overwrites its own entry", async () => {
   const story = (term: number) => async (stage: Stage) => {
     await stage.hardState(1, { term: 2 });

@@ -3,7 +3,8 @@
  * earlier terms. Source: Ongaro 2014, figure 3.2 and section 3.6.3.
  *
  * A leader's own vote counts once it is durable, and with it everything that its log held then: so
- * its disk is what is looked at.
+ * its disk is what is looked at. It may count its votes when a later term has begun, and committed entries
+ * of an earlier one: those it need not have.
  */
 import type { Term } from "../../../src/model/ids.ts";
 import type { Invariant, RunContext } from "../cluster/run-context.ts";
@@ -19,7 +20,7 @@ export function leaderCompleteness(context: RunContext): Invariant {
       const covered = Math.max(log.base.index, log.snapshotIndex);
       for (let index = covered + 1; index <= quorum.committedIndex; index++) {
         const committed = quorum.committedAt(index);
-        if (committed === undefined || committed.term >= message.term) continue;
+        if (committed === undefined || committed.committedInTerm >= message.term) continue;
         const found = log.entries.get(index);
         if (found?.term === committed.term && found.hash === committed.hash) continue;
         context.fail(

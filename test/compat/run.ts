@@ -10,10 +10,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { Admin } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { Checks } from "../proof/checks.ts";
+import { scriptCommand } from "../support/script-command.ts";
 import type { ClientFacts } from "./client.ts";
 import { debianPython, pipPython } from "./confluent-kafka.ts";
 import { franzGo } from "./franz-go.ts";
@@ -90,9 +90,11 @@ async function main(clients: readonly ClientFacts[], directory: string): Promise
   for (const line of notRun) say(line);
 }
 
-const { values } = parseArgs({
-  options: { client: { type: "string", multiple: true }, report: { type: "string" } },
-});
+const values = scriptCommand("compat")
+  .option("--client <name...>", "only these")
+  .option("--report <file>", "write the counts and failures there, as JSON")
+  .parse()
+  .opts<{ client?: string[]; report?: string }>();
 const directory = mkdtempSync(join(tmpdir(), "ottla-compat-"));
 process.once("exit", () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });

@@ -12,8 +12,9 @@
  */
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { parseArgs, promisify } from "node:util";
+import { promisify } from "node:util";
 import { startCluster } from "../../src/testing/index.ts";
+import { scriptCommand } from "../support/script-command.ts";
 import { REASONS } from "./reasons.ts";
 import { clusterScript } from "./script/cluster.ts";
 import { configsScript } from "./script/configs.ts";
@@ -47,15 +48,14 @@ const DOCUMENT = "test/differential/DIFFERENCES.md";
 const run = promisify(execFile);
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
-    options: {
-      kafka: { type: "string" },
-      ottla: { type: "string" },
-      only: { type: "string" },
-      update: { type: "boolean", default: false },
-      required: { type: "boolean", default: false },
-    },
-  });
+  const values = scriptCommand("differential")
+    .option("--kafka <host:port>", "a fresh Kafka; default: one that KAFKA_PEER starts")
+    .option("--ottla <host:port>", "a fresh Ottla; default: one is started")
+    .option("--only <names>", "these scripts, separated by commas")
+    .option("--update", "write DIFFERENCES.md", false)
+    .option("--required", "fail where there is no Kafka", false)
+    .parse()
+    .opts<{ kafka?: string; ottla?: string; only?: string; update: boolean; required: boolean }>();
   const names = values.only?.split(",") ?? Object.keys(SCRIPTS);
   const wrong = names.filter((name) => SCRIPTS[name] === undefined);
   if (wrong.length > 0) {

@@ -11,7 +11,7 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs, promisify } from "node:util";
+import { promisify } from "node:util";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { Checks } from "../proof/checks.ts";
 import { eventually } from "../support/eventually.ts";
@@ -21,6 +21,7 @@ import {
   readAlerts,
 } from "../support/monitoring-files.ts";
 import { parsePromql } from "../support/promql.ts";
+import { scriptCommand } from "../support/script-command.ts";
 import { LightLoad, TOPICS } from "./light-load.ts";
 import type { PrometheusApi } from "./prometheus-api.ts";
 import { findPrometheus, type PrometheusBinaries } from "./prometheus-binaries.ts";
@@ -45,9 +46,11 @@ const checks = new Checks();
 const began = performance.now();
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
-    options: { required: { type: "boolean", default: false }, report: { type: "string" } },
-  });
+  const values = scriptCommand("monitoring")
+    .option("--required", "fail where there is no Prometheus", false)
+    .option("--report <file>", "write the counts and failures there, as JSON")
+    .parse()
+    .opts<{ required: boolean; report?: string }>();
   const directory = mkdtempSync(join(tmpdir(), "ottla-monitoring-"));
   try {
     const binaries = await findPrometheus(directory);

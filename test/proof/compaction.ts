@@ -6,14 +6,16 @@
  *
  *     npm run proof:compaction [-- --records N]
  */
-import { parseArgs } from "node:util";
+
 import { levelStores } from "../../src/adapters/level-stores.ts";
 import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
 import { systemClock } from "../../src/adapters/system-clock.ts";
+import { integer } from "../../src/cli/arguments.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { PendingOperations } from "../../src/storage/pending-operations.ts";
 import { ReplicaStates } from "../../src/storage/replica-states.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { scriptCommand } from "../support/script-command.ts";
 import { Checks } from "./checks.ts";
 import { sleep } from "./load.ts";
 import { compareReplicas } from "./replicas.ts";
@@ -26,8 +28,11 @@ const IN_FLIGHT_COUNT = 20_000;
 const WAIT_MS = 600_000;
 const QUIET_MS = 5_000;
 
-const { values } = parseArgs({ options: { records: { type: "string", default: "10000000" } } });
-const recordsCount = Number(values.records);
+const values = scriptCommand("proof:compaction")
+  .option("--records <n>", "how many are written", integer(1, 1_000_000_000), 10_000_000)
+  .parse()
+  .opts<{ records: number }>();
+const recordsCount = values.records;
 const checks = new Checks();
 const began = performance.now();
 

@@ -7,9 +7,9 @@
  *     npm run proof [-- --report FILE]
  */
 import { writeFileSync } from "node:fs";
-import { parseArgs } from "node:util";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { scriptCommand } from "../support/script-command.ts";
 import { Checks } from "./checks.ts";
 import { fullDisk } from "./full-disk.ts";
 import { Ledger } from "./ledger.ts";
@@ -32,6 +32,10 @@ const PATIENCE = { maxBlockMs: WAIT_MS, deliveryTimeoutMs: WAIT_MS };
 const TOTAL_KILLS = 3;
 const TOTAL_KILL_LOAD_MS = 4_000;
 
+const values = scriptCommand("proof")
+  .option("--report <file>", "write the counts and failures there, as JSON")
+  .parse()
+  .opts<{ report?: string }>();
 const checks = new Checks();
 const began = performance.now();
 
@@ -236,7 +240,6 @@ try {
   );
 }
 say(`took ${seconds(performance.now() - began)}`);
-const { values } = parseArgs({ options: { report: { type: "string" } } });
 if (values.report !== undefined) {
   writeFileSync(
     values.report,

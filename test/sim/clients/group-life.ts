@@ -36,6 +36,7 @@ export async function consumeInGroup(
   shared: ClientShared,
   { plan, index, ledger }: Membership,
   life: ClientLife,
+  isAwaited = (): boolean => false,
 ): Promise<void> {
   const { prng } = life;
   const member = new HistoryMember(shared, life, { plan, index, ledger });
@@ -52,7 +53,9 @@ export async function consumeInGroup(
     }
     if (prng.chance(1, 4)) await member.commit();
     if (prng.chance(1, 30)) await member.consumer.committed().catch(member.expect);
-    if (prng.chance(1, plan.slowOneIn)) await life.sleep(prng.between(10, plan.slowMs));
+    // A slow member takes less than is written: what piles up in a long run says nothing of liveness.
+    if (prng.chance(1, plan.slowOneIn) && !isAwaited())
+      await life.sleep(prng.between(10, plan.slowMs));
   }
   await member.consumer.close({ timeoutMs: 5_000 }).catch(member.expect);
 }

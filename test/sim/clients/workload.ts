@@ -50,6 +50,7 @@ export class Workload {
   readonly #plan: WorkloadPlan;
   readonly #shared: ClientShared;
   readonly #faults: Prng;
+  #draining = false;
   #disturbing = false;
   #created = false;
   #finallyRead = false;
@@ -93,7 +94,9 @@ export class Workload {
       Array.from({ length: each.membersCount }, (_, index) => {
         const membership = { plan: each, index, ledger };
         const name = `${each.groupId}-member-${index + 1}`;
-        const machine = this.#machine(name, (life) => consumeInGroup(shared, membership, life));
+        const machine = this.#machine(name, (life) =>
+          consumeInGroup(shared, membership, life, () => this.#draining),
+        );
         return { plan: each, machine };
       }),
     );
@@ -207,7 +210,9 @@ export class Workload {
     const begun = this.#plan.groups.map(({ groupId: group }) =>
       this.history.write({ p: DRAINER, type: "invoke", f, group, keys }),
     );
+    this.#draining = true;
     return () => {
+      this.#draining = false;
       for (const of of begun) this.history.write({ p: DRAINER, type: "ok", f, of });
     };
   }

@@ -536,11 +536,14 @@ export class LevelLogs implements Logs {
     mode: LoadMode,
     isRebuildable: () => boolean,
   ): ReturnType<typeof loadLog> {
+    const { states } = slot.directory;
     try {
       const result = await loadLog(this.#context(slot), mode);
       slot.failedVerificationsCount = 0;
       return result;
     } catch (error) {
+      // That says nothing of this log, and would be held against every log of the directory.
+      if (states.failure !== undefined) throw error;
       const { code, message } = toOttlaError(error);
       if (code === "KAFKA_STORAGE_ERROR") slot.failedVerificationsCount++;
       const often = slot.failedVerificationsCount >= FAILED_VERIFICATIONS_COUNT;
@@ -570,6 +573,13 @@ export class LevelLogs implements Logs {
       throw new OttlaError("KAFKA_STORAGE_ERROR", message);
     }
     await this.#closeSegments(path);
+    // Its head outlives the log if the states fail below, and a start looks at no log that is called clean.
+    const { head } = directory.states.get(key);
+    if (head !== undefined && head.cleanEnd !== null) {
+      await directory.states.commit([
+        { type: "head", replica: key, head: { ...head, cleanEnd: null } },
+      ]);
+    }
     // Moved aside by an attempt that failed after it.
     await files.makeDirectory(path);
     const aside = this.#quarantine.placeFor(path);

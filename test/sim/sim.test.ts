@@ -27,7 +27,7 @@ test("40 seeds hold", async () => {
   expect(faultsCount).toBeGreaterThan(300);
 });
 
-test.each([2_879_769_731, 2_879_769_769, 2_881_904_906])(
+test.each([2_879_769_731, 2_879_769_769, 2_882_753_305, 2_881_904_906])(
   "seed %i, which once failed in its second minute, holds",
   async (seed) => {
     expect((await runSimulation({ seed, startBroker, faultsMs: 112_000 })).failure).toBeUndefined();

@@ -491,6 +491,52 @@ describe("storage errors", () => {
     expect(after.logs.lostReplicas).toEqual(LOST);
   });
 
+  test("a sound log is not set aside because the states of its directory cannot be written", async () => {
+    const { disk } = memory.node;
+    const { logs, log } = await start();
+    appendRecords(log, 10);
+    await log.flush();
+    disk.arm("sync-error", {
+      path: "/data/broker",
+      times: Number.POSITIVE_INFINITY,
+      visible: false,
+    });
+    log.saveHighWatermark(10);
+    await memory.ports.timers.sleep(MARKED_MS);
+    for (let tries = 0; tries < 5; tries++) {
+      await expect(logs.open(REPLICA, TOPIC_CONFIG, () => true)).rejects.toThrow("sync failed");
+    }
+    disk.disarm();
+    expect(quarantined()).toEqual([]);
+    expect(await readAll(await logs.open(REPLICA, TOPIC_CONFIG))).toHaveLength(10);
+  });
+
+  test.each([1, 2])(
+    "a log closed in order is set aside, the states fail from write %i on: a start knows if it is gone",
+    async (nth) => {
+      const { disk } = memory.node;
+      const before = await start();
+      appendRecords(before.log, 10);
+      await before.logs.close({ cleanShutdownEpoch: 3 });
+      memory.restart();
+      flip(0, 3);
+      const { logs, log } = await start();
+      await expect(log.read(3, END)).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
+      const times = Number.POSITIVE_INFINITY;
+      disk.arm("write-error", { path: "/data/broker", nth, times, visible: false });
+      for (let tries = 0; tries < 2; tries++) {
+        await expect(logs.open(REPLICA, TOPIC_CONFIG, () => true)).rejects.toThrow();
+      }
+      // As far as a further attempt has come at the crash.
+      await memory.ports.files.makeDirectory(PATH);
+      disk.disarm();
+      memory.restart();
+      const after = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+      await after.recover();
+      expect(after.lostReplicas).toEqual(quarantined().length > 0 ? LOST : []);
+    },
+  );
+
   test("a log that could neither be read nor set aside is read again once the disk lets it", async () => {
     const { disk } = memory.node;
     const { logs: before, log } = await start();

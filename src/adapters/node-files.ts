@@ -70,6 +70,14 @@ class NodeFiles implements Files {
     }
   }
 
+  async syncDirectory(path: string): Promise<void> {
+    try {
+      await syncDirectory(path);
+    } catch (thrown) {
+      if (!isMissing(thrown)) throw storageError(thrown, `cannot sync ${path}`);
+    }
+  }
+
   async remove(path: string): Promise<void> {
     try {
       await rm(path, { recursive: true, force: true });

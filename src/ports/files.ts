@@ -12,6 +12,11 @@ export interface Files {
   makeDirectory(path: string): Promise<void>;
   /** Durable once settled. */
   rename(from: string, to: string): Promise<void>;
+  /**
+   * Makes the names in a directory durable as they are; nothing happens if it is missing. A process that
+   * died between a change and its sync has left what the next one sees and a loss of power may undo.
+   */
+  syncDirectory(path: string): Promise<void>;
   /** Removes a file or a whole directory; nothing happens if it is missing. */
   remove(path: string): Promise<void>;
   /** Sizes of all files below, in sum; 0 if missing. */

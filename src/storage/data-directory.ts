@@ -86,6 +86,8 @@ export class DataDirectory implements LogDirectory {
     try {
       const meta = await readOrMakeMeta(ports, options);
       await ports.files.makeDirectory(`${path}/logs`);
+      // Marks and replicas that this life finds, it builds on.
+      await Promise.all([path, `${path}/logs`].map((each) => ports.files.syncDirectory(each)));
       const { crc32c } = ports.codecs;
       const marks = await DurableMarks.open({ files: ports.files, crc32c, path: `${path}/marks` });
       if (marks.damaged) {

@@ -158,6 +158,7 @@ class LogLoader {
     if (this.#state.damaged) {
       return { type: "damaged", reason: "what the broker remembers of it fails its CRC" };
     }
+    await this.#secureNames();
     await this.#finishSwap();
     await this.#listSegments();
     const [first] = this.#bases;
@@ -173,6 +174,16 @@ class LogLoader {
       }
     }
     return this.#verify(mode === "whole");
+  }
+
+  /**
+   * A swap, a cut or a roll may have ended between the change of a name and its sync. Its intent is
+   * dropped below because it looks done, and nobody would do it again after a loss of power.
+   */
+  async #secureNames(): Promise<void> {
+    const { head, swap } = this.#state;
+    const { path, ports } = this.#context;
+    if (swap !== undefined || head?.cleanEnd === null) await ports.files.syncDirectory(path);
   }
 
   async #finishSwap(): Promise<void> {

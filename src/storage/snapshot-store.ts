@@ -33,6 +33,8 @@ export class SnapshotStore {
     const store = new SnapshotStore(ports, directory);
     await ports.files.makeDirectory(directory);
     const newest = await store.#readNewest();
+    // The log is cut for it, also if its writer died before it had synced the name.
+    if (newest !== undefined) await ports.files.syncDirectory(directory);
     store.#head = newest?.head;
     return { store, newest };
   }

@@ -45,6 +45,15 @@ export function filesSuite(name: string, make: () => FilesSubject): void {
       expect(await files.read(`${root}/to/sub/file`)).toEqual(utf8("content"));
     });
 
+    test("syncs a directory, and makes none that is missing", async () => {
+      const { files, fresh } = make();
+      const root = await fresh();
+      await files.makeDirectory(`${root}/there`);
+      await files.syncDirectory(`${root}/there`);
+      await files.syncDirectory(`${root}/missing`);
+      expect(await files.list(root)).toEqual(["there"]);
+    });
+
     test("removes files and whole directories, and minds nothing missing", async () => {
       const { files, fresh } = make();
       const root = await fresh();

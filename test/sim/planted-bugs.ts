@@ -64,6 +64,7 @@ function withoutMarks(ports: Ports): Ports {
       replace: (path, content) => files.replace(path, content),
       list: (path) => files.list(path),
       makeDirectory: (path) => files.makeDirectory(path),
+      syncDirectory: (path) => files.syncDirectory(path),
       rename: (from, to) => files.rename(from, to),
       remove: (path) => files.remove(path),
       sizeBytes: (path) => files.sizeBytes(path),

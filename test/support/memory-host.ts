@@ -293,6 +293,7 @@ export function startIncarnation(options: {
           .map((file) => file.slice(path.length + 1))
           .sort((left, right) => (left < right ? -1 : 1)),
       makeDirectory: async () => {},
+      syncDirectory: async () => {},
       rename: (from, to) => write(() => disk.move(from, to)),
       remove: (path) => write(() => disk.remove(path)),
       sizeBytes: async () => 0,

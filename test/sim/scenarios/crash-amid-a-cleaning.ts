@@ -97,7 +97,10 @@ class KeyedWriter {
   async round(): Promise<void> {
     const { clients } = this.#story;
     const sent = Array.from({ length: ROUND_RECORDS }, () => this.send(-1));
-    const isOver = (): boolean => sent.every(({ outcome }) => outcome !== "waiting");
+    // A leader that dies with them in hand answers nothing.
+    const asked = this.#story.broker(this.#story.leader);
+    const isOver = (): boolean =>
+      asked.running === undefined || sent.every(({ outcome }) => outcome !== "waiting");
     await this.#story.until("a round is answered", isOver, 20_000);
     clients.forget();
   }

@@ -385,6 +385,10 @@ export class SimDisk {
     this.#tree.unsynced(() => this.#tree.removeHalf(path, prng));
   }
 
+  syncDirectory(path: string): void {
+    this.#tree.synced(path);
+  }
+
   rename(from: string, to: string): void {
     this.#tree.rename(from, to);
     this.#tree.synced(parentOf(from));

@@ -67,6 +67,11 @@ export class SimFiles implements Files {
     return this.#operation({ latency, label: "rename", path: from, point: "rename", apply });
   }
 
+  syncDirectory(path: string): Promise<void> {
+    const apply = (): void => this.#disk.syncDirectory(path);
+    return this.#operation({ latency: "syncMs", label: "sync directory", path, apply });
+  }
+
   remove(path: string): Promise<void> {
     return this.#operation({
       latency: "writeMs",

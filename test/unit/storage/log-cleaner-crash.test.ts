@@ -85,8 +85,12 @@ async function eventsOfCleaning(): Promise<number> {
   }
 }
 
-async function interrupt(after: number, how: "crash" | "power loss"): Promise<void> {
-  const memory = createMemoryPorts();
+async function interrupt(
+  after: number,
+  how: "crash" | "power loss",
+  { seed = 1, thenPowerLoss = false } = {},
+): Promise<void> {
+  const memory = createMemoryPorts({ seed });
   try {
     await prepare(memory);
     const before = memory.world.eventsCount;
@@ -99,6 +103,10 @@ async function interrupt(after: number, how: "crash" | "power loss"): Promise<vo
         resolve();
       });
     });
+    if (thenPowerLoss) {
+      await start(memory);
+      memory.restart("power loss");
+    }
     const { logs, log } = await start(memory);
     await check(log);
     log.saveHighWatermark(RECORDS_COUNT);
@@ -124,6 +132,17 @@ for (const how of ["crash", "power loss"] as const) {
     for (let after = 1; after <= events + 5; after++) await interrupt(after, how);
   });
 }
+
+// What becomes of a rename that was under way, and then of one that was not synced, is drawn.
+test.each([1, 2, 3, 4, 5, 6])(
+  "nor does a loss of power behind the recovery from such a crash, seed %i",
+  async (seed) => {
+    const events = await eventsOfCleaning();
+    for (let after = 1; after <= events; after++) {
+      await interrupt(after, "crash", { seed, thenPowerLoss: true });
+    }
+  },
+);
 
 test("an offline check in the midst of a swap sees the cleaned segment", async () => {
   const events = await eventsOfCleaning();

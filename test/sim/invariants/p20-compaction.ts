@@ -195,6 +195,8 @@ export function compaction(context: RunContext): Invariant {
       // What a copy lacks was judged when the leader's cleaner took it; of those who held the later
       // record then, some may have lost it since.
       if (isThere && (!own || isCommitted(log.key, offset + 1))) return true;
+      // Or all have deleted it, while the copy was on its way.
+      if (!own && logs.some(({ key, node }) => offset < logStart(context, node, key))) return true;
     }
     return false;
   }

@@ -6,7 +6,9 @@
  * retention nor deletion removes what is not committed. Sources: KIP-101, KIP-107, KIP-405.
  */
 import { isStrict, minIsrOf } from "../../../src/metadata/image-configs.ts";
-import type { Offset } from "../../../src/model/ids.ts";
+import { type Offset, partitionKey } from "../../../src/model/ids.ts";
+import { DELETED_SUFFIX, parseDirectoryName } from "../../../src/storage/replica-names.ts";
+import { LOG_DIR } from "../cluster/cluster-config.ts";
 import {
   type Invariant,
   partitionByKey,
@@ -34,6 +36,17 @@ export function offsetsInOrder(context: RunContext): Invariant {
     return holders.length >= wanted - (wiped ? 1 : 0);
   }
 
+  function hasLeft(node: string, key: string): boolean {
+    return context
+      .diskOf(node)
+      .list(`${LOG_DIR}/logs`)
+      .some((name) => {
+        if (!name.endsWith(DELETED_SUFFIX)) return false;
+        const replica = parseDirectoryName(name.slice(0, -DELETED_SUFFIX.length));
+        return replica !== undefined && partitionKey(replica.topicId, replica.partition) === key;
+      });
+  }
+
   function checkStart(node: string, key: string, told: Offset): void {
     const start = context.states.head(node, key)?.logStartOffset ?? 0;
     if (told <= start) return;
@@ -48,6 +61,8 @@ export function offsetsInOrder(context: RunContext): Invariant {
       // Of a deleted topic, what is remembered goes after the log.
       const isGone = partitionByKey(context.newestImage(), key) === undefined;
       if (restored || isGone || offset <= endOf(node, key)) return;
+      // So it does of a replica that has moved away, and a write may have been under way.
+      if (hasLeft(node, key)) return;
       context.fail(
         "S6 what is remembered is not ahead of the log",
         `${node} saves high watermark ${offset} of ${key}, on its disk are ${endOf(node, key)}`,

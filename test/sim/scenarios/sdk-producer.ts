@@ -25,7 +25,8 @@ export const sdkProducer = scenario(
           () => story.clients.acknowledged.push(value),
           (thrown: unknown) => failed.push(`${value}: ${String(thrown)}`),
         );
-        await story.wait(2);
+        // Batches of one record and of several.
+        if (one % 5 !== 0) await story.wait(2);
       }
     };
     await burst(15);
@@ -48,6 +49,10 @@ export const sdkProducer = scenario(
     story.start(B);
     await story.untilAtRest();
     story.expectEqual("each once, in order", await story.everything(), sent);
+    // A wrong sequence costs a record only by chance; it always costs the producer its identity.
+    const batches = story.log(story.leader)?.batches ?? [];
+    const identities = new Set(batches.map((each) => `${each.producerId}/${each.producerEpoch}`));
+    story.expectEqual("all under one identity", identities.size, 1);
   },
 );
 

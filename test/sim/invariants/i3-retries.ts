@@ -9,7 +9,9 @@ import { readInt64 } from "../../../src/base/bytes.ts";
 import type { ErrorCode } from "../../../src/model/errors.ts";
 import { NONE, type Offset } from "../../../src/model/ids.ts";
 import type { BatchHeader } from "../../../src/record/batch.ts";
-import type { Invariant, RunContext } from "../cluster/run-context.ts";
+import { saysItsProducer } from "../cluster/observed-compaction.ts";
+import type { ObservedBatch } from "../cluster/observed-logs.ts";
+import { type Invariant, logStart, type RunContext } from "../cluster/run-context.ts";
 import { WALL_EPOCH_MS } from "../world/sim-timers.ts";
 
 const REMEMBERED = 5;
@@ -30,9 +32,16 @@ export function retries(context: RunContext): Invariant {
   /** Sequences with which a producer's batches began, by partition and producer epoch. */
   const begun = new Map<string, Set<number>>();
 
+  /** Of what was deleted a cleaner keeps no producer: who copies that has never seen the batch. */
+  function batchesOf(node: string, key: string): readonly ObservedBatch[] {
+    const start = logStart(context, node, key);
+    const batches = context.logs.log(node, key)?.batches ?? [];
+    return batches.filter((batch) => batch.endOffset > start || saysItsProducer(batch));
+  }
+
   /** How many batches of the producer follow this one in the log; undefined: it is not there. */
   function batchesSince(node: string, key: string, header: BatchHeader): number | undefined {
-    const batches = context.logs.log(node, key)?.batches ?? [];
+    const batches = batchesOf(node, key);
     let since = 0;
     for (let at = batches.length - 1; at >= 0; at--) {
       const batch = batches[at];
@@ -44,7 +53,7 @@ export function retries(context: RunContext): Invariant {
   }
 
   function lastOf(node: string, key: string, producerId: number): number | undefined {
-    const batches = context.logs.log(node, key)?.batches ?? [];
+    const batches = batchesOf(node, key);
     const last = batches.findLast((batch) => batch.producerId === producerId);
     return last === undefined ? undefined : readInt64(last.bytes, MAX_TIMESTAMP_AT);
   }

@@ -6,6 +6,7 @@
  * Seen from outside: right after it goes on it calls a broker silent, and then is handed words of that
  * broker which had been sent before it went on.
  */
+import type { ControllerUp } from "../../../src/metadata/session-messages.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Invariant } from "../cluster/run-context.ts";
 
@@ -27,11 +28,16 @@ export function stalledJudge(cluster: Cluster): Invariant {
   network.onSend.push(({ from, to, channel }) => {
     if (channel === "controller") sentMs.set(pair(from.node.name, to), world.nowMs);
   });
-  network.onDeliver.push(({ from, to, channel }) => {
+  network.onDeliver.push(({ from, to, channel, message }) => {
     if (channel !== "controller" || accusations.size === 0) return;
     const key = pair(from, to.node.name);
     const accusation = accusations.get(key);
     if (accusation === undefined) return;
+    // The life that is fenced may be dead, while the next one waits to be registered.
+    const said = message as ControllerUp;
+    if (said.type !== "heartbeat") return;
+    const registered = cluster.newestImage().brokers.get(said.brokerId);
+    if (said.incarnationId !== registered?.incarnationId) return;
     accusations.delete(key);
     const sent = sentMs.get(key) ?? Number.POSITIVE_INFINITY;
     if (world.nowMs - accusation.atMs > AT_ONCE_MS || sent >= accusation.resumedMs) return;

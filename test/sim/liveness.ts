@@ -58,7 +58,7 @@ export class Liveness {
     await this.#come(
       "L1 the metadata quorum has a leader",
       LEADER_ELECTION_TIMEOUTS * this.#electionTimeoutMs,
-      () => this.#isLed(reachable),
+      () => this.#isLed(members, reachable),
     );
     const stop = this.#watchLeaders(members);
     await this.#come("a healed broker is unfenced", UNFENCED_MS, () =>
@@ -72,11 +72,16 @@ export class Liveness {
     stop();
   }
 
-  /** One of them leads the newest term that any of them knows. */
-  #isLed(brokers: readonly SimBroker[]): boolean {
-    const statuses = brokers.map(({ node }) => this.#cluster.quorumOf(node.name));
-    const newest = Math.max(...statuses.map((status) => status?.term ?? 0));
-    return statuses.some((status) => status?.role === "leader" && status.term === newest);
+  /**
+   * One who is reachable leads the newest term that a member knows. A voter whose disk hangs may have a
+   * later one in mind, of which it can tell nobody.
+   */
+  #isLed(members: readonly SimBroker[], reachable: readonly SimBroker[]): boolean {
+    const statusOf = ({ node }: SimBroker) => this.#cluster.quorumOf(node.name);
+    const newest = Math.max(...members.map((member) => statusOf(member)?.term ?? 0));
+    return reachable
+      .map(statusOf)
+      .some((status) => status?.role === "leader" && status.term >= newest);
   }
 
   /** L8: the core alone keeps the bounds, and whoever is cut off from it does not disturb it. */

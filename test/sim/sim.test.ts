@@ -37,7 +37,7 @@ test.each([2_879_769_731, 2_879_769_769, 2_882_753_305, 2_881_904_906])(
 // See LEDGER.md. As the code changes a seed may take another course, and show less.
 test.each([
   1_200_029, 1_403_882, 1_404_177, 1_506_744, 170_004_299, 170_004_880, 2_869_771_534,
-  2_885_050_139, 2_885_467_650, 2_886_368_366,
+  2_885_050_139, 2_885_467_650, 2_886_368_366, 2_887_112_332,
 ])("seed %i, which once failed, holds", async (seed) => {
   expect((await runSimulation({ seed, startBroker })).failure).toBeUndefined();
 });

@@ -10,6 +10,7 @@ import { ottla } from "../gen/internal.js";
 import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
 import { type ErrorCode, isErrorCode, OttlaError } from "../model/errors.ts";
 import type { FetchedPartition, FetchRefusal, ReplicationDown } from "../replica/messages.ts";
+import type { ProducerState } from "../replica/producer-states.ts";
 
 const v1 = ottla.internal.v1;
 
@@ -38,6 +39,7 @@ export function encodeReplicationDown(message: ReplicationDown): OutgoingMessage
     ...each,
     error: each.error ?? null,
     diverging: each.diverging ?? null,
+    producers: each.producers.map((state) => ({ ...state, batches: [...state.batches] })),
   }));
   return encodeMessage(v1.ReplicationDown, new v1.ReplicationDown({ refuse: { partitions } }));
 }
@@ -132,6 +134,21 @@ function refusal(message: ottla.internal.v1.FetchRefusal.$Properties): FetchRefu
       : undefined,
     logStartOffset: message.logStartOffset ?? 0,
     logEndOffset: message.logEndOffset ?? 0,
+    producers: (message.producers ?? []).map(producerState),
+  };
+}
+
+function producerState(message: ottla.internal.v1.ProducerState.$Properties): ProducerState {
+  return {
+    producerId: message.producerId ?? 0,
+    epoch: message.epoch ?? 0,
+    batches: (message.batches ?? []).map((batch) => ({
+      baseSequence: batch.baseSequence ?? 0,
+      lastSequence: batch.lastSequence ?? 0,
+      baseOffset: batch.baseOffset ?? 0,
+      lastOffset: batch.lastOffset ?? 0,
+      timestamp: batch.timestamp ?? 0,
+    })),
   };
 }
 

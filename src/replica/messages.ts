@@ -13,6 +13,7 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../model/ids.ts";
+import type { ProducerState } from "./producer-states.ts";
 
 export interface FetchStart {
   readonly handle: number;
@@ -69,6 +70,8 @@ export interface FetchRefusal {
   /** With OFFSET_OUT_OF_RANGE: where the leader's log starts and ends now. */
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
+  /** For a follower that has to begin anew at `logStartOffset`: `ProducerStates.idleSince` there. */
+  readonly producers: readonly ProducerState[];
 }
 
 export type ReplicationDown =

@@ -164,6 +164,24 @@ export class ProducerStates {
     return [...this.#states.values()];
   }
 
+  /**
+   * What a copy of this log that begins at `offset` cannot learn from batches: the last few of those
+   * who wrote nothing from there on. Why they must be known is said at `expire`.
+   */
+  idleSince(offset: Offset): ProducerState[] {
+    return this.entries()
+      .filter(({ batches }) => batches.every((batch) => batch.lastOffset < offset))
+      .slice(-LIMITS.producersKeptCount);
+  }
+
+  /** The states without what was written from `offset` on, for a log that has nothing left to fold. */
+  asOf(offset: Offset): ProducerState[] {
+    return this.entries().flatMap((state) => {
+      const batches = state.batches.filter((batch) => batch.lastOffset < offset);
+      return batches.length === 0 ? [] : [{ ...state, batches }];
+    });
+  }
+
   /** From a snapshot that is not ahead of the log; batches after it are folded in by `update`. */
   restore(states: readonly ProducerState[]): void {
     this.#states.clear();

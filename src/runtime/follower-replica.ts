@@ -9,6 +9,7 @@ import type { BrokerId, LeaderEpoch, Offset } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
 import { hasValidCrc, lastOffset, splitBatches } from "../record/batch.ts";
 import type { FetchedPartition, FetchRefusal, FetchStart } from "../replica/messages.ts";
+import type { ProducerState } from "../replica/producer-states.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log.ts";
 import type { LeaderListener } from "./leader-replica.ts";
 import type { ReadableReplica } from "./readable-replica.ts";
@@ -34,7 +35,11 @@ export interface FollowerReplicaOptions {
  */
 export type LogChange =
   | { readonly action: "cut"; readonly offset: Offset }
-  | { readonly action: "reset"; readonly offset: Offset }
+  | {
+      readonly action: "reset";
+      readonly offset: Offset;
+      readonly producers: readonly ProducerState[];
+    }
   | { readonly action: "wait" };
 
 export class FollowerReplica implements ReadableReplica {
@@ -119,7 +124,8 @@ export class FollowerReplica implements ReadableReplica {
       lastOffset(first.header) >= log.logEndOffset &&
       log.logStartOffset === log.logEndOffset
     ) {
-      return { action: "reset", offset: first.header.baseOffset };
+      const offset = first.header.baseOffset;
+      return { action: "reset", offset, producers: log.producers.idleSince(offset) };
     }
     let end = log.logEndOffset;
     let epoch = log.epochs.latest;
@@ -171,12 +177,10 @@ export class FollowerReplica implements ReadableReplica {
       const { epoch, endOffset } = refusal.diverging;
       const own = log.epochs.endOf(epoch, log.logEndOffset);
       const target = Math.min(own.endOffset, endOffset);
-      if (target < log.logStartOffset) return this.#reset(refusal.logStartOffset);
+      if (target < log.logStartOffset) return this.#reset(refusal);
       return this.#mayRemoveFrom(target) ? { action: "cut", offset: target } : { action: "wait" };
     }
-    return refusal.error === "OFFSET_OUT_OF_RANGE"
-      ? this.#reset(refusal.logStartOffset)
-      : undefined;
+    return refusal.error === "OFFSET_OUT_OF_RANGE" ? this.#reset(refusal) : undefined;
   }
 
   onChangeNeeded(change: LogChange): void {
@@ -190,8 +194,10 @@ export class FollowerReplica implements ReadableReplica {
     this.log.saveHighWatermark(this.#highWatermark);
   }
 
-  #reset(offset: Offset): LogChange {
-    return this.#mayRemoveFrom(offset) ? { action: "reset", offset } : { action: "wait" };
+  #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange {
+    return this.#mayRemoveFrom(offset)
+      ? { action: "reset", offset, producers }
+      : { action: "wait" };
   }
 
   /**

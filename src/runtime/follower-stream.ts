@@ -52,6 +52,8 @@ const FRAME_ROOM_LEAST_BYTES = LIMITS.replicationFrameBytes / 4;
 /** Disk reads for followers that are behind, at a time: catching up never starves the tail. */
 const CATCH_UP_READS_COUNT = 2;
 const QUIET_NEWS_MS = 20;
+/** In one message: with its producers a refusal has up to 8 kB. */
+const REFUSALS_COUNT = 256;
 
 interface ParkedStart {
   readonly key: string;
@@ -84,7 +86,7 @@ export class FollowerStream implements FeedOwner {
   readonly #quiet = new Set<PartitionFeed>();
   #quietTimer: Timer | undefined;
   readonly #pump: OncePerTurn;
-  #refusals: FetchRefusal[] = [];
+  readonly #refusals: FetchRefusal[] = [];
   #brokerId: BrokerId = NONE;
   #brokerEpoch: BrokerEpoch = NONE;
   #creditBytes: number = LIMITS.replicationWindowBytes;
@@ -263,6 +265,7 @@ export class FollowerStream implements FeedOwner {
           diverging,
           logStartOffset,
           logEndOffset,
+          producers: leader.log.producers.idleSince(logStartOffset),
         });
         this.#pump.schedule();
         return;
@@ -283,6 +286,7 @@ export class FollowerStream implements FeedOwner {
       diverging: undefined,
       logStartOffset: NONE,
       logEndOffset: NONE,
+      producers: [],
     });
     this.#pump.schedule();
   }
@@ -346,9 +350,8 @@ export class FollowerStream implements FeedOwner {
 
   #send(): void {
     if (this.#closed) return;
-    if (this.#refusals.length > 0) {
-      this.#stream.send({ type: "refuse", partitions: this.#refusals });
-      this.#refusals = [];
+    while (this.#refusals.length > 0) {
+      this.#stream.send({ type: "refuse", partitions: this.#refusals.splice(0, REFUSALS_COUNT) });
     }
     while (this.#writable && !this.#closed) {
       this.#admitBehind();

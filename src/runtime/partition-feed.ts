@@ -78,7 +78,7 @@ export class PartitionFeed implements FollowerListener {
 
   refusal(error: ErrorCode): Omit<FetchRefusal, "handle"> {
     const { logStartOffset, logEndOffset } = this.leader.log;
-    return { error, diverging: undefined, logStartOffset, logEndOffset };
+    return { error, diverging: undefined, logStartOffset, logEndOffset, producers: [] };
   }
 
   /** At most about `roomBytes` of batches; high watermark and log start cost nothing. May throw. */
@@ -158,7 +158,8 @@ export class PartitionFeed implements FollowerListener {
       .then(
         (logStartOffset) => {
           const refusal = this.refusal("OFFSET_OUT_OF_RANGE");
-          this.#owner.refuse(this, { ...refusal, logStartOffset });
+          const producers = log.producers.idleSince(logStartOffset);
+          this.#owner.refuse(this, { ...refusal, logStartOffset, producers });
         },
         (error: unknown) => this.#owner.refuse(this, this.refusal(toOttlaError(error).code)),
       )

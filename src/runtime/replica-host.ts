@@ -379,7 +379,7 @@ export class ReplicaHost {
       try {
         await this.#raisingStart;
         if (change.action === "cut") await log.truncateTo(change.offset);
-        else await log.resetTo(change.offset);
+        else await log.resetTo(change.offset, change.producers);
         if (this.#log !== log) return;
         follower.onLogChanged();
         this.#highWatermark = follower.highWatermark;

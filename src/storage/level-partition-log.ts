@@ -14,7 +14,7 @@ import type { TopicConfig } from "../model/topic-config.ts";
 import type { Timer } from "../ports/clock.ts";
 import { type Batch, type BatchHeader, lastOffset } from "../record/batch.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
-import type { ProducerStates } from "../replica/producer-states.ts";
+import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
 import { AppendQueue, assertRoom, type QueuedBatch, writeOf } from "./append-queue.ts";
 import { type Checkpoint, emptySegmentSummary } from "./checkpoint.ts";
 import { CheckpointSchedule } from "./checkpoint-schedule.ts";
@@ -202,7 +202,9 @@ export class LevelPartitionLog implements PartitionLog {
     if (offset >= this.#logEndOffset) return;
     await this.#cut(async () => {
       // Below the start nothing is left to keep, and an empty log has to begin where it ends.
-      if (offset <= this.logStartOffset) return this.#emptiedAt(offset);
+      if (offset <= this.logStartOffset) {
+        return this.#emptiedAt(offset, this.producers.asOf(offset));
+      }
       const limits = { maxBytes: 1, upTo: Number.MAX_SAFE_INTEGER };
       const cached = this.#cache.read(offset, limits.maxBytes, limits.upTo);
       const [holder] = cached ?? (await this.#reads.read(offset, limits));
@@ -212,9 +214,9 @@ export class LevelPartitionLog implements PartitionLog {
     });
   }
 
-  async resetTo(offset: Offset): Promise<void> {
+  async resetTo(offset: Offset, producers: readonly ProducerState[] = []): Promise<void> {
     this.#assertUsable();
-    await this.#cut(async () => this.#emptiedAt(offset));
+    await this.#cut(async () => this.#emptiedAt(offset, producers));
   }
 
   async raiseLogStart(offset: Offset): Promise<void> {
@@ -668,10 +670,11 @@ export class LevelPartitionLog implements PartitionLog {
     for (const { path } of dropped) this.#inBackground(removeDirectory(this.#context, path));
   }
 
-  #emptiedAt(offset: Offset): ReplicaHead {
+  #emptiedAt(offset: Offset, producers: readonly ProducerState[]): ReplicaHead {
     const { directory, key } = this.#context;
     const keepsMark = this.#flushedEnd < directory.marks.get(key).end;
-    return { ...this.#head, logStartOffset: offset, cut: { offset, reset: true, keepsMark } };
+    const cut = { offset, reset: true, keepsMark, producers };
+    return { ...this.#head, logStartOffset: offset, cut };
   }
 
   async #cut(plan: () => Promise<ReplicaHead>): Promise<void> {

@@ -304,7 +304,7 @@ class LogLoader {
     const { logStartOffset } = this.#head;
     // A first segment above the log start is a hole, found when it is visited.
     const base = Math.min(this.#bases[0] ?? logStartOffset, logStartOffset);
-    return emptyCheckpoint(base);
+    return { ...emptyCheckpoint(base), producers: this.#head.cut?.producers ?? [] };
   }
 
   async #verify(whole: boolean): Promise<LoadResult> {

@@ -20,7 +20,7 @@ import type {
 import type { TopicConfig } from "../model/topic-config.ts";
 import type { Batch } from "../record/batch.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
-import type { ProducerStates } from "../replica/producer-states.ts";
+import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
 
 export interface Logs {
   /** Identity of each `log.dirs` entry, in order. */
@@ -135,8 +135,11 @@ export interface PartitionLog {
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]>;
   /** Removes everything at and above `offset`, durably. Nothing is appended meanwhile. */
   truncateTo(offset: Offset): Promise<void>;
-  /** Empties the log so that it starts and ends at `offset` (the leader's start has passed ours). */
-  resetTo(offset: Offset): Promise<void>;
+  /**
+   * Empties the log so that it starts and ends at `offset` (the leader's start has passed ours).
+   * `producers`: all that it knows of producers then; default none.
+   */
+  resetTo(offset: Offset, producers?: readonly ProducerState[]): Promise<void>;
   /** Raises the log start (delete-records, or the leader's has risen); drops whole old segments. */
   raiseLogStart(offset: Offset): Promise<void>;
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */

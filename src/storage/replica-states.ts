@@ -44,6 +44,8 @@ export interface LogCut {
   readonly reset: boolean;
   /** The log had lost its tail before, and is still to have what the mark vouches for. */
   readonly keepsMark: boolean;
+  /** With `reset`: what the log knows of producers where it begins. */
+  readonly producers?: readonly ProducerState[];
 }
 
 export interface ReplicaHead {

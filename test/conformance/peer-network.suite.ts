@@ -224,6 +224,7 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
               handle: 1,
               error: "FENCED_LEADER_EPOCH",
               diverging: undefined,
+              producers: [],
               logStartOffset: 0,
               logEndOffset: 3,
             },
@@ -231,6 +232,28 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
               handle: 2,
               error: undefined,
               diverging: { epoch: 0, endOffset: 0 },
+              producers: [
+                {
+                  producerId: 2 ** 40,
+                  epoch: 1,
+                  batches: [
+                    {
+                      baseSequence: 0,
+                      lastSequence: 0,
+                      baseOffset: 0,
+                      lastOffset: 0,
+                      timestamp: -1,
+                    },
+                    {
+                      baseSequence: 1,
+                      lastSequence: 2,
+                      baseOffset: 3,
+                      lastOffset: 4,
+                      timestamp: 2 ** 41,
+                    },
+                  ],
+                },
+              ],
               logStartOffset: 0,
               logEndOffset: 3,
             },

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { Offset } from "../../src/model/ids.ts";
 import { type Batch, lastOffset } from "../../src/record/batch.ts";
 import { LeaderEpochs } from "../../src/replica/leader-epochs.ts";
-import { ProducerStates } from "../../src/replica/producer-states.ts";
+import { type ProducerState, ProducerStates } from "../../src/replica/producer-states.ts";
 import { LevelLogs } from "../../src/storage/level-logs.ts";
 import type { PartitionLog, ReplicaName } from "../../src/storage/log.ts";
 import { verifyDirectory } from "../../src/storage/verify.ts";
@@ -86,6 +86,8 @@ const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
 
 /** What the log must hold. */
 class Model {
+  /** What was known of producers where `history` begins. */
+  producersBefore: readonly ProducerState[] = [];
   /** All batches ever appended and neither truncated nor reset away, also those below the start. */
   history: Batch[] = [];
   start: Offset = 0;
@@ -125,7 +127,8 @@ class Model {
     this.end = Math.max(this.start, last === undefined ? 0 : lastOffset(last.header) + 1);
   }
 
-  reset(offset: Offset): void {
+  reset(offset: Offset, producers: readonly ProducerState[] = []): void {
+    this.producersBefore = producers;
     this.history = [];
     this.start = offset;
     this.end = offset;
@@ -178,7 +181,10 @@ function checkProducers(log: PartitionLog, model: Model): void {
     for (const { header } of model.history.slice(from)) states.update(header);
     if (JSON.stringify(states.entries()) === actual) return;
   }
-  expect(actual).toBe("the fold of the log");
+  const states = new ProducerStates();
+  states.restore(model.producersBefore);
+  for (const { header } of model.history) states.update(header);
+  expect(actual).toBe(JSON.stringify(states.entries()));
 }
 
 class Life {
@@ -245,8 +251,9 @@ class Life {
       }
       case "truncate": {
         const offset = position(step.at);
+        const producers = log.producers.asOf(offset);
         await log.truncateTo(offset);
-        if (offset <= model.start && offset < model.end) model.reset(offset);
+        if (offset <= model.start && offset < model.end) model.reset(offset, producers);
         else if (offset < model.end) model.truncate(offset);
         return checkAll(log, model);
       }

@@ -136,6 +136,7 @@ const refusal = (fields: Partial<FetchRefusal>): FetchRefusal => ({
   handle: 1,
   error: undefined,
   diverging: undefined,
+  producers: [],
   logStartOffset: 0,
   logEndOffset: 0,
   ...fields,

@@ -1,8 +1,8 @@
 /** KAFKA-9144 and its family, KIP-854: producers that a log forgets, and those that it must not. */
 import { LIMITS } from "../../../src/model/limits.ts";
-import { CONTROLLER_ASIDE, type Story, scenario } from "./story.ts";
+import { CONTROLLER_ASIDE, type Story, scenario, TOPIC } from "./story.ts";
 
-const [A, B] = [2, 3];
+const [A, B, C] = [2, 3, 4];
 const HOURS_MS = 3_600_000;
 
 export const idleProducer = scenario(
@@ -36,6 +36,42 @@ export const idleProducer = scenario(
     await beLater(story, 80);
     story.expectEqual("so is the last after days", await send("last 2", last), "acknowledged");
     await beLater(story, 0);
+  },
+);
+
+export const producerOfDeletedRecords = scenario(
+  "producer-of-deleted-records",
+  "all that a producer wrote is deleted, and a replica that never saw it comes to lead: it goes on, and a retry is known",
+  CONTROLLER_ASIDE,
+  async (story) => {
+    const producer = story.clients.producer();
+    const first = story.send("first", { producer });
+    story.expectEqual("it is taken", await story.answer(first), "acknowledged");
+    const deleted = story.clients.call(A, "delete records", (api) =>
+      api.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: -1 }], 5_000),
+    );
+    await story.until("and deleted", () => deleted.settled);
+    story.kill(B);
+    story.wipe(B);
+    await story.untilIsr(A, C);
+    story.start(B);
+    await story.untilIsr(A, B, C);
+    await story.produce("of somebody else");
+    story.losePower(B);
+    await story.untilIsr(A, C);
+    story.start(B);
+    await story.untilAtRest();
+    story.expectEqual("B has never had it", story.log(B)?.startOffset, first.offset + 1);
+    story.kill(A);
+    await story.untilLeader(B);
+    await story.produce("B serves");
+    const next = story.send("second", { producer });
+    story.expectEqual("the producer goes on", await story.answer(next), "acknowledged");
+    first.outcome = "waiting";
+    story.clients.dispatch(first, { to: B });
+    story.expectEqual("a late retry", await story.answer(first), "acknowledged");
+    story.expectEqual("is not written", story.logEnd(B), next.offset + 1);
+    story.clients.forget();
   },
 );
 

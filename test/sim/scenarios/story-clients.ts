@@ -95,7 +95,7 @@ export class StoryClients {
     }
   }
 
-  /** What was acknowledged need not be read any more: its topic is gone. */
+  /** What was acknowledged need not be read any more: it was deleted, or its topic. */
   forget(): void {
     this.acknowledged.length = 0;
   }

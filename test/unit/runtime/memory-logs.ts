@@ -14,7 +14,7 @@ import {
 import type { TopicConfig } from "../../../src/model/topic-config.ts";
 import { type Batch, lastOffset } from "../../../src/record/batch.ts";
 import { LeaderEpochs } from "../../../src/replica/leader-epochs.ts";
-import { ProducerStates } from "../../../src/replica/producer-states.ts";
+import { type ProducerState, ProducerStates } from "../../../src/replica/producer-states.ts";
 import type {
   DirectorySpace,
   LocalReplica,
@@ -118,7 +118,8 @@ export class MemoryLog implements PartitionLog {
     this.epochs.truncateTo(offset);
   }
 
-  async resetTo(offset: Offset): Promise<void> {
+  async resetTo(offset: Offset, producers: readonly ProducerState[] = []): Promise<void> {
+    this.producers.restore(producers);
     this.operations.push(`reset ${offset}`);
     this.batches = [];
     this.logStartOffset = offset;

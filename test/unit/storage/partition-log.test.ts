@@ -301,6 +301,22 @@ describe("truncation", () => {
     expect(logs.lostReplicas).toEqual([]);
   });
 
+  test("a truncation to the start forgets what is cut, and not who wrote what was deleted", async () => {
+    const { log } = await openLog();
+    const write = (baseOffset: number, producerId: number, baseSequence: number): void =>
+      log.append([makeBatch({ baseOffset, producerId, producerEpoch: 0, baseSequence })]);
+    write(0, 3, 0);
+    write(1, 4, 0);
+    const known = log.producers.entries();
+    write(2, 4, 1);
+    write(3, 5, 0);
+    await log.raiseLogStart(2);
+    expect(log.producers.idleSince(2).map(({ producerId }) => producerId)).toEqual([3]);
+    await log.truncateTo(2);
+    expect(log.producers.entries()).toEqual(known);
+    expect((await reopen("power loss")).log.producers.entries()).toEqual(known);
+  });
+
   test("the saved high watermark never comes back above the log", async () => {
     const { log } = await openLog();
     appendRecords(log, 10);

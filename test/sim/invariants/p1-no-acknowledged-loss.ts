@@ -6,6 +6,7 @@
  * retention, which P19 and the history's checker judge. Sources: KIP-101, KIP-279, KIP-966; Ottla's own promise 1.
  */
 import type { Offset } from "../../../src/model/ids.ts";
+import type { ObservedLog } from "../cluster/observed-logs.ts";
 import type { Acknowledged, Invariant, RunContext } from "../cluster/run-context.ts";
 import { logStart, partitionsOf, topicOfKey } from "../cluster/run-context.ts";
 
@@ -18,6 +19,8 @@ const STATEMENT = "P1 no acknowledged loss";
 
 export function noAcknowledgedLoss(context: RunContext): Invariant {
   const acknowledged = new Map<string, Map<Offset, Held>>();
+  /** The first batch that a loss of power took or spoiled, until the log is written again. */
+  const tornFrom = new Map<ObservedLog, Offset>();
 
   /** A retry to a later leader has the same CRC at the same offset, in another epoch. */
   function holds(node: string, { key, baseOffset, crc, leaderEpoch }: Held): boolean {
@@ -76,10 +79,18 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       if (context.wasWiped(node)) return;
       checkWhole(node, key, `${node}, leader of epoch ${after.leaderEpoch},`);
     },
+    onWritten(log, _batch, _index, restored) {
+      if (!restored) tornFrom.delete(log);
+    },
     onRemoved(log, batch, how) {
+      if (how === "lost") {
+        tornFrom.set(log, Math.min(batch.baseOffset, tornFrom.get(log) ?? batch.baseOffset));
+      }
       const ack = acknowledged.get(log.key)?.get(batch.baseOffset);
       if (how !== "truncated" || ack?.crc !== batch.crc) return;
       if (ack.leaderEpoch !== batch.leaderEpoch) return;
+      // What this replica had not synced may be torn, and goes from the tear on; others held it.
+      if (batch.baseOffset >= (tornFrom.get(log) ?? Number.POSITIVE_INFINITY)) return;
       // Its disk may have lost it, and whoever finds that out throws away more.
       if (context.wasWiped(log.node)) return;
       context.fail(

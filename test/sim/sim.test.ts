@@ -27,12 +27,11 @@ test("40 seeds hold", async () => {
   expect(faultsCount).toBeGreaterThan(300);
 });
 
-test.each([2_879_769_731, 2_879_769_769, 2_896_389_829, 2_882_753_305, 2_881_904_906])(
-  "seed %i, which once failed in a run of two minutes, holds",
-  async (seed) => {
-    expect((await runSimulation({ seed, startBroker, faultsMs: 112_000 })).failure).toBeUndefined();
-  },
-);
+test.each([
+  2_879_769_731, 2_879_769_769, 2_900_837_743, 2_896_389_829, 2_882_753_305, 2_881_904_906,
+])("seed %i, which once failed in a run of two minutes, holds", async (seed) => {
+  expect((await runSimulation({ seed, startBroker, faultsMs: 112_000 })).failure).toBeUndefined();
+});
 
 // See LEDGER.md. As the code changes a seed may take another course, and show less.
 test.each([

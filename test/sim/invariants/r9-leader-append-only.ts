@@ -3,8 +3,8 @@
  * own. Source: Ongaro 2014, figure 3.2.
  *
  * A write may raise the term and replace entries at once, so the term is looked at after it. Who
- * has resigned is still bound: nobody else leads the same term. A start may drop what lies behind
- * a damaged entry, if it had not vouched for it.
+ * has resigned is still bound: nobody else leads the same term. A start may drop a damaged entry
+ * and what lies behind it, if it had not vouched for them.
  */
 import type { Term } from "../../../src/model/ids.ts";
 import type { ObservedRaftLog, StoredEntry } from "../cluster/observed-quorum.ts";
@@ -21,7 +21,9 @@ export function leaderAppendOnly(context: RunContext): Invariant {
     onRaftRemoved(log, entry, how) {
       if (how !== "truncated" || leaders.get(entry.term) !== log.node) return;
       const isStranded = log.termAt(entry.index - 1) === undefined;
-      if (isStranded && entry.index > (log.mark()?.lastIndex ?? 0)) return;
+      // No observer hears of a bit that flips: the entry still looks whole from here.
+      const mayHaveRotted = context.wasWiped(log.node) && !context.isRunning(log.node);
+      if ((isStranded || mayHaveRotted) && entry.index > (log.mark()?.lastIndex ?? 0)) return;
       suspects.push({ log, entry });
     },
     afterEvent() {

@@ -276,6 +276,14 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "producers-of-deleted-records-untold",
+    file: "src/runtime/replica-host.ts",
+    find: "log.resetTo(change.offset, change.producers)",
+    replace: "log.resetTo(change.offset)",
+    scenario: "producer-of-deleted-records",
+    seeds: "cluster",
+  },
+  {
     name: "idle-producer-kept",
     file: "src/replica/producer-states.ts",
     find: "?? 0) >= beforeMs) continue;",

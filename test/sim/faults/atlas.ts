@@ -65,6 +65,7 @@ export class Atlas {
       const { onLog } = node;
       node.onLog = (line) => {
         if (LEAVES.test(line.message)) this.#leaves(broker, line);
+        if (line.message.startsWith("replica quarantined")) this.#setsAside(broker, line);
         onLog(line);
       };
     }
@@ -119,6 +120,18 @@ export class Atlas {
     if (topicId === undefined) return;
     const key = partitionKey(topicId, partition);
     this.#leaving.push({ broker, epoch: this.#epochOf(broker), key });
+  }
+
+  /**
+   * A log that a failing disk cost while the metadata still count on it is as good as damaged. Beside
+   * a lost disk that makes two: they may be all that is left of an ISR before anybody knows.
+   */
+  #setsAside(broker: SimBroker, { fields }: LogLine): void {
+    const key = String(fields["replica"]);
+    const isUnheard = this.#stillLeaves({ broker, epoch: this.#epochOf(broker), key });
+    if (!isUnheard || broker.node.disk.faultsCount === 0) return;
+    this.#cluster.damage(broker);
+    if ([...this.#lost.keys()].some((other) => other !== broker)) this.goBeyond();
   }
 
   /**

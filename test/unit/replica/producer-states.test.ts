@@ -121,3 +121,21 @@ describe("ProducerStates", () => {
     expect(states.check(header(1, 1, -1))).toBeUndefined();
   });
 });
+
+it("a follower that begins anew is told of the last 32 who wrote nothing from there on", () => {
+  const batchAt = (at: number) => ({
+    baseSequence: 0,
+    lastSequence: 0,
+    baseOffset: at,
+    lastOffset: at,
+    timestamp: 0,
+  });
+  const all = Array.from({ length: 50 }, (_, id) => ({
+    producerId: id,
+    epoch: 0,
+    batches: [batchAt(id)],
+  }));
+  const states = new ProducerStates();
+  states.restore(all);
+  expect(states.idleSince(40)).toEqual(all.slice(8, 40));
+});

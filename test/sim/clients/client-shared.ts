@@ -50,6 +50,8 @@ export interface UnsettledSend {
 /** What a record without value is called in the history. */
 export const NAME_HEADER = "name";
 
+const BLANK = 0x20;
+
 /** What a record is called in the history. */
 export function recordName({
   headers,
@@ -59,7 +61,11 @@ export function recordName({
   readonly headers: readonly MessageHeader[];
 }): string {
   const named = value ?? headers.find(({ key }) => key === NAME_HEADER)?.value;
-  return text(named ?? new Uint8Array(0)).trimEnd();
+  if (named === undefined || named === null) return "";
+  // Values are padded with blanks. A part of a string would keep all of it in the history's memory.
+  let end = named.length;
+  while (named[end - 1] === BLANK) end--;
+  return text(named.subarray(0, end));
 }
 
 export function historyKey(topic: string, partition: number): string {

@@ -13,16 +13,19 @@ import type {
   ProduceResult,
 } from "../../../src/broker/broker-api.ts";
 import { minIsrOf } from "../../../src/metadata/image-configs.ts";
-import { NONE, type Offset, partitionKey } from "../../../src/model/ids.ts";
+import { NONE, type Offset } from "../../../src/model/ids.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/record/batch.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { heardOnce } from "../cluster/heard-once.ts";
+import { entryOf, newMap } from "../cluster/place-map.ts";
 import {
   type HighWatermarkShown,
   type Invariant,
+  keyByName,
   logStart,
   partitionByKey,
 } from "../cluster/run-context.ts";
+import { ShownBy } from "../cluster/shown-by.ts";
 import type { Incarnation } from "../world/sim-node.ts";
 
 export interface Tap {
@@ -32,26 +35,21 @@ export interface Tap {
    * Where each acknowledged batch lies, by partition and CRC, which covers producer id, epoch and
    * sequence. One map for all brokers of a run: a retry may be answered by another one.
    */
-  readonly placed: Map<string, Offset>;
+  readonly placed: Map<string, Map<number, Offset>>;
   readonly shown: ShownWatermarks;
 }
 
 /** The highest that each process showed to anybody, by partition and leader epoch. */
 export class ShownWatermarks implements Invariant {
-  readonly #highest = new Map<string, Offset>();
+  readonly #highest = new ShownBy();
 
   onHighWatermark(shown: HighWatermarkShown): void {
-    const id = idOf(shown);
-    this.#highest.set(id, Math.max(shown.highWatermark, this.#highest.get(id) ?? 0));
+    if (this.isNews(shown)) this.#highest.set(shown);
   }
 
   isNews(shown: HighWatermarkShown): boolean {
-    return shown.highWatermark >= (this.#highest.get(idOf(shown)) ?? 0);
+    return shown.highWatermark >= (this.#highest.get(shown) ?? 0);
   }
-}
-
-function idOf({ key, leaderEpoch, life, node }: HighWatermarkShown): string {
-  return `${node} ${life} ${key} ${leaderEpoch}`;
 }
 
 export function tappedBroker(api: DoorApi, tap: Tap): DoorApi {
@@ -102,14 +100,9 @@ export function tappedBroker(api: DoorApi, tap: Tap): DoorApi {
   };
 }
 
-function keyOf(api: BrokerApi, topic: string, partition: number): string | undefined {
-  const topicId = api.image().topicIds.get(topic);
-  return topicId === undefined ? undefined : partitionKey(topicId, partition);
-}
-
 function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResult> {
   // Now: once it is answered the name may be another topic's.
-  const key = keyOf(api, one.topic, one.partition);
+  const key = keyByName(api.image(), one.topic, one.partition);
   const head = one.acks !== 0 && isWhole(one.batch) ? readBatchHeader(one.batch) : undefined;
   const produced = api.produce(one);
   if (key === undefined || head === undefined) return produced;
@@ -165,9 +158,9 @@ function placeOf(
 
 /** I3: whoever answers a retry, and however late, names the offsets of the first time. */
 function checkPlace(tap: Tap, key: string, crc: number, baseOffset: Offset): void {
-  const id = `${key} ${crc}`;
-  const known = tap.placed.get(id);
-  if (known === undefined) tap.placed.set(id, baseOffset);
+  const placed = entryOf(tap.placed, key, newMap);
+  const known = placed.get(crc);
+  if (known === undefined) placed.set(crc, baseOffset);
   else if (known !== baseOffset) {
     tap.cluster.fail(
       "I3 a retry is answered with the same offsets",
@@ -208,7 +201,7 @@ interface Started {
 }
 
 function noteStart(api: BrokerApi, keys: Map<number, Started>, one: FetchStartOne): void {
-  const key = keyOf(api, one.topic, one.partition);
+  const key = keyByName(api.image(), one.topic, one.partition);
   if (key === undefined) keys.delete(one.handle);
   else keys.set(one.handle, { key, leaderEpoch: epochOf(api, key), highWatermark: 0 });
 }

@@ -84,7 +84,7 @@ export class Cluster implements RunContext {
   readonly #prng;
   readonly #wiped = new Set<string>();
   /** Where acknowledged batches lie: see `tappedBroker`. */
-  readonly #placed = new Map<string, number>();
+  readonly #placed = new Map<string, Map<number, number>>();
   readonly #observation: Observation;
 
   constructor(options: ClusterOptions) {

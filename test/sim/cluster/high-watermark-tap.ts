@@ -3,9 +3,9 @@
  * and refuse, what followers report, and each high watermark that a leader shows. A frame names
  * partitions by the handle that the follower chose when it began to fetch.
  */
-import { partitionKey } from "../../../src/model/ids.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../src/replica/messages.ts";
 import type { SentMessage } from "../world/sim-network.ts";
+import { keyOfPlace } from "./partition-keys.ts";
 import type { Fetching, Invariant } from "./run-context.ts";
 
 interface Stream {
@@ -48,7 +48,7 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
             followerId: stream.brokerId,
             brokerEpoch: stream.brokerEpoch,
             leader: sent.to,
-            key: partitionKey(start.topicId, start.partition),
+            key: keyOfPlace(start.topicId, start.partition),
             start,
             stream: sent.stream,
           };
@@ -88,7 +88,13 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
       if (fetching === undefined) continue;
       const { key, start } = fetching;
       const { highWatermark } = fetched;
-      const shown = { key, leaderEpoch: start.leaderEpoch, highWatermark, ...from };
+      const shown = {
+        key,
+        leaderEpoch: start.leaderEpoch,
+        highWatermark,
+        node: from.node,
+        life: from.life,
+      };
       for (const invariant of watermarks) invariant.onHighWatermark?.(shown);
       for (const invariant of frames) invariant.onFrame?.({ from, fetching, fetched });
     }

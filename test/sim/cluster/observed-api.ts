@@ -10,7 +10,6 @@ import type {
   ProduceOne,
   ProduceResult,
 } from "../../../src/broker/broker-api.ts";
-import { partitionKey } from "../../../src/model/ids.ts";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
@@ -21,16 +20,14 @@ import type { Incarnation } from "../world/sim-node.ts";
 import { heardOnce } from "./heard-once.ts";
 import type { Told } from "./observation.ts";
 import { observedGroups } from "./observed-groups.ts";
-import type { FetchStarted, Where } from "./run-context.ts";
+import { type FetchStarted, keyByName, type Where } from "./run-context.ts";
 
 const MAGIC_AT = 16;
 
 export function observedApi(api: DoorApi, incarnation: Incarnation, told: Told): DoorApi {
   const where: Where = { node: incarnation.node.name, life: incarnation.life };
-  const keyOf = (topic: string, partition: number): string | undefined => {
-    const topicId = api.image().topicIds.get(topic);
-    return topicId === undefined ? undefined : partitionKey(topicId, partition);
-  };
+  const keyOf = (topic: string, partition: number): string | undefined =>
+    keyByName(api.image(), topic, partition);
   const startedOf = (start: FetchStarted["start"]): FetchStarted => {
     return { where, key: keyOf(start.topic, start.partition), start, image: api.image() };
   };
@@ -67,9 +64,8 @@ export function observedApi(api: DoorApi, incarnation: Incarnation, told: Told):
     justLostLeaders: () => api.justLostLeaders(),
     topics: (names, allowAutoCreate) => api.topics(names, allowAutoCreate),
     produce: (one) => {
-      const { batch, ...rest } = one;
       const key = keyOf(one.topic, one.partition);
-      const call = { where, key, one: rest, header: headerOf(batch), image: api.image() };
+      const call = { where, key, one, header: headerOf(one.batch), image: api.image() };
       told.tell("onProduceCall", call);
       return api.produce(one).then((result: ProduceResult) => {
         if (incarnation.alive) told.tell("onProduced", call, result);

@@ -12,6 +12,7 @@ import { parentOf } from "../world/disk-tree.ts";
 import { crc32c } from "../world/sim-codecs.ts";
 import type { SimNode } from "../world/sim-node.ts";
 import { type CompactedBatch, isSwappedOut, Originals } from "./observed-compaction.ts";
+import { keyOfPlace } from "./partition-keys.ts";
 
 export interface ObservedBatch {
   readonly baseOffset: Offset;
@@ -52,6 +53,8 @@ export interface CompactedWrite {
   readonly before: ReadonlyMap<Offset, CompactedBatch | undefined>;
 }
 
+const NEAR_END = 4;
+
 export class ObservedLog {
   readonly node: string;
   readonly topicId: TopicId;
@@ -72,7 +75,7 @@ export class ObservedLog {
     this.node = node;
     this.topicId = topicId;
     this.partition = partition;
-    this.key = partitionKey(topicId, partition);
+    this.key = keyOfPlace(topicId, partition);
     this.originals = originals;
   }
 
@@ -88,6 +91,9 @@ export class ObservedLog {
   indexOf(offset: Offset): number {
     let low = 0;
     let high = this.batches.length;
+    // Nearly everything happens at the end, and a search from the middle reads batches long cold.
+    const near = high - NEAR_END;
+    if (near > 0 && (this.batches[near] as ObservedBatch).endOffset <= offset) low = near + 1;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.batches[middle] as ObservedBatch).endOffset <= offset) low = middle + 1;
@@ -149,7 +155,8 @@ export class ObservedLogs {
   }
 
   log(node: string, key: string): ObservedLog | undefined {
-    return this.#replicas.get(key)?.find((log) => log.node === node);
+    for (const log of this.replicas(key)) if (log.node === node) return log;
+    return undefined;
   }
 
   all(): IterableIterator<ObservedLog> {
@@ -246,7 +253,8 @@ export class ObservedLogs {
 
   #add(log: ObservedLog, batch: ObservedBatch, restored: boolean): void {
     const index = log.indexOf(batch.baseOffset);
-    log.batches.splice(index, 0, batch);
+    if (index === log.batches.length) log.batches.push(batch);
+    else log.batches.splice(index, 0, batch);
     for (const observer of this.observers) observer.onWritten?.(log, batch, index, restored);
   }
 
@@ -255,6 +263,7 @@ export class ObservedLogs {
     const from = log.indexOf(fromEnd - 1);
     let to = from;
     while (to < log.batches.length && (log.batches[to] as ObservedBatch).endOffset <= toEnd) to++;
+    if (to === from) return;
     for (const batch of log.batches.splice(from, to - from)) {
       for (const observer of this.observers) observer.onRemoved?.(log, batch, how);
     }

@@ -14,7 +14,6 @@ import type { ControllerRequestName, ItemError } from "../../../src/metadata/com
 import type { MetadataImage, PartitionImage } from "../../../src/metadata/image.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
 import type { LogIndex, Offset, PartitionIndex, Term, TopicId } from "../../../src/model/ids.ts";
-import { partitionKey } from "../../../src/model/ids.ts";
 import type { RaftMessage } from "../../../src/raft/messages.ts";
 import type { BatchHeader } from "../../../src/record/batch.ts";
 import type {
@@ -32,6 +31,7 @@ import type { GroupAnswered, GroupCalled } from "./observed-groups.ts";
 import type { LogObserver, ObservedBatch, ObservedLogs } from "./observed-logs.ts";
 import type { CommittedEntry, ObservedQuorum, QuorumObserver } from "./observed-quorum.ts";
 import type { ObservedStates, StateObserver } from "./observed-states.ts";
+import { keyOfPlace, placeOfKey } from "./partition-keys.ts";
 
 /** A produce request was answered with success, as the answer left the broker. */
 export interface Acknowledged {
@@ -255,13 +255,23 @@ export function partitionOf(
 
 /** By key `<topicId>-<partition>`. */
 export function partitionByKey(image: MetadataImage, key: string): PartitionImage | undefined {
-  const dash = key.lastIndexOf("-");
-  return partitionOf(image, key.slice(0, dash), Number(key.slice(dash + 1)));
+  const { topicId, partition } = placeOfKey(key);
+  return partitionOf(image, topicId, partition);
 }
 
 /** Of the topic that has the partition; undefined once it is deleted. */
 export function topicOfKey(image: MetadataImage, key: string): string | undefined {
-  return image.topics.get(key.slice(0, key.lastIndexOf("-")))?.name;
+  return image.topics.get(placeOfKey(key).topicId)?.name;
+}
+
+/** Of a partition of the topic that has the name now; undefined if none has. */
+export function keyByName(
+  image: MetadataImage,
+  topic: string,
+  partition: PartitionIndex,
+): string | undefined {
+  const topicId = image.topicIds.get(topic);
+  return topicId === undefined ? undefined : keyOfPlace(topicId, partition);
 }
 
 /** Whether the topic has a `cleanup.policy` with `compact`. */
@@ -276,7 +286,7 @@ export function* partitionsOf(
 ): IterableIterator<readonly [string, PartitionImage]> {
   for (const topic of image.topics.values()) {
     for (const [index, partition] of topic.partitions.entries()) {
-      yield [partitionKey(topic.id, index), partition];
+      yield [keyOfPlace(topic.id, index), partition];
     }
   }
 }

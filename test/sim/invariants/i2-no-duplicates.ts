@@ -4,6 +4,7 @@
  * restart; I4: along a log the epochs of one producer id never fall. Source: KIP-98, KIP-360.
  */
 import type { ObservedBatch, ObservedLog } from "../cluster/observed-logs.ts";
+import { entryOf, newMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -13,22 +14,30 @@ import {
 
 const SEQUENCES = 0x8000_0000;
 
+/** What one log has of one producer id. */
+interface Producer {
+  /** The highest that was written. */
+  epoch: number;
+  /** By producer epoch its batches, in offset order. */
+  readonly written: Map<number, ObservedBatch[]>;
+}
+
 export function noDuplicates(context: RunContext): Invariant {
-  /** Per log and producer epoch its batches, in offset order. */
-  const written = new Map<string, ObservedBatch[]>();
-  const epochs = new Map<string, number>();
-  const idOf = (log: ObservedLog, batch: ObservedBatch): string =>
-    `${log.node} ${log.key} producer ${batch.producerId}/${batch.producerEpoch}`;
+  const logs = new Map<ObservedLog, Map<number, Producer>>();
+  const producerOf = (log: ObservedLog, { producerId }: ObservedBatch): Producer =>
+    entryOf(entryOf(logs, log, newMap), producerId, () => ({ epoch: 0, written: new Map() }));
+  const writtenOf = (log: ObservedLog, batch: ObservedBatch): ObservedBatch[] =>
+    entryOf(producerOf(log, batch).written, batch.producerEpoch, () => []);
   /** Of one producer id, the epochs along a log never fall. */
   function checkEpoch(log: ObservedLog, batch: ObservedBatch, index: number): void {
-    const id = `${log.node} ${log.key} ${batch.producerId}`;
-    const known = epochs.get(id) ?? 0;
+    const producer = producerOf(log, batch);
+    const known = producer.epoch;
     // Cut off and written again: what stands before it is looked at itself.
     const before =
       batch.producerEpoch < known
         ? log.batches.slice(0, index).findLast((other) => other.producerId === batch.producerId)
         : undefined;
-    epochs.set(id, Math.max(known, batch.producerEpoch));
+    producer.epoch = Math.max(known, batch.producerEpoch);
     if (before === undefined || before.producerEpoch <= batch.producerEpoch) return;
     context.fail(
       "I4 a fenced producer writes nothing",
@@ -40,13 +49,12 @@ export function noDuplicates(context: RunContext): Invariant {
     onWritten(log, batch, index, restored) {
       if (batch.producerId < 0) return;
       if (!restored) checkEpoch(log, batch, index);
-      const id = idOf(log, batch);
-      const batches = written.get(id) ?? [];
-      written.set(id, batches);
+      const batches = writtenOf(log, batch);
       let at = batches.length;
       while (at > 0 && (batches[at - 1] as ObservedBatch).baseOffset > batch.baseOffset) at--;
       const neighbour = batches[at - 1];
-      batches.splice(at, 0, batch);
+      if (at === batches.length) batches.push(batch);
+      else batches.splice(at, 0, batch);
       const start = logStart(context, log.node, log.key);
       // Segments that are out of the log go from the disk one by one, in any order.
       const before = (neighbour?.endOffset ?? 0) <= start ? undefined : neighbour;
@@ -60,13 +68,13 @@ export function noDuplicates(context: RunContext): Invariant {
       if (restored || batch.baseSequence === expected) return;
       context.fail(
         "I2 each sequence once and in order",
-        `${id}: ${describeBatch(batch)} has sequence ${batch.baseSequence}, expected is ${expected}`,
+        `${log.node} ${log.key} producer ${batch.producerId}/${batch.producerEpoch}: ${describeBatch(batch)} has sequence ${batch.baseSequence}, expected is ${expected}`,
       );
     },
     onRemoved(log, batch) {
-      const batches = written.get(idOf(log, batch));
-      const at = batches?.indexOf(batch) ?? -1;
-      if (at >= 0) batches?.splice(at, 1);
+      const batches = writtenOf(log, batch);
+      const at = batches.indexOf(batch);
+      if (at >= 0) batches.splice(at, 1);
     },
   };
 }

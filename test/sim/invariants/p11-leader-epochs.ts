@@ -3,22 +3,22 @@
  * written by that leader or sent by it; what a checkpoint remembers of epochs is what the batches
  * of its log say. That epochs rise along a log is checked with P3. Sources: KIP-101, KIP-279.
  */
+import { entryOf, newMap } from "../cluster/place-map.ts";
 import { type Invariant, logStart, type RunContext } from "../cluster/run-context.ts";
 import { partitionSteps } from "./partition-steps.ts";
 
 export function leaderEpochs(context: RunContext): Invariant {
-  const leaders = new Map<string, number>();
-  const known = new Set<string>();
+  /** By partition and leader epoch. */
+  const leaders = new Map<string, Map<number, number>>();
   return {
     onMetadata(step) {
       for (const { key, after } of partitionSteps(step)) {
-        known.add(key);
-        if (after.leader !== -1) leaders.set(`${key} ${after.leaderEpoch}`, after.leader);
+        const ofKey = entryOf(leaders, key, newMap);
+        if (after.leader !== -1) ofKey.set(after.leaderEpoch, after.leader);
       }
     },
     onWritten(log, batch, _index, restored) {
-      if (restored || !known.has(log.key)) return;
-      if (leaders.has(`${log.key} ${batch.leaderEpoch}`)) return;
+      if (restored || leaders.get(log.key)?.has(batch.leaderEpoch) !== false) return;
       context.fail(
         "P11 each epoch has its leader",
         `${log.node} wrote ${log.key}:${batch.baseOffset} of epoch ${batch.leaderEpoch}, which had no leader`,
@@ -26,7 +26,7 @@ export function leaderEpochs(context: RunContext): Invariant {
     },
     onFrame({ from, fetching }) {
       const { key, start } = fetching;
-      const leader = leaders.get(`${key} ${start.leaderEpoch}`);
+      const leader = leaders.get(key)?.get(start.leaderEpoch);
       if (leader === undefined || context.nodeOf(leader) === from.node) return;
       context.fail(
         "P11 each epoch has its leader",

@@ -11,6 +11,7 @@
 import { minIsrOf } from "../../../src/metadata/image-configs.ts";
 import type { ErrorCode } from "../../../src/model/errors.ts";
 import type { Offset, PartitionEpoch } from "../../../src/model/ids.ts";
+import { entryOf, newMap } from "../cluster/place-map.ts";
 import {
   type Invariant,
   type ProduceCall,
@@ -39,9 +40,9 @@ interface OpenCalls {
 }
 
 export function refusedNotAppended(context: RunContext): Invariant {
-  /** By batch: how often it was sent. */
-  const sent = new Map<string, number>();
-  const first = new WeakSet<ProduceCall>();
+  /** By partition and checksum: how often the batch was sent. */
+  const sent = new Map<string, Map<number, number>>();
+  const firstAndShort = new WeakSet<ProduceCall>();
   /** By machine and batch: the leader epoch in which it was refused. */
   const refused = new Map<string, number>();
 
@@ -58,7 +59,7 @@ export function refusedNotAppended(context: RunContext): Invariant {
   }
 
   function isJudged(call: ProduceCall): boolean {
-    return call.one.acks === -1 && first.has(call) && isShort(call);
+    return call.one.acks === -1 && firstAndShort.has(call);
   }
 
   /** After the call, up to a partition epoch, the ISR was large enough, or was not. */
@@ -99,16 +100,16 @@ export function refusedNotAppended(context: RunContext): Invariant {
     onProduceCall(call) {
       const { key, header, where } = call;
       if (key === undefined || header === undefined) return;
-      const id = idOf(key, header.crc);
-      const count = (sent.get(id) ?? 0) + 1;
-      sent.set(id, count);
-      if (count === 1) first.add(call);
+      const counts = entryOf(sent, key, newMap);
+      const count = (counts.get(header.crc) ?? 0) + 1;
+      counts.set(header.crc, count);
+      if (count === 1 && isShort(call)) firstAndShort.add(call);
       if (isJudged(call)) {
         const calls = open.get(`${where.node} ${key}`) ?? { count: 0, written: new Map() };
         calls.count++;
         open.set(`${where.node} ${key}`, calls);
       }
-      refused.delete(`${where.node} ${id}`);
+      if (count > 1) refused.delete(`${where.node} ${idOf(key, header.crc)}`);
     },
     onProduced(call, { error, baseOffset }) {
       const { key, header, where, image } = call;
@@ -130,13 +131,12 @@ export function refusedNotAppended(context: RunContext): Invariant {
         );
       }
       // Sent twice: the other one may be under way.
-      const id = idOf(key, header.crc);
-      if (!CERTAIN.has(error.code as ErrorCode) || sent.get(id) !== 1 || state === undefined)
-        return;
-      refused.set(`${where.node} ${id}`, state.leaderEpoch);
+      const count = sent.get(key)?.get(header.crc);
+      if (!CERTAIN.has(error.code as ErrorCode) || count !== 1 || state === undefined) return;
+      refused.set(`${where.node} ${idOf(key, header.crc)}`, state.leaderEpoch);
     },
     onWritten(log, batch, _index, restored) {
-      const calls = restored ? undefined : open.get(`${log.node} ${log.key}`);
+      const calls = restored || open.size === 0 ? undefined : open.get(`${log.node} ${log.key}`);
       const image = calls === undefined ? undefined : context.imageOf(log.node);
       const known = image === undefined ? undefined : partitionByKey(image, log.key);
       if (known !== undefined) calls?.written.set(batch.baseOffset, known.partitionEpoch);

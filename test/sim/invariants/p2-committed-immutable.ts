@@ -18,6 +18,7 @@ import {
   partitionsOf,
   type RunContext,
 } from "../cluster/run-context.ts";
+import { ShownBy } from "../cluster/shown-by.ts";
 
 interface Shadow {
   /** Committed batches, append only. */
@@ -36,7 +37,7 @@ function isLeft(context: RunContext, node: string, key: string, header: BatchHea
 
 export function committedImmutable(context: RunContext): Invariant {
   const shadows = new Map<string, Shadow>();
-  const shownBy = new Map<string, Offset>();
+  const shownBy = new ShownBy();
 
   function shadowOf(key: string): Shadow {
     let shadow = shadows.get(key);
@@ -115,15 +116,15 @@ export function committedImmutable(context: RunContext): Invariant {
         );
         return;
       }
-      const shower = `${node} life ${life} ${key} epoch ${leaderEpoch}`;
-      const last = shownBy.get(shower);
+      const last = shownBy.get(shown);
       if (last !== undefined && highWatermark < last) {
+        const shower = `${node} life ${life} ${key} epoch ${leaderEpoch}`;
         context.fail("P5 high watermark never falls", `${shower}: ${last} to ${highWatermark}`);
       }
       const shadow = shadowOf(key);
       if (last === undefined) checkPrefix(shadow, node, key, highWatermark);
       if (last === undefined || highWatermark > last) {
-        shownBy.set(shower, highWatermark);
+        shownBy.set(shown);
         extend(shadow, log, highWatermark);
         checkHolders(shown);
       }

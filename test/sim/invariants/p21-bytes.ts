@@ -6,6 +6,7 @@
  */
 import { OFFSETS_TOPIC } from "../../../src/group/partition-of.ts";
 import type { ObservedBatch } from "../cluster/observed-logs.ts";
+import { PlaceMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -20,12 +21,9 @@ const LOG_APPEND_TIME = 0x08;
 
 export function storedBytes(context: RunContext): Invariant {
   /** By partition, epoch and base offset: as it was first stored. */
-  const first = new Map<string, Uint8Array>();
+  const first = new PlaceMap<Uint8Array>();
   /** By partition: checksums of what was sent. */
   const sent = new Map<string, Set<number>>();
-
-  const idOf = (key: string, leaderEpoch: number, baseOffset: number): string =>
-    `${key} ${leaderEpoch} ${baseOffset}`;
 
   function checkFirst(key: string, batch: ObservedBatch, who: string): void {
     if (!isSound(batch)) {
@@ -50,15 +48,16 @@ export function storedBytes(context: RunContext): Invariant {
       else crcs.add(header.crc);
     },
     onWritten(log, batch, _index, restored) {
-      const id = idOf(log.key, batch.leaderEpoch, batch.baseOffset);
-      const known = first.get(id);
+      const { baseOffset, leaderEpoch } = batch;
+      const known = first.get(log.key, leaderEpoch, baseOffset);
       if (restored) {
         // On its way as the process died, it reached the disk all the same.
-        if (known === undefined && isSound(batch)) first.set(id, batch.bytes);
+        if (known === undefined && isSound(batch))
+          first.set(log.key, leaderEpoch, baseOffset, batch.bytes);
         return;
       }
       if (known === undefined) {
-        first.set(id, batch.bytes);
+        first.set(log.key, leaderEpoch, baseOffset, batch.bytes);
         checkFirst(log.key, batch, log.node);
       } else if (Buffer.compare(known, batch.bytes) !== 0) {
         context.fail(
@@ -69,7 +68,7 @@ export function storedBytes(context: RunContext): Invariant {
     },
     onFetched({ where, key }, { batches }) {
       for (const { header, bytes } of batches) {
-        const known = first.get(idOf(key ?? "", header.leaderEpoch, header.baseOffset));
+        const known = first.get(key ?? "", header.leaderEpoch, header.baseOffset);
         if (known !== undefined && Buffer.compare(known, bytes) === 0) continue;
         const left = context.logs.log(where.node, key ?? "")?.originals?.leftOf(header) ?? [];
         if (left.some((compacted) => Buffer.compare(compacted.bytes, bytes) === 0)) continue;

@@ -9,6 +9,7 @@
 import { OFFSETS_TOPIC } from "../../../src/group/partition-of.ts";
 import type { Offset } from "../../../src/model/ids.ts";
 import type { ObservedBatch } from "../cluster/observed-logs.ts";
+import { PlaceMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -19,8 +20,11 @@ import {
   topicOfKey,
 } from "../cluster/run-context.ts";
 
+/** What lay before a batch; undefined: it was deleted, and nobody knows. */
+type Previous = ObservedBatch | "start" | undefined;
+
 export function logMatching(context: RunContext): Invariant {
-  const seen = new Map<string, { content: string; previous: string | undefined }>();
+  const seen = new PlaceMap<{ readonly batch: ObservedBatch; previous: Previous }>();
   return {
     onWritten(log, batch, index, restored) {
       if (restored) return;
@@ -40,30 +44,23 @@ export function logMatching(context: RunContext): Invariant {
           `${log.node} wrote ${log.key}${describeBatch(batch)} after ${describeBatch(before)}`,
         );
       }
-      const key = `${log.key} epoch ${batch.leaderEpoch} offset ${batch.baseOffset}`;
-      const content = `${describeBatch(batch)} of ${batch.bytes.length} bytes`;
-      const previous =
-        before === undefined
-          ? batch.baseOffset === 0
-            ? "start"
-            : undefined
-          : describeBatch(before);
-      const known = seen.get(key);
+      const previous = before ?? (batch.baseOffset === 0 ? "start" : undefined);
+      const known = seen.get(log.key, batch.leaderEpoch, batch.baseOffset);
       if (known === undefined) {
-        seen.set(key, { content, previous });
+        seen.set(log.key, batch.leaderEpoch, batch.baseOffset, { batch, previous });
         return;
       }
-      if (known.content !== content) {
+      if (!isSame(known.batch, batch) || known.batch.bytes.length !== batch.bytes.length) {
         context.fail(
           "P3 log matching",
-          `${log.node} has ${log.key}${content}, another replica had ${known.content}`,
+          `${log.node} has ${log.key}${textOf(batch)}, another replica had ${textOf(known.batch)}`,
         );
       }
       if (known.previous === undefined) known.previous = previous;
-      else if (previous !== undefined && known.previous !== previous) {
+      else if (previous !== undefined && !isSame(known.previous, previous)) {
         context.fail(
           "P3 log matching",
-          `before ${log.key}${content} ${log.node} has ${previous}, another replica had ${known.previous}`,
+          `before ${log.key}${textOf(batch)} ${log.node} has ${textOf(previous)}, another replica had ${textOf(known.previous)}`,
         );
       }
     },
@@ -90,6 +87,20 @@ export function logMatching(context: RunContext): Invariant {
       }
     },
   };
+}
+
+function isSame(left: ObservedBatch | "start", right: ObservedBatch | "start"): boolean {
+  if (left === "start" || right === "start") return left === right;
+  return (
+    left.baseOffset === right.baseOffset &&
+    left.endOffset === right.endOffset &&
+    left.leaderEpoch === right.leaderEpoch &&
+    left.crc === right.crc
+  );
+}
+
+function textOf(batch: ObservedBatch | "start"): string {
+  return batch === "start" ? batch : `${describeBatch(batch)} of ${batch.bytes.length} bytes`;
 }
 
 function textFrom(batches: readonly ObservedBatch[], offset: Offset): string {

@@ -50,6 +50,8 @@ export class DiskTree {
   readonly #nodes = new Map<string, FileNode>();
   /** By path: it and all below it, oldest first. Small segments make thousands of names on a disk. */
   readonly #subtrees = new Map<string, Map<string, FileNode>>();
+  /** By path: the names in it that have a subtree. */
+  readonly #names = new Map<string, Set<string>>();
   #unsynced: UnsyncedChange[] = [];
   /** The names that the present call has changed, if it is one that is not synced. */
   #recording: NameChange[] | undefined;
@@ -116,6 +118,7 @@ export class DiskTree {
     const stores = [...this.stores()];
     this.#nodes.clear();
     this.#subtrees.clear();
+    this.#names.clear();
     this.#unsynced = [];
     for (const [path] of stores) this.#options.onStoreGone(path);
   }
@@ -126,7 +129,10 @@ export class DiskTree {
     for (let at = path; at !== ""; at = parentOf(at)) {
       const subtree = this.#subtrees.get(at);
       subtree?.delete(path);
-      if (subtree?.size === 0) this.#subtrees.delete(at);
+      if (subtree?.size !== 0) continue;
+      this.#subtrees.delete(at);
+      this.#names.delete(at);
+      this.#names.get(parentOf(at))?.delete(nameOf(at));
     }
   }
 
@@ -162,15 +168,7 @@ export class DiskTree {
 
   list(path: string): string[] {
     if (this.#nodes.get(path)?.type === "store") return ["CURRENT", "LOCK"];
-    const prefix = path === "/" ? "/" : `${path}/`;
-    const names = new Set<string>();
-    for (const [key] of this.below(path)) {
-      if (!key.startsWith(prefix)) continue;
-      const rest = key.slice(prefix.length);
-      const slash = rest.indexOf("/");
-      names.add(slash < 0 ? rest : rest.slice(0, slash));
-    }
-    return [...names].sort((left, right) => (left < right ? -1 : 1));
+    return [...(this.#names.get(path === "/" ? "" : path) ?? [])].sort();
   }
 
   remove(path: string): void {
@@ -227,7 +225,14 @@ export class DiskTree {
   #add(path: string, node: FileNode): void {
     this.#nodes.set(path, node);
     for (let at = path; at !== ""; at = parentOf(at)) {
-      this.#subtrees.set(at, (this.#subtrees.get(at) ?? new Map()).set(path, node));
+      const subtree = this.#subtrees.get(at);
+      if (subtree !== undefined) {
+        subtree.set(path, node);
+        continue;
+      }
+      this.#subtrees.set(at, new Map([[path, node]]));
+      const parent = parentOf(at);
+      this.#names.set(parent, (this.#names.get(parent) ?? new Set<string>()).add(nameOf(at)));
     }
   }
 
@@ -242,7 +247,8 @@ export class DiskTree {
       this.#options.onStoreGone(path);
     }
     if (node?.type !== "store") return;
-    node.state.onChange = (...change) => this.#options.onStoreChange(path, ...change);
+    node.state.onChange = (key, before, after) =>
+      this.#options.onStoreChange(path, key, before, after);
     for (const { key, value } of node.state.entries()) {
       this.#options.onStoreChange(path, key, undefined, value);
     }
@@ -260,6 +266,10 @@ function nodeBytes(node: FileNode): number {
     case "store":
       return node.state.sizeBytes;
   }
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1);
 }
 
 export function parentOf(path: string): string {

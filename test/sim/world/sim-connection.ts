@@ -105,7 +105,7 @@ interface Item {
   readonly message: unknown;
   readonly reason: string;
   readonly sizeBytes: number;
-  readonly dueMs: number;
+  dueMs: number;
   /** Has arrived where nothing can take it back: in the receiver's kernel, or in a proxy. */
   readonly kept: boolean;
 }
@@ -177,7 +177,14 @@ export class StreamEnd implements PeerStream<unknown, unknown> {
     }
     this.#queuedBytes += copied.sizeBytes;
     this.incarnation.queue(copied.sizeBytes);
-    this.#push({ type: "message", ...copied, reason: "", dueMs: 0, kept: false });
+    this.#push({
+      type: "message",
+      message: copied.message,
+      reason: "",
+      sizeBytes: copied.sizeBytes,
+      dueMs: 0,
+      kept: false,
+    });
     this.incarnation.node.reach("send", "issued", channel);
     if (this.ended || !this.incarnation.alive) return false;
     if (this.#queuedBytes > network.queueBytesMax) {
@@ -388,7 +395,8 @@ export class StreamEnd implements PeerStream<unknown, unknown> {
     const { nowMs } = network.world;
     const due = own ? nowMs + 0.01 : network.arrivalMs(this.link, nowMs);
     this.#lastDueMs = Math.max(this.#lastDueMs, due);
-    this.#incoming.push({ ...item, dueMs: this.#lastDueMs });
+    item.dueMs = this.#lastDueMs;
+    this.#incoming.push(item);
     this.pump();
   }
 

@@ -86,9 +86,7 @@ export class SimNode {
     this.name = options.name;
     this.prng = options.prng;
     this.clock = new MachineClock(options.world);
-    this.clock.onPace = () => {
-      for (const timer of this.incarnation?.timers ?? []) timer.retime();
-    };
+    this.clock.onPace = () => this.incarnation?.retimeTimers();
     this.disk = new SimDisk(options.world, options.prng.fork("disk"), options.diskBytes);
   }
 
@@ -247,6 +245,14 @@ export class SimNode {
 
 export type EndOfLife = "crash" | "power loss" | "exit";
 
+/** Has to hear when its machine's clock changes its pace. */
+export interface PacedTimer {
+  readonly waits: boolean;
+  retime(): void;
+}
+
+const SPENT_TIMERS_MAX = 32;
+
 export class Incarnation implements EventOwner {
   readonly node: SimNode;
   /** 1 for the first life. */
@@ -255,8 +261,8 @@ export class Incarnation implements EventOwner {
   alive = true;
   /** Timers that are set and have neither fired nor been cancelled. */
   timersCount = 0;
-  /** Those, in the order in which they were set. */
-  readonly timers = new Set<{ retime(): void }>();
+  /** Those, in the order in which they were set, among others that are sorted out now and then. */
+  #timers: PacedTimer[] = [];
   /** In its queues to peers and to its disk. */
   queuedBytes = 0;
   #diskBytes = 0;
@@ -278,6 +284,18 @@ export class Incarnation implements EventOwner {
 
   take(event: SimEvent): void {
     if (this.alive) this.node.take(event);
+  }
+
+  timerSet(timer: PacedTimer): void {
+    if (this.#timers.length > 2 * this.timersCount + SPENT_TIMERS_MAX) {
+      this.#timers = this.#timers.filter(({ waits }) => waits);
+    }
+    this.#timers.push(timer);
+    this.timersCount++;
+  }
+
+  retimeTimers(): void {
+    for (const timer of this.#timers) if (timer.waits) timer.retime();
   }
 
   /** Bytes began to wait in its queues or, below 0, wait no more. */

@@ -2,7 +2,7 @@
 import { assert } from "../../../src/base/assert.ts";
 import { OttlaError } from "../../../src/model/errors.ts";
 import type { Clock, Timer, Timers } from "../../../src/ports/clock.ts";
-import type { Incarnation } from "./sim-node.ts";
+import type { Incarnation, PacedTimer } from "./sim-node.ts";
 import type { Scheduled } from "./world.ts";
 
 export { WALL_EPOCH_MS } from "./machine-clock.ts";
@@ -87,21 +87,25 @@ export class SimTimers implements Timers {
 }
 
 /** Waits by its machine's clock, which may change its pace meanwhile. */
-class SimTimer implements Timer {
+class SimTimer implements Timer, PacedTimer {
   readonly #incarnation: Incarnation;
-  readonly #callback: () => void;
+  /** Undefined once it has fired or was cancelled. */
+  #callback: (() => void) | undefined;
   readonly #dueMs: number;
   #scheduled: Scheduled | undefined;
 
   constructor(incarnation: Incarnation, delayMs: number, callback: () => void) {
     this.#incarnation = incarnation;
     this.#callback = callback;
-    incarnation.timersCount++;
-    incarnation.timers.add(this);
+    incarnation.timerSet(this);
     // A real timer has a grain of a millisecond.
     const waitMs = Math.max(1, delayMs);
     this.#dueMs = incarnation.node.clock.monotonicMs + waitMs;
     this.#wait(waitMs);
+  }
+
+  get waits(): boolean {
+    return this.#callback !== undefined;
   }
 
   cancel(): void {
@@ -127,15 +131,16 @@ class SimTimer implements Timer {
         this.#wait(leftMs);
         return;
       }
+      const callback = this.#callback;
       this.#forget();
-      this.#callback();
+      callback?.();
     });
   }
 
   #forget(): void {
     this.#scheduled = undefined;
+    this.#callback = undefined;
     this.#incarnation.timersCount--;
-    this.#incarnation.timers.delete(this);
   }
 }
 

@@ -9,8 +9,8 @@
  * A run that costs more than its budget ends: `exhausted` then says of what, and the run proves
  * nothing either way. `budget` may be replaced before the run begins.
  */
-import { Heap } from "../../../src/base/heap.ts";
 import { Prng } from "../../../src/base/prng.ts";
+import { EventQueue } from "./event-queue.ts";
 import { drainMicrotasks, microtasks } from "./microtasks.ts";
 
 /** Whole microseconds: sums of them are exact, so that two runs compare equal times as equal. */
@@ -31,20 +31,10 @@ export class SimEvent implements Scheduled {
   readonly label: string;
   readonly kind: string;
   readonly owner: EventOwner | undefined;
-  atUs: Micros;
-  sequence: number;
   /** Undefined once it has run or was cancelled. */
   run: (() => void) | undefined;
 
-  constructor(
-    at: { readonly us: Micros; readonly sequence: number },
-    label: string,
-    run: () => void,
-    owner: EventOwner | undefined,
-    kind: string,
-  ) {
-    this.atUs = at.us;
-    this.sequence = at.sequence;
+  constructor(label: string, run: () => void, owner: EventOwner | undefined, kind: string) {
     this.label = label;
     this.run = run;
     this.owner = owner;
@@ -122,13 +112,10 @@ export class World {
   /** Called with every note, e.g. to print them as they come. */
   onNote: (line: TimelineLine) => void = () => {};
   budget: WorldBudget = DEFAULT_BUDGET;
-  readonly #heap = new Heap<SimEvent>((left, right) =>
-    left.atUs === right.atUs ? left.sequence < right.sequence : left.atUs < right.atUs,
-  );
+  readonly #queue = new EventQueue<SimEvent>();
   readonly #labels = new Map<string, number>();
   readonly #timeline: TimelineLine[] = [];
   #nowUs: Micros = 0;
-  #sequence = 0;
   #eventsCount = 0;
   #hash = 0x811c9dc5;
   #eventsAtInstant = 0;
@@ -194,17 +181,14 @@ export class World {
     owner?: EventOwner,
     kind = "world",
   ): SimEvent {
-    const us = this.#nowUs + Math.max(0, Math.round(delayMs * 1000));
-    const event = new SimEvent({ us, sequence: this.#sequence++ }, label, run, owner, kind);
-    this.#push(event);
+    const event = new SimEvent(label, run, owner, kind);
+    this.#push(event, delayMs);
     return event;
   }
 
   /** Puts an event back that its owner took and did not run. */
   postpone(event: SimEvent, delayMs: number): void {
-    event.atUs = this.#nowUs + Math.max(0, Math.round(delayMs * 1000));
-    event.sequence = this.#sequence++;
-    this.#push(event);
+    this.#push(event, delayMs);
   }
 
   /** Bytes began to wait (or, below 0, wait no more) in a queue of the simulated machines. */
@@ -333,7 +317,7 @@ export class World {
       if (condition()) return "condition";
       const event = this.#nextEvent();
       if (event === undefined) return "empty";
-      if (event.atUs > endUs) return "time";
+      if (this.#queue.firstUs > endUs) return "time";
       if (this.#eventsCount === eventsCount) return "count";
       if (this.#eventsCount === burstEnd) return "more";
       this.#turn(event);
@@ -344,15 +328,16 @@ export class World {
   }
 
   #turn(event: SimEvent): void {
-    this.#heap.pop();
-    if (event.atUs !== this.#nowUs) this.#eventsAtInstant = 0;
-    this.#nowUs = event.atUs;
+    const atUs = this.#queue.firstUs;
+    this.#queue.dropFirst();
+    if (atUs !== this.#nowUs) this.#eventsAtInstant = 0;
+    this.#nowUs = atUs;
     this.#eventsCount++;
     this.#eventsAtInstant++;
     this.#scheduledInTurn = 0;
     this.#unobserved = true;
     const { owner, run } = event;
-    this.mix(event.atUs);
+    this.mix(atUs);
     this.mix(this.#labelHash(event.label));
     try {
       if (owner === undefined) {
@@ -379,8 +364,8 @@ export class World {
     if (this.#exhausted !== undefined) throw new BudgetExhausted(this.#exhausted);
   }
 
-  #push(event: SimEvent): void {
-    this.#heap.push(event);
+  #push(event: SimEvent, delayMs: number): void {
+    this.#queue.push(event, this.#nowUs, Math.max(0, Math.round(delayMs * 1000)));
     if (++this.#scheduledInTurn > this.budget.scheduledAtOnceMax) {
       // Thrown at once: the microtasks that schedule may never come to an end.
       this.exhaust(`${this.#scheduledInTurn} events scheduled by one`);
@@ -399,9 +384,9 @@ export class World {
 
   #nextEvent(): SimEvent | undefined {
     for (;;) {
-      const event = this.#heap.peek();
+      const event = this.#queue.first;
       if (event === undefined || event.run !== undefined) return event;
-      this.#heap.pop();
+      this.#queue.dropFirst();
     }
   }
 }

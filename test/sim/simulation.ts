@@ -5,7 +5,12 @@
  */
 import { Prng } from "../../src/base/prng.ts";
 import { Workload } from "./clients/workload.ts";
-import { drawWorkload, EXPIRY_CHECK_MS, type WorkloadPlan } from "./clients/workload-plan.ts";
+import {
+  drawWorkload,
+  EXPIRY_CHECK_MS,
+  RECORDS_PER_SECOND,
+  type WorkloadPlan,
+} from "./clients/workload-plan.ts";
 import { Cluster, type StartBroker } from "./cluster/cluster.ts";
 import { type ClusterShape, drawProperties } from "./cluster/cluster-config.ts";
 import { highWatermarkTap } from "./cluster/high-watermark-tap.ts";
@@ -105,6 +110,8 @@ export const FEATURES = {
   kafka: ({ kafkaDoor }) => kafkaDoor,
   admin: ({ admin }) => admin !== undefined,
   reassignments: ({ moveMs }) => moveMs > 0,
+  /** As many faults as any, at half the cost. */
+  light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
 } as const satisfies Record<string, (workload: WorkloadPlan) => boolean>;
 
 export type Feature = keyof typeof FEATURES;

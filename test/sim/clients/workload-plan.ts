@@ -75,6 +75,8 @@ export interface WorkloadPlan {
     /** As `LastingTopic.keysCount`. */
     readonly keysCount: number | undefined;
   }[];
+  /** Of all producers together, about. */
+  readonly recordsPerSecond: number;
   readonly producers: readonly ProducerPlan[];
   readonly consumers: readonly ConsumerPlan[];
   readonly groups: readonly GroupPlan[];
@@ -107,7 +109,7 @@ type Unplaced = Omit<WorkloadPlan, "consumers" | "relaxed" | "groupsAge"> & {
 /** How often coordinators look for old offsets, where groups age. */
 export const EXPIRY_CHECK_MS = 1_000;
 /** Records a second over all producers, about. */
-const RECORDS_PER_SECOND = [15, 60, 150] as const;
+export const RECORDS_PER_SECOND = [15, 60, 150] as const;
 
 export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
   const topicsCount = prng.chance(1, 4) ? 2 : 1;
@@ -145,6 +147,7 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
   const perSecond = prng.pick(RECORDS_PER_SECOND);
   const plan: Unplaced = {
     topics,
+    recordsPerSecond: perSecond,
     producers: Array.from({ length: producersCount }, (_, index) =>
       drawProducer(prng.fork(`producer ${index}`), index, perSecond / producersCount),
     ).map((each) => ({ ...each, door: doorOf() })),

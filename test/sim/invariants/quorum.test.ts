@@ -252,6 +252,26 @@ test("R9: what lies behind a hole may go, unless the mark vouches for it", async
   expect(await play(leaderAppendOnly, story(1))).toBeUndefined();
 });
 
+test("R9: a start on a damaged disk may drop an entry that it had not vouched for, and no other", async () => {
+  const story =
+    ({ lastIndex = 1, damaged = true, starts = true }) =>
+    async (stage: Stage) => {
+      stage.mark(1, { lastIndex });
+      await stage.hardState(1, { term: 2 });
+      await stage.entries(1, [noOp(1, 2), entry(2, 2, "a")]);
+      await stage.send(1, append(1, 2, 2, [entry(2, 2, "a")]));
+      stage.crash(1);
+      if (damaged) stage.cluster.damage(stage.cluster.broker(1));
+      if (starts) stage.neverUp(1);
+      await stage.life(1);
+      await stage.dropEntry(1, 2);
+    };
+  expect(await play(leaderAppendOnly, story({}))).toBeUndefined();
+  for (const other of [{ lastIndex: 2 }, { damaged: false }, { starts: false }]) {
+    expect(await play(leaderAppendOnly, story(other))).toMatch(/^R9/);
+  }
+});
+
 test("R10: a commit without a durable majority, or of an earlier term", async () => {
   const story = (second: RaftEntry, sync: boolean) => async (stage: Stage) => {
     for (const { id } of VOTERS) stage.mark(id, {});

@@ -172,6 +172,26 @@ test("P1: an acknowledged batch on too few disks, or not with a later leader", a
   expect(await play(noAcknowledgedLoss, cuts(1))).toBeUndefined();
 });
 
+test("P12: what follows a tear may be cut off, until the log is written again", async () => {
+  const story =
+    (cut: number, isWritten = false) =>
+    async (stage: Stage) => {
+      await stage.cluster3();
+      for (const base of [0, 1, 2]) {
+        for (const id of [1, 2, 3]) await stage.batch(id, batch(base));
+        await stage.tell(1, "onAcknowledged", acknowledged(1, batch(base)));
+      }
+      stage.crash(3, "power loss");
+      stage.loseBatch(3, 1);
+      await stage.life(3);
+      if (isWritten) await stage.batch(3, batch(1));
+      await stage.dropBatch(3, cut);
+    };
+  expect(await play(noAcknowledgedLoss, story(2))).toBeUndefined();
+  expect(await play(noAcknowledgedLoss, story(0))).toMatch(/^P12/);
+  expect(await play(noAcknowledgedLoss, story(2, true))).toMatch(/^P12/);
+});
+
 /** Broker 1 shows two batches as committed that brokers 1 and 2 and the given ones hold. */
 const commits =
   (also: readonly number[], highWatermark = 2) =>

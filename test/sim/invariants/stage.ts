@@ -334,6 +334,11 @@ export class Stage {
     return this.#write(id, segmentPath(0), [[batchKey(lastOffset), undefined]], sync);
   }
 
+  /** From the disk of a machine that is down. */
+  loseBatch(id: number, lastOffset: number): void {
+    this.store(id, segmentPath(0)).perform([{ type: "delete", key: batchKey(lastOffset) }], true);
+  }
+
   savedHighWatermark(id: number, offset: number): Promise<void> {
     return this.#remember(id, `s/${KEY}/hw`, offset);
   }

@@ -1,12 +1,15 @@
 /**
  * Adds what a campaign ran to the table of counts in `LEDGER.md`: one row per kind of run and
- * commit. Only campaigns on a commit count: a changed work tree cannot be named afterwards.
+ * commit, and their sums. Only campaigns on a commit count: a changed work tree cannot be named afterwards.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import type { Tally } from "./tally.ts";
 
 const HEAD = "| Kind | Commit | Runs | Virtual hours | Core hours | Failed | Unknown |";
 const RULE = "| --- | --- | --- | --- | --- | --- | --- |";
+const TOTAL = "In all:";
+/** Two minutes are some 110 s of faults and the healing; a run that fails is shorter. */
+const LONG_S = 110;
 const ROW =
   /^\| *([\w-]+) *\| *([\w.-]+) *\| *(\d+) *\| *([\d.]+) *\| *([\d.]+) *\| *(\d+) *\| *(\d+) *\|$/;
 
@@ -62,7 +65,25 @@ export function withRow(text: string, added: Row): string {
   const same = rows.findIndex(({ kind, commit }) => kind === added.kind && commit === added.commit);
   if (same < 0) rows.push(added);
   else rows[same] = sum(rows[same] as Row, added);
-  return [...lines.slice(0, head), HEAD, RULE, ...rows.map(lineOf), ...lines.slice(end)].join("\n");
+  const table = [HEAD, RULE, ...rows.map(lineOf), "", totalOf(rows)];
+  if (lines[end + 1]?.startsWith(TOTAL) === true) end += 2;
+  return [...lines.slice(0, head), ...table, ...lines.slice(end)].join("\n");
+}
+
+/** A row does not say how long each of its runs was: it counts as long by their average. */
+function totalOf(rows: readonly Row[]): string {
+  const of = (some: readonly Row[]): string => {
+    const runs = some.reduce((total, row) => total + row.runs, 0);
+    const seconds = some.reduce((total, row) => total + row.virtualHours * 3_600, 0);
+    const mean = runs === 0 ? 0 : Math.floor(seconds / runs);
+    return `${runs.toLocaleString("en-US")} runs of ${mean} virtual seconds on average`;
+  };
+  const clusters = rows.filter(({ kind }) => kind.startsWith("cluster"));
+  const isLong = ({ runs, virtualHours }: Row): boolean => virtualHours * 3_600 >= runs * LONG_S;
+  const long = of(clusters.filter(isLong));
+  const short = of(clusters.filter((row) => !isLong(row)));
+  const raft = of(rows.filter(({ kind }) => kind === "raft"));
+  return `${TOTAL} whole clusters, in rows of ${LONG_S} s a run or more, ${long}; in the other rows ${short}; Raft alone ${raft}.`;
 }
 
 function sum(left: Row, right: Row): Row {

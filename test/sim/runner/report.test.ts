@@ -38,7 +38,13 @@ test("the ledger adds up by kind and commit", () => {
     "| cluster | abc | 15 | 2.50 | 0.03 | 1 | 2 |",
     "| quorum | abc | 5 | 1.00 | 0.01 | 0 | 2 |",
     "",
+    "In all: whole clusters, in rows of 110 s a run or more, 15 runs of 600 virtual seconds on average; in the other rows 0 runs of 0 virtual seconds on average; Raft alone 0 runs of 0 virtual seconds on average.",
+    "",
     "more",
+  ]);
+  const short = withRow(other, { ...row, kind: "cluster-groups", commit: "def", runs: 1_000 });
+  expect(short.split("\n").filter((line) => line.startsWith("In all"))).toEqual([
+    expect.stringMatching(/or more, 15 runs of 600 .* other rows 1,000 runs of 3 virtual/),
   ]);
   expect(() => withRow("nothing", { kind: "log", commit: "x", ...row })).toThrow(/no table/);
 });

@@ -43,15 +43,24 @@ export function passHours(cluster: Cluster): void {
 export async function returnLate(step: LateStep): Promise<void> {
   const { cluster, prng, topic } = step;
   const partition = new FirstPartition(step);
-  const crowd = prng.chance(1, 2) ? prng.below(2 * LIMITS.producersKeptCount) : 0;
-  for (let count = 0; count < crowd; count++) await partition.write(await partition.newProducer());
+  const roundMs = (cluster.shape.retentionCheckMs ?? 0) + ROUND_MS;
+  if (prng.chance(1, 2)) {
+    const first = await partition.newProducer();
+    await partition.write(first);
+    for (let left = prng.below(2 * LIMITS.producersKeptCount); left > 0; left--) {
+      await partition.write(await partition.newProducer());
+    }
+    // Not one of the last few, perhaps, but not idle either.
+    await cluster.world.runFor(roundMs);
+    await partition.write(first);
+  }
   const producer = partition.lastProducer();
   if (producer === undefined) return;
   cluster.world.note(`producer ${producer.producerId} of ${topic}-0 is idle for hours`);
   // The groups may have been made to age already: who wrote since then is not idle.
   const isLater = cluster.brokers.every(({ node }) => node.wallOffsetMs < HOURS_MS);
   passHours(cluster);
-  await cluster.world.runFor((cluster.shape.retentionCheckMs ?? 0) + ROUND_MS);
+  await cluster.world.runFor(roundMs);
   const count = await partition.ask("describe producers", async (api) => {
     return api.describeProducers([{ topic, partition: 0 }])[0]?.producers.length ?? 0;
   });
@@ -137,7 +146,7 @@ class FirstPartition {
       if (sent.outcome === "acknowledged") return;
       await cluster.world.runFor(RETRY_MS);
     }
-    cluster.world.fail("I8 the last producer goes on", `${what} is answered with ${sent.outcome}`);
+    cluster.world.fail("I8 a producer goes on", `${what} is answered with ${sent.outcome}`);
     throw cluster.world.failure;
   }
 

@@ -57,6 +57,7 @@ test("what a seed is said to have is what its run has", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const { history } = await runSimulation({ seed, startBroker, faultsMs: 0 });
     said.push(hasFeatures(seed, ["groups"]));
+    expect(hasFeatures(seed, [], ["groups"])).toBe(!said.at(-1));
     seen.push(JSON.stringify(history).includes('"group-1"'));
   }
   expect(said).toEqual(seen);

@@ -117,12 +117,17 @@ export const FEATURES = {
 export type Feature = keyof typeof FEATURES;
 
 /**
- * Whether the run of a seed has all of these, told without playing it. Seeds are picked, and no
- * feature is forced on one: so a seed stays all that a report of a failure needs.
+ * Whether the run of a seed has all of the first and none of the others, told without playing it. Seeds
+ * are picked, and no feature is forced on one: so a seed stays all that a report of a failure needs.
  */
-export function hasFeatures(seed: number, features: readonly Feature[]): boolean {
+export function hasFeatures(
+  seed: number,
+  features: readonly Feature[],
+  without: readonly Feature[] = [],
+): boolean {
   const { workload } = draw(new Prng(seed).fork("shape"));
-  return features.every((feature) => FEATURES[feature](workload));
+  const has = (feature: Feature): boolean => FEATURES[feature](workload);
+  return features.every(has) && !without.some(has);
 }
 
 function drawnOf(

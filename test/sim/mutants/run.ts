@@ -52,12 +52,14 @@ function asked(): Asked {
   };
 }
 
-function tell({ mutant, scenarioFailure, caughtBySeed, seedsRun }: MutantRow): void {
+function tell({ mutant, scenarioFailure, caughtBySeed, seedFailure, seedsRun }: MutantRow): void {
   const byScenario = scenarioFailure === undefined ? "NOT CAUGHT" : `caught: ${scenarioFailure}`;
   const bySeed =
     caughtBySeed === undefined ? `not by ${seedsRun} seeds` : `by seed ${caughtBySeed}`;
   const seeds = seedsRun === 0 ? "" : `; ${bySeed}`;
   console.log(`${mutant.name} (${mutant.scenario})${seeds}\n    ${byScenario.slice(0, 160)}`);
+  if (seedFailure !== undefined)
+    console.log(`    seed ${caughtBySeed}: ${seedFailure.slice(0, 160)}`);
 }
 
 async function main({ seeds, from, atOnce, only }: Asked): Promise<void> {

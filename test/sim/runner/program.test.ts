@@ -41,6 +41,7 @@ test.each([
   [["--scenario", "all", "--faults", "disk"], "cannot be used with"],
   [["--faults", "crash,earthquake"], 'fault "earthquake" is neither a class (process'],
   [["--with", "groups,queues"], '"queues" is none of groups, compaction'],
+  [["--with", "groups,light", "--without", "light"], "no seed is with and without light"],
   [["--with", "groups", "--raft"], "cannot be used with"],
   [["--scenario", "no-such-story"], "no such scenario"],
   [["--plan", "/no/such/file"], "cannot be read"],

@@ -40,6 +40,7 @@ interface Options {
   readonly from?: number;
   readonly faults?: readonly string[];
   readonly with?: readonly Feature[];
+  readonly without?: readonly Feature[];
   readonly scenario?: string;
   readonly plan?: string;
   readonly quorum?: boolean;
@@ -126,6 +127,11 @@ function makeProgram(): Command {
     )
     .addOption(
       new Option("--with <list>", `only seeds that have all of these: ${FEATURE_NAMES}`)
+        .argParser(featureNames)
+        .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
+    )
+    .addOption(
+      new Option("--without <list>", "only seeds that have none of these")
         .argParser(featureNames)
         .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
     )
@@ -222,14 +228,18 @@ function jobsOf(options: Options): Jobs {
     (["quorum", "raft", "log"] as const).find((part) => options[part] === true) ?? "cluster";
   const durationMs = options.durationMs ?? DURATION_MS;
   const { faults } = options;
-  const { minutes, with: features } = options;
+  const { minutes, with: features = [], without = [] } = options;
+  const both = features.find((feature) => without.includes(feature));
+  if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
+  const isPicked = features.length + without.length > 0;
   let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
   const nextJob = (): Job | undefined => {
-    while (seed <= SEED_MAX && features !== undefined && !hasFeatures(seed, features)) seed++;
+    while (seed <= SEED_MAX && isPicked && !hasFeatures(seed, features, without)) seed++;
     if (seed > SEED_MAX) return undefined;
     return { kind, seed: seed++, durationMs, ...(faults === undefined ? {} : { faults }) };
   };
-  const common = { label: [kind, ...(features ?? [])].join("-"), virtualMs: durationMs };
+  const label = [kind, ...features, ...without.map((feature) => `no-${feature}`)].join("-");
+  const common = { label, virtualMs: durationMs };
   if (minutes !== undefined) {
     const endMs = Date.now() + minutes * 60_000;
     const next = (): Job | undefined => (Date.now() < endMs ? nextJob() : undefined);

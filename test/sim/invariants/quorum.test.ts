@@ -309,6 +309,21 @@ test("R12: a commit index that falls, and applying ahead of it", async () => {
   expect(await play(commitMonotone, story(4, 3))).toBeUndefined();
 });
 
+test("R12: a start applies the snapshot that it found, and one that comes meanwhile in its time", async () => {
+  const story = (isFound: boolean) => async (stage: Stage) => {
+    await stage.at(1);
+    if (isFound) await stage.base(1, 5, 1);
+    stage.crash(1);
+    await stage.life(1);
+    // One event takes it to the disk and is the first in which the process is seen.
+    await stage.base(1, 5, 1);
+  };
+  expect(await play(commitMonotone, story(false))).toBeUndefined();
+  expect(await play(commitMonotone, story(true))).toMatch(
+    /^R12.*applied 0, its log begins behind 5/,
+  );
+});
+
 test("R13: a new voter set before its time, or by two steps", async () => {
   const story =
     (commitIndex: number, voters: readonly number[], opened = 2) =>

@@ -4,12 +4,18 @@
  * what a node has applied is, on its disk, the entry that everybody else applied at that index.
  * Source: Ongaro 2014, figure 3.2 (state machine safety) and chapter 5.
  */
+import type { LogIndex } from "../../../src/model/ids.ts";
 import type { Invariant, RunContext } from "../cluster/run-context.ts";
 
 const STATEMENT = "R12 commit and applied index never fall";
 
 export function commitMonotone(context: RunContext): Invariant {
+  /** By machine: behind what its log began as its present life did. */
+  const bases = new Map<string, LogIndex>();
   return {
+    onLife({ node }) {
+      bases.set(node.name, context.quorum.log(node.name).base.index);
+    },
     onQuorum({ node, before, after }) {
       const log = context.quorum.log(node);
       const { commitIndex, appliedIndex } = after;
@@ -17,10 +23,12 @@ export function commitMonotone(context: RunContext): Invariant {
         context.fail(STATEMENT, `${node} applied ${appliedIndex}, committed are ${commitIndex}`);
       }
       if (before === undefined) {
-        if (appliedIndex < log.base.index) {
+        // A start may take seconds, in which a leader's snapshot comes: on disk first, then applied.
+        const baseIndex = Math.min(log.base.index, bases.get(node) ?? log.base.index);
+        if (appliedIndex < baseIndex) {
           context.fail(
             STATEMENT,
-            `${node} applied ${appliedIndex}, its log begins behind ${log.base.index}`,
+            `${node} applied ${appliedIndex}, its log begins behind ${baseIndex}`,
           );
         }
       } else if (commitIndex < before.commitIndex || appliedIndex < before.appliedIndex) {

@@ -2,8 +2,6 @@
  * Ways in which a leader may fall silent while its process lives and all else is well (L12): it stands
  * still, its disk hangs or takes nothing, or it hears clients and no broker.
  */
-import type { Prng } from "../../src/base/prng.ts";
-import { askController } from "./asker.ts";
 import type { Cluster, SimBroker } from "./cluster/cluster.ts";
 import { partitionsOf, topicOfKey } from "./cluster/run-context.ts";
 import { linksBetween } from "./faults/stage.ts";
@@ -37,20 +35,6 @@ export function silence(cluster: Cluster, broker: SimBroker, how: Silence): Sile
     case REFUSES:
       return { isReplaced: refuseWrites(cluster, broker), mend: () => node.disk.disarm() };
   }
-}
-
-/**
- * The databases of a broker stall while nobody writes, and the metadata log grows by an entry: the only
- * write by which it can notice. It would never hear that it is elected, and so must not look alive.
- */
-export function stallIdleDisk(cluster: Cluster, prng: Prng): Silenced {
-  const [broker, asker] = prng.shuffle(cluster.brokers) as [SimBroker, SimBroker];
-  cluster.world.note(`broker ${broker.id} has nothing to write, and databases that stall`);
-  broker.node.disk.stallStores(Number.POSITIVE_INFINITY);
-  const brokerEpoch = cluster.newestImage().brokers.get(asker.id)?.epoch;
-  const body = { brokerId: asker.id, brokerEpoch };
-  askController(cluster, prng, { from: "asker", name: "allocate-producer-ids", body }, () => {});
-  return { isReplaced: () => cluster.isFenced(broker), mend: () => broker.node.disk.disarm() };
 }
 
 /** The returned function says whether others lead every partition of which a write was refused. */

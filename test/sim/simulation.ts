@@ -4,6 +4,7 @@
  * and at the end.
  */
 import { Prng } from "../../src/base/prng.ts";
+import { AILMENTS } from "./ailing-disks.ts";
 import { Workload } from "./clients/workload.ts";
 import {
   drawWorkload,
@@ -22,14 +23,15 @@ import { Beyond } from "./faults/beyond.ts";
 import { FAULTS } from "./faults/catalogue.ts";
 import { Nemesis } from "./faults/nemesis.ts";
 import { drawPlan, type FaultPlan } from "./faults/plan.ts";
-import { type Come, outliveRecords, passHours, returnLate } from "./idle-producer.ts";
+import { outliveRecords, passHours, returnLate } from "./idle-producer.ts";
 import { allInvariants } from "./invariants/all.ts";
 import { requestsEnd } from "./invariants/l4-requests-end.ts";
 import { stalledJudge } from "./invariants/l11-stalled-judge.ts";
+import type { LateStep } from "./late-step.ts";
 import { Liveness } from "./liveness.ts";
 import { sendMisledLeader } from "./misled-leader.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
-import { REFUSES, SILENCES, silence, stallIdleDisk } from "./silent-leader.ts";
+import { REFUSES, SILENCES, silence } from "./silent-leader.ts";
 import { sendTwin } from "./twin.ts";
 import type { TimelineLine, World } from "./world/world.ts";
 
@@ -343,24 +345,19 @@ class Run implements Play {
     await this.#come("the cluster comes to rest again", () => cluster.atRest);
   }
 
-  /** What needs a cluster without clients, on the logs and memories that the run has left. */
   async #tryAfterwards(): Promise<void> {
-    const cluster = this.#cluster;
-    const come: Come = (what, condition) => this.#come(what, condition);
-    const stalls = this.#own("idle disk");
-    if (stalls.chance(1, 8)) {
-      const { isReplaced, mend } = stallIdleDisk(cluster, stalls);
-      await this.#come("L12 who is idle is fenced once its disk hangs", isReplaced, TAKEOVER_MS);
-      mend();
-      await come("a broker whose disk goes on comes back", () => cluster.atRest);
-    }
+    const prng = this.#own("late steps");
+    const step: LateStep = {
+      cluster: this.#cluster,
+      come: (what, condition, maxMs) => this.#come(what, condition, maxMs),
+      prng,
+      topic: prng.pick(this.#workload.topics),
+    };
+    if (prng.chance(1, 3)) await prng.pick(AILMENTS)(step);
     // A cleaner keeps nothing for producers that have expired, which P20 does not know of.
     if (FEATURES.compaction(this.#drawn.workload)) return;
-    const prng = this.#own("idle producer");
-    const [returns, outlives] = [prng.chance(1, 4), prng.chance(1, 4)];
-    const step = { cluster, come, prng, topic: prng.pick(this.#workload.topics) };
-    if (outlives) await outliveRecords(step);
-    if (returns) await returnLate(step);
+    if (prng.chance(1, 4)) await outliveRecords(step);
+    if (prng.chance(1, 4)) await returnLate(step);
   }
 
   /** Hours pass on every clock while every group lives; O4 sees that its offsets stay. */

@@ -1,6 +1,6 @@
 /**
  * C3: no fenced or unregistered broker is in an ISR; C4: an ISR that is large enough has no ELR
- * beside it. After each entry of the committed log. Sources: KIP-841, KIP-966; Kafka's
+ * beside it, and beside a smaller one a member whose storage fails is remembered. After each entry of the committed log. Sources: KIP-841, KIP-966; Kafka's
  * ReplicationControlManager.
  *
  * A broker in controlled shutdown may stay: it leaves each ISR that another can carry on, and the
@@ -9,10 +9,12 @@
 import { minIsrOf } from "../../../src/metadata/image-configs.ts";
 import {
   type Invariant,
+  type MetadataStep,
   partitionsOf,
   type RunContext,
   topicOfKey,
 } from "../cluster/run-context.ts";
+import { partitionSteps } from "./partition-steps.ts";
 
 const RELEVANT: ReadonlySet<string> = new Set([
   "partition",
@@ -23,10 +25,33 @@ const RELEVANT: ReadonlySet<string> = new Set([
   "config",
 ]);
 
+/** It may be whole, and the only one that is: forgotten, it could never be elected again. */
+function checkRemembered(context: RunContext, step: MetadataStep): void {
+  // Who comes with another disk loses its directory too, and its records with it.
+  if (step.records.some(({ type }) => type === "register-broker")) return;
+  for (const { key, record, before, after } of partitionSteps(step)) {
+    if (record.type !== "partition-change" || before === undefined) continue;
+    if (record.directories === undefined || record.replicas !== undefined) continue;
+    const minIsr = minIsrOf(step.before, topicOfKey(step.before, key) ?? "", before);
+    if (record.unclean === true || after.isr.length >= minIsr) continue;
+    for (const [place, id] of before.replicas.entries()) {
+      const fails = before.directories[place] !== "" && after.directories[place] === "";
+      const wasMember = before.isr.includes(id) || before.elr.includes(id);
+      if (!fails || !wasMember || after.failed?.includes(id) === true) continue;
+      context.fail(
+        "C4 whose storage fails is remembered",
+        `at ${step.index} broker ${id} leaves ${key}, whose ISR is ${after.isr.join(",")} of at least ${minIsr}`,
+      );
+    }
+  }
+}
+
 export function isrMembers(context: RunContext): Invariant {
   return {
-    onMetadata({ index, records, after }) {
+    onMetadata(step) {
+      const { index, records, after } = step;
       if (!records.some(({ type }) => RELEVANT.has(type))) return;
+      checkRemembered(context, step);
       for (const [key, { adding, isr, elr, replicas }] of partitionsOf(after)) {
         for (const id of isr) {
           const broker = after.brokers.get(id);

@@ -149,6 +149,14 @@ test("C4: an ELR beside a large enough ISR", async () => {
   expect(await play(isrMembers, changed({}, { isr: [1], elr: [3] }))).toBeUndefined();
 });
 
+test("C4: a member whose storage fails beside a small ISR is forgotten", async () => {
+  const fails = (isr: readonly number[], fields: object = {}) =>
+    changed({ isr: [...isr, 3] }, { isr, directories: ["D1", "D2", ""], ...fields });
+  expect(await play(isrMembers, fails([1]))).toMatch(/^C4 whose storage fails/);
+  expect(await play(isrMembers, fails([1], { failed: [3] }))).toBeUndefined();
+  expect(await play(isrMembers, fails([1, 2]))).toBeUndefined();
+});
+
 test("C7: an election from outside ISR and ELR", async () => {
   const before = { isr: [1], elr: [2] };
   const elect = (fields: object) => changed(before, fields);

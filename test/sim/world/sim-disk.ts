@@ -12,6 +12,7 @@
  *
  * - `latency`, with its own tail; `hang(ms)` (Infinity: until `disarm`): nothing settles while all
  *   else goes on; `stallStores(ms)`: writes of stores wait for LevelDB's one compaction thread;
+ *   `stallLogs(ms)`: those of partitions' logs alone, as where they have a device of their own;
  * - `full`: writes fail as on a full disk, with LevelDB's own loss of what follows;
  * - `arm(fault)`: the n-th operation that fits fails, once, some times or from then on; see
  *   `armed-faults.ts`;
@@ -83,6 +84,7 @@ export class SimDisk {
   readonly #armed = new ArmedFaults();
   readonly #hang: DiskGate;
   readonly #storesStall: DiskGate;
+  readonly #logsStall: DiskGate;
   /** Ends the wait of a slow operation. */
   readonly #slow = new Set<() => void>();
   /** Of what a fault hits, and which bits. */
@@ -113,6 +115,7 @@ export class SimDisk {
     this.#powerLosses = prng.fork("power losses");
     this.#hang = new DiskGate(world);
     this.#storesStall = new DiskGate(world);
+    this.#logsStall = new DiskGate(world);
     this.#tree = new DiskTree({
       nowMs: () => world.nowMs,
       onStoreChange: (...change) => this.onStoreChange(...change),
@@ -131,6 +134,7 @@ export class SimDisk {
     for (const hasten of [...this.#slow]) hasten();
     this.#hang.open();
     this.#storesStall.open();
+    this.#logsStall.open();
     this.powerLossShape = undefined;
     this.lying = false;
   }
@@ -160,6 +164,12 @@ export class SimDisk {
     this.faultsCount++;
   }
 
+  /** As `stallStores`, but the metadata log and what is remembered of replicas go on. */
+  stallLogs(durationMs: number): void {
+    this.#logsStall.close(durationMs);
+    this.faultsCount++;
+  }
+
   get lying(): boolean {
     return this.#lying;
   }
@@ -178,10 +188,12 @@ export class SimDisk {
     return drawn * this.#latencies.between(10, 50);
   }
 
-  /** An operation's end, once the disk lets it. */
-  complete(incarnation: Incarnation, ofStore: boolean, run: () => void): void {
-    if (!ofStore) this.#hang.pass(incarnation, run);
-    else this.#storesStall.pass(incarnation, () => this.#hang.pass(incarnation, run));
+  /** The end of a write to the store at `path`, once the disk lets it. */
+  completeWrite(incarnation: Incarnation, path: string, run: () => void): void {
+    const pass = (): void =>
+      this.#storesStall.pass(incarnation, () => this.#hang.pass(incarnation, run));
+    if (path.includes("/logs/")) this.#logsStall.pass(incarnation, pass);
+    else pass();
   }
 
   read<Value>(incarnation: Incarnation, label: string, run: () => Value): Promise<Value> {
@@ -194,7 +206,7 @@ export class SimDisk {
         }
       };
       incarnation.later(this.delayMs("readMs"), "disk", label, () =>
-        this.complete(incarnation, false, settle),
+        this.#hang.pass(incarnation, settle),
       );
     });
   }
@@ -224,7 +236,7 @@ export class SimDisk {
         if (incarnation.alive) resolve(value);
       };
       const delayMs = this.delayMs(latency);
-      const end = (): void => this.complete(incarnation, false, run);
+      const end = (): void => this.#hang.pass(incarnation, run);
       if (slowMs === undefined) incarnation.later(delayMs, "disk", label, end);
       else {
         const waiting = incarnation.later(delayMs + slowMs, "disk", label, () => {
@@ -257,6 +269,7 @@ export class SimDisk {
     this.#armed.clear();
     this.#hang.clear();
     this.#storesStall.clear();
+    this.#logsStall.clear();
     this.#slow.clear();
     if (powerLost) this.#tree.losePower(this.#powerLosses);
     const powerLoss = powerLost

@@ -122,7 +122,7 @@ class SimStore implements KeyValueStore {
       };
       const label = options.sync ? "write sync" : "write";
       incarnation.later(settleMs - world.nowMs, "disk", label, () =>
-        this.#disk.complete(incarnation, true, settle),
+        this.#disk.completeWrite(incarnation, this.#path, settle),
       );
     });
   }
@@ -151,7 +151,7 @@ class SimStore implements KeyValueStore {
         if (incarnation.alive) resolve();
       };
       incarnation.later(delay, "disk", "store close", () =>
-        this.#disk.complete(incarnation, true, settle),
+        this.#disk.completeWrite(incarnation, this.#path, settle),
       );
     });
     return this.#closing;

@@ -1,0 +1,80 @@
+/**
+ * L12 for disks whose trouble only one watch can notice. In the faulty phase so much goes wrong at
+ * once that another would: a broker that hangs as a whole is fenced for either of its logs.
+ */
+import { askController } from "./asker.ts";
+import type { SimBroker } from "./cluster/cluster.ts";
+import { partitionByKey } from "./cluster/run-context.ts";
+import { FirstPartition, type LateStep } from "./late-step.ts";
+
+const FENCED_MS = 15_000;
+const EVER = Number.POSITIVE_INFINITY;
+
+export const AILMENTS = [stallIdleDisk, stallLogs, startWithoutLogs] as const;
+
+/**
+ * The databases of a broker stall while nobody writes, and the metadata log grows by an entry. It would
+ * never hear that it is elected, and so must not look alive.
+ */
+async function stallIdleDisk(step: LateStep): Promise<void> {
+  const { cluster, come, prng } = step;
+  const [broker, asker] = prng.shuffle(cluster.brokers) as [SimBroker, SimBroker];
+  cluster.world.note(`broker ${broker.id} has nothing to write, and databases that stall`);
+  broker.node.disk.stallStores(EVER);
+  const brokerEpoch = cluster.newestImage().brokers.get(asker.id)?.epoch;
+  const body = { brokerId: asker.id, brokerEpoch };
+  askController(cluster, prng, { from: "asker", name: "allocate-producer-ids", body }, () => {});
+  await come(
+    "L12 who is idle is fenced once its disk hangs",
+    () => cluster.isFenced(broker),
+    FENCED_MS,
+  );
+  await mend(step, broker);
+}
+
+/** The logs of a leader take no writes, while its metadata log does. */
+async function stallLogs(step: LateStep): Promise<void> {
+  const { cluster, come } = step;
+  const partition = new FirstPartition(step);
+  const producer = await partition.newProducer();
+  const broker = cluster.broker(partition.state.leader);
+  cluster.world.note(`the logs of broker ${broker.id} stall`);
+  broker.node.disk.stallLogs(EVER);
+  partition.send(producer);
+  await come("L12 whose logs hang is fenced", () => cluster.isFenced(broker), FENCED_MS);
+  await mend(step, broker);
+}
+
+/** To unfence a broker is to count on its replicas: first the controller has to know that they fail. */
+async function startWithoutLogs(step: LateStep): Promise<void> {
+  const { cluster, come, prng } = step;
+  const partition = new FirstPartition(step);
+  await partition.write(await partition.newProducer());
+  const broker = cluster.broker(prng.pick(partition.state.replicas));
+  cluster.kill(broker, "crash");
+  await come("a dead broker is noticed", () => cluster.isFenced(broker));
+  cluster.world.note(`broker ${broker.id} will not be able to open its logs`);
+  broker.node.disk.arm("open-error", { path: "/logs/", times: EVER });
+  let isTold: boolean | undefined;
+  cluster.watch([
+    {
+      onMetadata({ after }) {
+        if (after.brokers.get(broker.id)?.fenced !== false) return;
+        const state = partitionByKey(after, partition.key);
+        isTold ??= state?.directories[state.replicas.indexOf(broker.id)] === "";
+      },
+    },
+  ]);
+  cluster.start(broker);
+  await come("a broker whose logs fail is unfenced", () => isTold !== undefined);
+  if (isTold === false) {
+    const detail = `broker ${broker.id} is unfenced, and cannot open ${partition.key}`;
+    cluster.fail("L12 failures are told before a broker is unfenced", detail);
+  }
+  await mend(step, broker);
+}
+
+async function mend({ cluster, come }: LateStep, broker: SimBroker): Promise<void> {
+  broker.node.disk.disarm();
+  await come("a broker whose disk is well again comes back", () => cluster.atRest);
+}

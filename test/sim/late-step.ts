@@ -1,0 +1,99 @@
+/**
+ * What is tried once a run's clients have gone and its history is complete, on the logs and memories
+ * that it has left. A step finds everybody well and nobody writing, and leaves it so.
+ */
+import type { Prng } from "../../src/base/prng.ts";
+import type { DoorApi } from "../../src/broker/broker-api.ts";
+import type { PartitionImage } from "../../src/metadata/image.ts";
+import { lastSequence, readBatchHeader } from "../../src/record/batch.ts";
+import type { Cluster } from "./cluster/cluster.ts";
+import { keyByName, partitionByKey } from "./cluster/run-context.ts";
+import { type Sent, StoryClients, type StoryProducer } from "./scenarios/story-clients.ts";
+
+/** Plays on until the condition holds; fails the run and throws if it does not in time. */
+export type Come = (what: string, condition: () => boolean, maxMs?: number) => Promise<void>;
+
+export interface LateStep {
+  readonly cluster: Cluster;
+  readonly come: Come;
+  readonly prng: Prng;
+  /** Its first partition is written to. */
+  readonly topic: string;
+}
+
+const RETRY_MS = 100;
+const ATTEMPTS_MAX = 100;
+const UNKNOWN = new Set(["UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER"]);
+
+/** Of the step's topic, with a client that asks whoever leads it. */
+export class FirstPartition {
+  readonly #step: LateStep;
+  readonly key: string;
+  readonly #clients: StoryClients;
+
+  constructor(step: LateStep) {
+    const { cluster, topic } = step;
+    this.#step = step;
+    this.key = keyByName(cluster.newestImage(), topic, 0) ?? "";
+    this.#clients = new StoryClients(cluster, { topic, minIsr: 1 });
+  }
+
+  get state(): PartitionImage {
+    const state = partitionByKey(this.#step.cluster.newestImage(), this.key);
+    if (state === undefined) throw new Error(`${this.#step.topic} is gone`);
+    return state;
+  }
+
+  /** Who wrote last, with its next sequence; undefined if the leader's log has nobody's batch. */
+  lastProducer(): StoryProducer | undefined {
+    const { cluster } = this.#step;
+    const log = cluster.logs.log(cluster.nodeOf(this.state.leader), this.key);
+    const last = log?.batches.findLast(({ producerId }) => producerId >= 0);
+    if (last === undefined) return undefined;
+    const { producerId, producerEpoch } = last;
+    return { producerId, producerEpoch, sequence: lastSequence(readBatchHeader(last.bytes)) + 1 };
+  }
+
+  async newProducer(): Promise<StoryProducer> {
+    return { sequence: 0, ...(await this.ask("init producer id", (api) => api.initProducerId())) };
+  }
+
+  /** Of the leader. */
+  async ask<Value>(label: string, run: (api: DoorApi) => Promise<Value>): Promise<Value> {
+    const called = this.#clients.call(await this.#leader(), label, run);
+    await this.#step.come(`${label} is answered`, () => called.settled);
+    if (called.value === undefined) throw new Error(`${label}: ${String(called.error)}`);
+    return called.value;
+  }
+
+  /** One record, whatever becomes of it. */
+  send(producer: StoryProducer): void {
+    this.#clients.dispatch(this.#prepare(producer), { to: this.state.leader });
+  }
+
+  /** One record, again until it is acknowledged. */
+  async write(producer: StoryProducer): Promise<void> {
+    const { cluster, come, topic } = this.#step;
+    const what = `sequence ${producer.sequence} of producer ${producer.producerId} in ${topic}-0`;
+    const sent = this.#prepare(producer);
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !UNKNOWN.has(sent.outcome); attempt++) {
+      this.#clients.dispatch(sent, { to: await this.#leader() });
+      await come("a late record is answered", () => sent.outcome !== "waiting");
+      if (sent.outcome === "acknowledged") return;
+      await cluster.world.runFor(RETRY_MS);
+    }
+    cluster.world.fail("I8 a producer goes on", `${what} is answered with ${sent.outcome}`);
+    throw cluster.world.failure;
+  }
+
+  /** By the brokers' time, however many hours have passed. */
+  #prepare(producer: StoryProducer): Sent {
+    this.#clients.wallOffsetMs = this.#step.cluster.broker(1).node.wallOffsetMs;
+    return this.#clients.prepare("late", { producer });
+  }
+
+  async #leader(): Promise<number> {
+    await this.#step.come("somebody leads", () => this.state.leader !== -1);
+    return this.state.leader;
+  }
+}

@@ -2,12 +2,16 @@
  * L12 for disks whose trouble only one watch can notice. In the faulty phase so much goes wrong at
  * once that another would: a broker that hangs as a whole is fenced for either of its logs.
  */
+import { batchKey } from "../../src/storage/segment-keys.ts";
 import { askController } from "./asker.ts";
 import type { SimBroker } from "./cluster/cluster.ts";
-import { partitionByKey } from "./cluster/run-context.ts";
+import { logEnd, partitionByKey } from "./cluster/run-context.ts";
 import { FirstPartition, type LateStep } from "./late-step.ts";
 
 const FENCED_MS = 15_000;
+/** A mark is a second late at most, and takes a sync. */
+const MARK_MS = 3_000;
+const LOST_MAX = 3;
 const EVER = Number.POSITIVE_INFINITY;
 
 export const AILMENTS = [stallIdleDisk, stallLogs, startWithoutLogs] as const;
@@ -71,6 +75,31 @@ async function startWithoutLogs(step: LateStep): Promise<void> {
     const detail = `broker ${broker.id} is unfenced, and cannot open ${partition.key}`;
     cluster.fail("L12 failures are told before a broker is unfenced", detail);
   }
+  await mend(step, broker);
+}
+
+/**
+ * A replica comes back without batches that its mark vouches for, and has to say so (S3). No drawn
+ * fault does this: under load the last batches lie above the mark, where nobody could miss them.
+ */
+export async function loseVouchedTail(step: LateStep): Promise<void> {
+  const { cluster, come, prng } = step;
+  const partition = new FirstPartition(step);
+  const { key } = partition;
+  await partition.write(await partition.newProducer());
+  const broker = cluster.broker(prng.pick(partition.state.replicas));
+  const { disk, name } = broker.node;
+  const end = logEnd(cluster, name, key);
+  const isVouched = (): boolean => (cluster.states.marks(name).get(key)?.end ?? 0) >= end;
+  await come("S3 the mark follows the log", isVouched, MARK_MS);
+  cluster.kill(broker, "crash");
+  cluster.damage(broker);
+  const lost = cluster.logs.log(name, key)?.batches.slice(-prng.between(1, LOST_MAX)) ?? [];
+  cluster.world.note(`broker ${broker.id} loses the last ${lost.length} batches of ${key}`);
+  for (const { endOffset, store } of lost.reverse()) {
+    disk.store(store, false).perform([{ type: "delete", key: batchKey(endOffset - 1) }], true);
+  }
+  cluster.start(broker);
   await mend(step, broker);
 }
 

@@ -4,7 +4,7 @@
  * and at the end.
  */
 import { Prng } from "../../src/base/prng.ts";
-import { AILMENTS } from "./ailing-disks.ts";
+import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
 import { Workload } from "./clients/workload.ts";
 import {
   drawWorkload,
@@ -358,6 +358,7 @@ class Run implements Play {
     if (FEATURES.compaction(this.#drawn.workload)) return;
     if (prng.chance(1, 4)) await outliveRecords(step);
     if (prng.chance(1, 4)) await returnLate(step);
+    if (prng.chance(1, 4) && this.#nemesis.stage.atlas.isSound) await loseVouchedTail(step);
   }
 
   /** Hours pass on every clock while every group lives; O4 sees that its offsets stay. */

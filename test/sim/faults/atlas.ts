@@ -80,6 +80,11 @@ export class Atlas {
     this.#beyond = true;
   }
 
+  /** No damage may lie unseen on any disk. */
+  get isSound(): boolean {
+    return this.#damaged.size === 0;
+  }
+
   /** Whether what it vouches for is what it has. */
   isWhole(broker: SimBroker): boolean {
     return !this.#lost.has(broker);

@@ -27,6 +27,7 @@ import { outliveRecords, passHours, returnLate } from "./idle-producer.ts";
 import { allInvariants } from "./invariants/all.ts";
 import { requestsEnd } from "./invariants/l4-requests-end.ts";
 import { stalledJudge } from "./invariants/l11-stalled-judge.ts";
+import { watchForLateCommit } from "./late-commit.ts";
 import type { LateStep } from "./late-step.ts";
 import { Liveness } from "./liveness.ts";
 import { sendMisledLeader } from "./misled-leader.ts";
@@ -153,6 +154,7 @@ class Run implements Play {
   readonly #beyond: Beyond;
   readonly #probes: ProbeCounts;
   readonly #workload: Workload;
+  readonly #commitLate: () => void;
   #unknown: string | undefined;
 
   constructor(world: World, options: SimulationOptions) {
@@ -166,6 +168,7 @@ class Run implements Play {
     this.#probes = watchProbes(cluster);
     cluster.watch([...allInvariants(cluster), requestsEnd(cluster), stalledJudge(cluster)]);
     cluster.watch([highWatermarkTap(cluster.invariants)]);
+    this.#commitLate = watchForLateCommit(cluster);
     this.#watchLogs();
     if (options.verbose === true) this.#tellMessages();
     const prng = world.prng.fork("workload");
@@ -205,6 +208,7 @@ class Run implements Play {
     const drained = this.#workload.drainGroups();
     await this.#come("every group has read everything", () => this.#workload.groupsCaughtUp);
     drained();
+    this.#commitLate();
     await this.#loseOneAfterAnother();
     const isAnswered = sendTwin(this.#cluster, this.#world.prng.fork("twin"));
     await this.#come("a twin is turned away", isAnswered);

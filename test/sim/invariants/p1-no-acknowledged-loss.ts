@@ -4,15 +4,20 @@
  * log of every later leader. P12 with it: no replica ever truncates an acknowledged batch, short
  * of losing its whole directory. Whatever lies below a log's start was deleted by request or by
  * retention, which P19 and the history's checker judge. Sources: KIP-101, KIP-279, KIP-966; Ottla's own promise 1.
+ *
+ * Narrower: a truncation that a leader asked for may take a slow disk so long that the next leader, who
+ * has the batch, acknowledges it meanwhile. Until the replica fetches again nobody counts on its copy.
  */
 import type { Offset } from "../../../src/model/ids.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
-import type { Acknowledged, Invariant, RunContext } from "../cluster/run-context.ts";
+import type { Acknowledged, Fetching, Invariant, RunContext } from "../cluster/run-context.ts";
 import { logStart, partitionsOf, topicOfKey } from "../cluster/run-context.ts";
 
 interface Held extends Acknowledged {
   /** Of the batch that was acknowledged. */
   readonly leaderEpoch: number;
+  /** The event in which it was first. */
+  readonly inEvent: number;
 }
 
 const STATEMENT = "P1 no acknowledged loss";
@@ -21,6 +26,8 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
   const acknowledged = new Map<string, Map<Offset, Held>>();
   /** The first batch that a loss of power took or spoiled, until the log is written again. */
   const tornFrom = new Map<ObservedLog, Offset>();
+  /** By machine and partition: its newest fetch, and the event in which that was told that logs part. */
+  const fetches = new Map<string, { readonly fetching: Fetching; partedInEvent?: number }>();
 
   /** A retry to a later leader has the same CRC at the same offset, in another epoch. */
   function holds(node: string, { key, baseOffset, crc, leaderEpoch }: Held): boolean {
@@ -50,10 +57,11 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       // A retry of what has been deleted since: its leader does not know the epoch of it any more.
       if (own !== undefined && baseOffset < logStart(context, node, key)) return;
       const leaderEpoch = own?.at(baseOffset)?.leaderEpoch ?? -1;
-      const ack: Held = { leaderEpoch, ...acknowledgement };
-      const batches = acknowledged.get(ack.key) ?? new Map<Offset, Held>();
-      acknowledged.set(ack.key, batches);
-      const known = batches.get(ack.baseOffset);
+      const batches = acknowledged.get(key) ?? new Map<Offset, Held>();
+      acknowledged.set(key, batches);
+      const known = batches.get(baseOffset);
+      const inEvent = known?.inEvent ?? context.world.eventsCount;
+      const ack: Held = { leaderEpoch, inEvent, ...acknowledgement };
       if (known !== undefined && known.crc !== ack.crc) {
         context.fail(STATEMENT, `two batches acknowledged at ${ack.key}:${ack.baseOffset}`);
       }
@@ -79,6 +87,14 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       if (context.wasWiped(node)) return;
       checkWhole(node, key, `${node}, leader of epoch ${after.leaderEpoch},`);
     },
+    onFetchStart(fetching) {
+      fetches.set(`${fetching.follower.node} ${fetching.key}`, { fetching });
+    },
+    onRefusal(fetching, { diverging }) {
+      const newest = fetches.get(`${fetching.follower.node} ${fetching.key}`);
+      if (newest?.fetching !== fetching || diverging === undefined) return;
+      newest.partedInEvent = context.world.eventsCount;
+    },
     onWritten(log, _batch, _index, restored) {
       if (!restored) tornFrom.delete(log);
     },
@@ -91,6 +107,8 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       if (ack.leaderEpoch !== batch.leaderEpoch) return;
       // What this replica had not synced may be torn, and goes from the tear on; others held it.
       if (batch.baseOffset >= (tornFrom.get(log) ?? Number.POSITIVE_INFINITY)) return;
+      if ((fetches.get(`${log.node} ${log.key}`)?.partedInEvent ?? ack.inEvent) < ack.inEvent)
+        return;
       // Its disk may have lost it, and whoever finds that out throws away more.
       if (context.wasWiped(log.node)) return;
       context.fail(

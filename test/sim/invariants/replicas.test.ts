@@ -192,6 +192,33 @@ test("P12: what follows a tear may be cut off, until the log is written again", 
   expect(await play(noAcknowledgedLoss, story(2, true))).toMatch(/^P12/);
 });
 
+test("P12: a truncation that was asked for before the acknowledgement may end after it", async () => {
+  const story =
+    (...steps: readonly ("fetch" | "part" | "acknowledge")[]) =>
+    async (stage: Stage) => {
+      await stage.cluster3();
+      for (const id of [1, 2, 3]) await stage.batch(id, batch(0));
+      const first = fetching(3);
+      await stage.tell(3, "onFetchStart", first);
+      const parts = refusal({ diverging: { epoch: 0, endOffset: 0 } });
+      for (const step of steps) {
+        if (step === "fetch") await stage.tell(3, "onFetchStart", fetching(3));
+        else if (step === "part") await stage.tell(1, "onRefusal", first, parts);
+        else await stage.tell(1, "onAcknowledged", acknowledged(1, batch(0)));
+      }
+      await stage.dropBatch(3, 0);
+    };
+  expect(await play(noAcknowledgedLoss, story("part", "acknowledge"))).toBeUndefined();
+  for (const wrong of [
+    story("acknowledge", "part"),
+    story("acknowledge", "part", "acknowledge"),
+    story("part", "fetch", "acknowledge"),
+    story("fetch", "part", "acknowledge"),
+  ]) {
+    expect(await play(noAcknowledgedLoss, wrong)).toMatch(/^P12/);
+  }
+});
+
 /** Broker 1 shows two batches as committed that brokers 1 and 2 and the given ones hold. */
 const commits =
   (also: readonly number[], highWatermark = 2) =>

@@ -50,6 +50,8 @@ export function alterPartition(context: RunContext): Invariant {
    */
   const reports = new Map<string, Offset>();
   const shown = new Map<string, Offset>();
+  /** By broker and partition: the partition epoch in which its replica last moved away. */
+  const left = new Map<string, number>();
 
   const idOf = (key: string, leaderEpoch: number, partitionEpoch: number): string =>
     `${key} ${leaderEpoch}/${partitionEpoch}`;
@@ -93,18 +95,19 @@ export function alterPartition(context: RunContext): Invariant {
 
   /**
    * Up to where a member that has caught up must have the log on its disk still. Nothing of a topic
-   * that is deleted, or of a replica that moved away: it removes its log as it hears of that. Of
-   * what the leader began its epoch with, nothing beyond the committed once somebody else leads:
-   * one that is elected from the ELR may lack the rest, and who follows it cuts that off.
+   * that is deleted, or of a replica that moved away since, even if it is back: it removes its log as
+   * it hears of that. Of what the leader began its epoch with, nothing beyond the committed once
+   * somebody else leads: one that is elected from the ELR may lack the rest, and who follows it cuts
+   * that off.
    */
   function keeps(
     brokerId: number,
     key: string,
-    { leaderEpoch }: AlterPartitionItem,
+    { leaderEpoch, partitionEpoch }: AlterPartitionItem,
     { committed, began }: { readonly committed: Offset; readonly began: Offset },
   ): Offset {
     const newest = partitionByKey(context.newestImage(), key);
-    if (newest === undefined || !newest.replicas.includes(brokerId)) return 0;
+    if (newest === undefined || (left.get(`${brokerId} ${key}`) ?? -1) > partitionEpoch) return 0;
     return newest.leaderEpoch === leaderEpoch ? Math.max(committed, began) : committed;
   }
 
@@ -120,6 +123,9 @@ export function alterPartition(context: RunContext): Invariant {
       if (before === undefined) continue;
       const id = idOf(key, before.leaderEpoch, before.partitionEpoch);
       taken.set(id, { step: each, image: step.before });
+      for (const replica of before.replicas) {
+        if (!after.replicas.includes(replica)) left.set(`${replica} ${key}`, after.partitionEpoch);
+      }
       const joined = after.isr.filter((member) => !before.isr.includes(member));
       // Elected from outside the ISR: judged by C7.
       const byElection = record.type === "partition-change" && record.leader !== undefined;

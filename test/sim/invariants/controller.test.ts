@@ -189,7 +189,7 @@ interface Joining {
   readonly held?: number;
   readonly highWatermark?: number;
   /** Committed, and known to all but the leader; broker 3 has then emptied its log. */
-  readonly unheard?: MetadataRecord;
+  readonly unheard?: MetadataRecord | readonly MetadataRecord[];
 }
 
 /** Broker 1 leads, broker 3 is to join; its fetch and its disk are as told. */
@@ -226,7 +226,7 @@ const joins =
     await stage.tell(3, "onProgress", fetching, progress);
     if (unheard !== undefined) {
       const { image } = stage;
-      await stage.commit(unheard);
+      await stage.commit(...[unheard].flat());
       stage.knows(1, image);
       for (const offset of [1, 0]) await stage.dropBatch(3, offset);
     }
@@ -272,6 +272,8 @@ test("P8: a member that has let go of its log by metadata that the leader has no
     expect(await play(alterPartition, joins({}, { unheard }))).toBeUndefined();
     expect(await play(alterPartition, joins({}, { unheard, durable: 1 }))).toMatch(/^P8/);
   }
+  const back = change({ replicas: [1, 2, 3], directories: ["D1", "D2", ""], adding: [3] });
+  expect(await play(alterPartition, joins({}, { unheard: [moved, back] }))).toBeUndefined();
   const deposed = { unheard: change({ leader: 2 }) };
   expect(await play(alterPartition, joins({}, deposed))).toMatch(/^P8/);
   const uncommitted = { ...deposed, highWatermark: 0 };

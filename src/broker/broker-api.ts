@@ -306,7 +306,10 @@ export interface BrokerApi {
   describeLogDirectories(): Promise<readonly DescribedLogDirectory[]>;
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }>;
   describeQuorum(): Promise<QuorumDescription>;
-  /** Forwards to the active controller, waiting out an election within `timeoutMs`; may reject. */
+  /**
+   * Forwards to the active controller, waiting out an election within `timeoutMs`; may reject. After an
+   * election `delete-topics` rejects with NOT_CONTROLLER, and is to be asked again.
+   */
   controller<Name extends AdminRequestName>(
     name: Name,
     request: ControllerRequests[Name]["request"],

@@ -25,6 +25,7 @@ export function isUnreachable(error: OttlaError): boolean {
     error.code === "NETWORK_EXCEPTION" ||
     error.code === "REQUEST_TIMED_OUT" ||
     error.code === "SHUTTING_DOWN" ||
+    error.code === "NOT_CONTROLLER" ||
     error.code === "BROKER_NOT_AVAILABLE"
   );
 }

@@ -216,7 +216,7 @@ export const ERRORS = {
     41,
     true,
     "UNAVAILABLE",
-    "Ask the active controller; the broker forwards by itself after an election.",
+    "Ask again: nothing was changed, and the broker forwards to the active controller.",
   ),
   INVALID_REQUEST: row(42, false, "INVALID_ARGUMENT", "Correct the field that the message names."),
   UNSUPPORTED_FOR_MESSAGE_FORMAT: row(

@@ -123,7 +123,8 @@ export class ControllerSession {
    * Asks the active controller; waits for one within `timeoutMs`, and asks its successor if it
    * refuses as not active, which it does only if nothing was done. Rejects with the controller's error,
    * NO_QUORUM if no active controller was found, REQUEST_TIMED_OUT if the result is unknown,
-   * SHUTTING_DOWN once closed.
+   * SHUTTING_DOWN once closed. A deletion of topics that had to wait is not passed on: it rejects with
+   * NOT_CONTROLLER as soon as there is a controller, for its caller to ask again.
    */
   async request<Name extends ControllerRequestName>(
     name: Name,
@@ -133,11 +134,19 @@ export class ControllerSession {
     const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;
     let askedTerm: Term = NONE;
     for (;;) {
-      const link = this.#active() ?? (await this.#nextActive(deadlineMs));
+      const active = this.#active();
+      const link = active ?? (await this.#nextActive(deadlineMs));
       if (this.#closed) throw new OttlaError("SHUTTING_DOWN", "the broker is shutting down");
       const remainingMs = deadlineMs - this.#ports.clock.monotonicMs();
       const asked = askedTerm !== NONE;
       if (link === undefined || remainingMs <= 0) throw this.#tooLate(name, timeoutMs, asked);
+      // Its caller may have lost this broker meanwhile, had another delete the topic, and made it anew:
+      // by its name the request would take the new one, with all that was acknowledged of it.
+      if (name === "delete-topics" && (asked || active === undefined)) {
+        const message =
+          "the active controller changed while the deletion waited; nothing was deleted";
+        throw new OttlaError("NOT_CONTROLLER", message);
+      }
       const term = link.status?.term ?? askedTerm;
       // Whoever was asked before may have done it. One that it had deposed does not know of that, and
       // a leader that believed its refusal would let the high watermark pass a member of the ISR.

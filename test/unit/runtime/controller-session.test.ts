@@ -410,6 +410,27 @@ describe("requests", () => {
     await expect(broker.world.settle(allocate)).resolves.toEqual({ start: 0, count: 10 });
   });
 
+  test.each(["there was none", "it refused"])(
+    "do not delete topics late, when %s: who asked may have had them made anew",
+    async (controller) => {
+      await registered();
+      voter(1).answer = () => ({ error: "NOT_CONTROLLER" });
+      voter(1).active = false;
+      if (controller === "there was none") await until(() => session.activeId === -1);
+      const body = { topics: [{ name: "t" }] };
+      const late = session.request("delete-topics", body, 5_000);
+      await broker.world.runFor(300);
+      voter(2).answer = () => ({ body: { topics: [] } });
+      voter(2).active = true;
+      voter(2).registered = true;
+      voter(2).term = 2;
+      await expect(broker.world.settle(late)).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
+      expect(voter(2).heard.some(({ type }) => type === "request")).toBe(false);
+      const again = session.request("delete-topics", body, 5_000);
+      await expect(broker.world.settle(again)).resolves.toEqual({ topics: [] });
+    },
+  );
+
   test("name what was missing when their time is up", async () => {
     session.start();
     const lost = session.request("describe-quorum", {}, 1_000);

@@ -89,6 +89,17 @@ test("a change is not asked again where nobody can tell whether it was made", as
   expect(script.asked).toHaveLength(1);
 });
 
+test("a deletion that a broker hands back after an election is asked again", async () => {
+  const script = new Script();
+  await using admin = adminOf(script);
+  script.answers.set("DeleteTopics", () => {
+    if (script.asked.length === 1) throw new OttlaError("NOT_CONTROLLER", "nothing was deleted");
+    return { topics: [{ name: "t", error: null }] };
+  });
+  expect(await codeOf(admin.deleteTopics(["t"]))).toBe("done");
+  expect(script.asked).toHaveLength(2);
+});
+
 const GONE = { groups: [{ groupId: "g", error: refusal("GROUP_ID_NOT_FOUND") }] };
 const DELETED = { groups: [{ groupId: "g", error: null }] };
 

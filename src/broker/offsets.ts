@@ -111,7 +111,8 @@ function checkSettled(leader: LeaderReplica): void {
 
 /**
  * Raises the log start of the leader; followers take it over from their streams. Settles once every
- * replica in sync has it (Kafka's DeleteRecords).
+ * replica in sync has it (Kafka's DeleteRecords). OFFSET_NOT_AVAILABLE, to be asked again, where it takes
+ * a high watermark that a new leader does not know yet (as KIP-207 has it for ListOffsets).
  */
 export async function deleteRecordsOf(
   ports: Ports,
@@ -126,6 +127,9 @@ export async function deleteRecordsOf(
       throw new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
     }
     const leader = partitions.require(topic, partition);
+    // Else "all" would leave records that consumers have seen, and their offsets be out of range.
+    if (item.beforeOffset === NONE || item.beforeOffset > leader.highWatermark)
+      checkSettled(leader);
     const before: Offset = item.beforeOffset === NONE ? leader.highWatermark : item.beforeOffset;
     if (!Number.isSafeInteger(before) || before < 0) {
       throw new OttlaError(

@@ -77,6 +77,12 @@ describe("offsets", () => {
     await desk.publish(image([partition({ leaderEpoch: 2, partitionEpoch: 2 })]));
     const latest = { topic: TOPIC, partition: 0, timestamp: -1 };
     expect((await listOffset(desk.partitions, latest)).error?.code).toBe("OFFSET_NOT_AVAILABLE");
+    // Nor does it delete "all" up to what it knows, or call an offset that was served out of range.
+    for (const beforeOffset of [-1, 1]) {
+      const item = { topic: TOPIC, partition: 0, beforeOffset };
+      const removed = await deleteRecordsOf(desk.ports, desk.partitions, item, 1_000);
+      expect(removed.error?.code).toBe("OFFSET_NOT_AVAILABLE");
+    }
     desk.cluster.log(3).sync();
     await desk.cluster.until(() => desk.cluster.leader(1)?.highWatermark === 1);
     expect((await listOffset(desk.partitions, latest)).offset).toBe(1);

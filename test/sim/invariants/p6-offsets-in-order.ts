@@ -7,7 +7,12 @@
  */
 import { isStrict, minIsrOf } from "../../../src/metadata/image-configs.ts";
 import { type Offset, partitionKey } from "../../../src/model/ids.ts";
-import { DELETED_SUFFIX, parseDirectoryName } from "../../../src/storage/replica-names.ts";
+import type { ReplicaName } from "../../../src/storage/log.ts";
+import {
+  DELETED_SUFFIX,
+  parseDirectoryName,
+  parseQuarantinedName,
+} from "../../../src/storage/replica-names.ts";
 import { LOG_DIR } from "../cluster/cluster-config.ts";
 import {
   type Invariant,
@@ -36,15 +41,17 @@ export function offsetsInOrder(context: RunContext): Invariant {
     return holders.length >= wanted - (wiped ? 1 : 0);
   }
 
+  /** Its directory was moved aside, to be deleted or as damaged: the latter while there is no other one. */
   function hasLeft(node: string, key: string): boolean {
-    return context
-      .diskOf(node)
-      .list(`${LOG_DIR}/logs`)
-      .some((name) => {
-        if (!name.endsWith(DELETED_SUFFIX)) return false;
-        const replica = parseDirectoryName(name.slice(0, -DELETED_SUFFIX.length));
-        return replica !== undefined && partitionKey(replica.topicId, replica.partition) === key;
-      });
+    const isOfKey = (replica: ReplicaName | undefined): boolean =>
+      replica !== undefined && partitionKey(replica.topicId, replica.partition) === key;
+    const isDeleted = (name: string): boolean =>
+      name.endsWith(DELETED_SUFFIX) &&
+      isOfKey(parseDirectoryName(name.slice(0, -DELETED_SUFFIX.length)));
+    const names = context.diskOf(node).list(`${LOG_DIR}/logs`);
+    if (names.some(isDeleted)) return true;
+    if (names.some((name) => isOfKey(parseDirectoryName(name)))) return false;
+    return names.some((name) => isOfKey(parseQuarantinedName(name)?.replica));
   }
 
   function checkStart(node: string, key: string, told: Offset): void {
@@ -61,7 +68,7 @@ export function offsetsInOrder(context: RunContext): Invariant {
       // Of a deleted topic, what is remembered goes after the log.
       const isGone = partitionByKey(context.newestImage(), key) === undefined;
       if (restored || isGone || offset <= endOf(node, key)) return;
-      // So it does of a replica that has moved away, and a write may have been under way.
+      // So it does of a replica that has moved away or is set aside, and a write may have been under way.
       if (hasLeft(node, key)) return;
       context.fail(
         "S6 what is remembered is not ahead of the log",

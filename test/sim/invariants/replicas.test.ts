@@ -328,6 +328,18 @@ test("P6, S6: a high watermark beyond the log, a start beyond the high watermark
   expect(await play(offsetsInOrder, sends(3, 2))).toMatch(/^P6 a log start is durable/);
 });
 
+test("S6: a high watermark may arrive as its log is set aside, and not once there is another", async () => {
+  const story = (isMadeAnew: boolean) => async (stage: Stage) => {
+    await stage.cluster3();
+    const path = `/data/logs/${TOPIC}-0.${TOPIC_ID}`;
+    stage.store(1, `${path}.quarantined-1/${"0".repeat(20)}`);
+    if (isMadeAnew) await stage.batch(1, batch(0));
+    await stage.savedHighWatermark(1, 2);
+  };
+  expect(await play(offsetsInOrder, story(false))).toBeUndefined();
+  expect(await play(offsetsInOrder, story(true))).toMatch(/^S6/);
+});
+
 test("P19: a log start above what enough replicas hold", async () => {
   const story = (holders: readonly number[]) => async (stage: Stage) => {
     await stage.cluster3();

@@ -382,7 +382,8 @@ export class OneFetch implements FetchOnce, LeaderListener {
           error: undefined,
           highWatermark: replica.highWatermark,
           lastStableOffset: replica.highWatermark,
-          logStartOffset: replica.log.logStartOffset,
+          // A replica that fell while another was read keeps its high watermark, and its log goes on.
+          logStartOffset: Math.min(replica.log.logStartOffset, replica.highWatermark),
           batches: part.batches,
           leader: undefined,
           diverging: undefined,

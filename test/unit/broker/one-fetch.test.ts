@@ -218,6 +218,26 @@ describe("a fetch that is answered once", () => {
     expect((await done(fetch)).map(offsets)).toEqual([[0], [0]]);
   });
 
+  test("names no log start above the high watermark of a leader that fell while it read", async () => {
+    const { cluster } = desk;
+    await fill(1, 10);
+    await fill(1, 10, { partition: 1 });
+    const slow = cluster.log(1, 1);
+    slow.cold = true;
+    slow.seek = () => desk.ports.timers.sleep(5_000);
+    const fetch = desk.fetchOnce([one(), one({ partition: 1 })], { maxWaitMs: 60_000 });
+    await desk.publish(
+      image([partition({ leader: 2, leaderEpoch: 2, partitionEpoch: 2 }), partition()]),
+    );
+    cluster.append(2, "later");
+    await cluster.until(() => cluster.leader(2)?.highWatermark === 2);
+    const deleted = cluster.leader(2)?.deleteBefore(2, Number.POSITIVE_INFINITY);
+    await cluster.member(2).memory.world.settle(Promise.resolve(deleted));
+    expect([cluster.log(1).logStartOffset, fetch.settled]).toEqual([2, false]);
+    const [fallen] = await done(fetch);
+    expect(fallen).toMatchObject({ error: undefined, highWatermark: 1, logStartOffset: 1 });
+  });
+
   test("is answered with what there is when it is cancelled", async () => {
     await fill(1, 10);
     const fetch = desk.fetchOnce([one()], { minBytes: 1_000_000, maxWaitMs: 60_000 });

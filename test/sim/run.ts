@@ -3,5 +3,7 @@ import { runCommand } from "./runner/program.ts";
 
 // A reader that goes away (`| head`) has what it wanted.
 process.stdout.on("error", () => process.exit(0));
+// Of a complaint too; the exit code still says what was wrong.
+process.stderr.on("error", () => undefined);
 
 process.exitCode = await runCommand(process.argv.slice(2));

@@ -1,7 +1,7 @@
 /**
  * C3: no fenced or unregistered broker is in an ISR; C4: an ISR that is large enough has no ELR
- * beside it, and beside a smaller one a member whose storage fails is remembered. After each entry of the committed log. Sources: KIP-841, KIP-966; Kafka's
- * ReplicationControlManager.
+ * beside it, and beside a smaller one a member whose storage fails is remembered. After each entry of
+ * the committed log. Sources: KIP-841, KIP-966; Kafka's ReplicationControlManager.
  *
  * A broker in controlled shutdown may stay: it leaves each ISR that another can carry on, and the
  * last member is left in place. So C3's "shutting down" is not asked for.

@@ -299,6 +299,24 @@ test("R11: what was committed leaves the disks of the majority", async () => {
   expect(await play(commitRule, story([3]))).toBeUndefined();
 });
 
+test("R11: a leader that still starts commits by the voter set that it wrote", async () => {
+  const pair = VOTERS.slice(0, 2);
+  const story = (holders: readonly number[], isSeen: boolean) => async (stage: Stage) => {
+    for (const { id } of VOTERS) {
+      stage.mark(id, {});
+      await stage.entries(id, [noOp(1, 1)]);
+    }
+    await stage.status(1, { role: "leader", term: 1, voters: pair });
+    await stage.status(1, { role: "follower", term: 2 });
+    for (const id of holders) await stage.entries(id, [config(2, 2, VOTERS), entry(3, 2)]);
+    if (isSeen) await stage.status(2, { role: "leader", term: 2, voters: pair });
+    await stage.status(1, { commitIndex: 3, appliedIndex: 3 });
+  };
+  expect(await play(commitRule, story([1, 3], false))).toBeUndefined();
+  expect(await play(commitRule, story([1], false))).toMatch(/^R11/);
+  expect(await play(commitRule, story([1, 3], true))).toMatch(/^R11/);
+});
+
 test("R12: a commit index that falls, and applying ahead of it", async () => {
   const story = (commitIndex: number, appliedIndex: number) => async (stage: Stage) => {
     await applied(stage, 1, [noOp(1, 1), entry(2, 1), entry(3, 1)]);

@@ -5,8 +5,12 @@
  *
  * A voter is a broker with a directory. One whose disk was taken away is given the benefit of the
  * doubt: its acknowledgement may have been on its way to the leader.
+ *
+ * A broker may lead while it still starts, when nobody can ask it for its voter set. For R11 a majority
+ * of a set that such a leader has written will do, until a leader of that term or a later one is seen.
  */
 import type { LogIndex, Term } from "../../../src/model/ids.ts";
+import { decodeVoters } from "../../../src/raft/membership.ts";
 import type { RaftNode } from "../../../src/raft/messages.ts";
 import { majorityCount } from "../../../src/raft/quorum.ts";
 import type { ObservedRaftLog, StoredEntry } from "../cluster/observed-quorum.ts";
@@ -16,6 +20,7 @@ import { raftName } from "./raft-names.ts";
 export function commitRule(context: RunContext): Invariant {
   let voters: readonly RaftNode[] = [];
   let votersTerm: Term = 0;
+  let unseen: { readonly term: Term; readonly voters: readonly RaftNode[] }[] = [];
   let suspects: { readonly log: ObservedRaftLog; readonly entry: StoredEntry }[] = [];
 
   function holds({ id, directoryId }: RaftNode, index: LogIndex, term: Term): boolean {
@@ -26,26 +31,36 @@ export function commitRule(context: RunContext): Invariant {
     return log.mark()?.directoryId === directoryId && log.holdsDurably(index, term);
   }
 
+  function isOnMajority(set: readonly RaftNode[], index: LogIndex, term: Term): boolean {
+    let missingCount = majorityCount(set.length);
+    return set.some((voter) => holds(voter, index, term) && --missingCount === 0);
+  }
+
   function check(statement: string, set: readonly RaftNode[], index: LogIndex, term: Term): void {
-    const wanted = majorityCount(set.length);
-    const found: RaftNode[] = [];
-    for (const voter of set) {
-      if (!holds(voter, index, term)) continue;
-      found.push(voter);
-      if (found.length === wanted) return;
-    }
+    if (isOnMajority(set, index, term)) return;
+    const found = set.filter((voter) => holds(voter, index, term));
     context.fail(
       statement,
       `entry ${index} of term ${term} is committed, of the voters ${set.map(raftName).join(", ")} it lies on the disks of ${found.map(raftName).join(", ") || "nobody"}`,
     );
   }
 
+  function checkKept(index: LogIndex, term: Term): void {
+    if (unseen.some((set) => isOnMajority(set.voters, index, term))) return;
+    check("R11 committed is durable on a majority", voters, index, term);
+  }
+
   return {
+    onRaftWritten(_log, { kind, term, payload }) {
+      if (kind !== "config" || term <= votersTerm) return;
+      unseen.push({ term, voters: decodeVoters(payload) });
+    },
     onQuorum({ before, after }) {
       if (after.role !== "leader") return;
       if (after.term >= votersTerm) {
         voters = after.voters;
         votersTerm = after.term;
+        unseen = unseen.filter(({ term }) => term > votersTerm);
       }
       const { commitIndex, term } = after;
       const rose =
@@ -53,7 +68,7 @@ export function commitRule(context: RunContext): Invariant {
       if (rose) check("R10 commit rule", after.voters, commitIndex, term);
     },
     onCommitted({ index, term }) {
-      if (voters.length > 0) check("R11 committed is durable on a majority", voters, index, term);
+      if (voters.length > 0) checkKept(index, term);
     },
     onRaftRemoved(log, entry, how) {
       if (how === "compacted" || entry.index > context.quorum.committedIndex) return;
@@ -65,14 +80,12 @@ export function commitRule(context: RunContext): Invariant {
         const committed = context.quorum.committedAt(entry.index);
         if (committed?.term !== entry.term || committed.hash !== entry.hash) continue;
         if (log.holdsDurably(entry.index, entry.term) || voters.length === 0) continue;
-        check("R11 committed is durable on a majority", voters, entry.index, entry.term);
+        checkKept(entry.index, entry.term);
       }
       suspects = [];
     },
     onRest() {
-      for (const { index, term } of context.quorum.committed) {
-        check("R11 committed is durable on a majority", voters, index, term);
-      }
+      for (const { index, term } of context.quorum.committed) checkKept(index, term);
     },
   };
 }

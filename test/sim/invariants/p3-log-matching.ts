@@ -71,12 +71,12 @@ export function logMatching(context: RunContext): Invariant {
         const [first, ...others] = partition.replicas.map((id) => {
           const node = context.nodeOf(id);
           const batches = context.logs.log(node, key)?.batches ?? [];
-          const start = batches[0]?.baseOffset ?? logEnd(context, node, key);
-          return { id, batches, start };
+          const stored = batches[0]?.baseOffset ?? logEnd(context, node, key);
+          return { id, batches, start: Math.max(stored, logStart(context, node, key)) };
         });
         for (const other of others) {
           if (first === undefined) continue;
-          // Each removes whole segments below its log's start, and segments differ.
+          // Each removes whole segments below its log's start, in any order, and segments differ.
           const from = Math.max(first.start, other.start);
           if (textFrom(first.batches, from) === textFrom(other.batches, from)) continue;
           context.fail(

@@ -291,6 +291,18 @@ test("P3, P15: logs that differ in one epoch, and holes", async () => {
   expect(await play(logMatching, story(batch(1)))).toBeUndefined();
 });
 
+test("L7: a replica lacks a batch at the end, unless that lies below its log's start", async () => {
+  const story = (logStartOffset: number) => async (stage: Stage) => {
+    await stage.cluster3();
+    for (const id of [1, 2, 3]) for (const base of [0, 1, 2]) await stage.batch(id, batch(base));
+    await stage.head(3, { logStartOffset });
+    await stage.dropBatch(3, 1);
+    await stage.tell(1, "atEnd");
+  };
+  expect(await play(logMatching, story(1))).toMatch(/^L7/);
+  expect(await play(logMatching, story(2))).toBeUndefined();
+});
+
 test("P5: a latest offset below what a client was shown", async () => {
   const story = (offset: number, leaderEpoch: number) => async (stage: Stage) => {
     await stage.cluster3(partitionState({ leaderEpoch: 1 }));

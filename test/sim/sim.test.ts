@@ -30,7 +30,7 @@ test("40 seeds hold", async () => {
 test.each([
   2_879_769_731, 2_879_769_769, 2_904_393_702, 2_900_837_743, 2_896_389_829, 2_882_753_305,
   2_881_904_906, 2_928_679_289, 2_930_231_664, 2_930_862_270, 2_931_589_168, 2_932_325_442,
-  2_932_881_841, 2_934_563_535, 2_960_000_175,
+  2_932_881_841, 2_934_563_535, 2_960_000_175, 2_980_001_828,
 ])("seed %i, which once failed in a run of two minutes, holds", async (seed) => {
   expect((await runSimulation({ seed, startBroker, faultsMs: 112_000 })).failure).toBeUndefined();
 });

@@ -1,9 +1,9 @@
 /**
  * I3: a batch that is sent again is answered with the offsets of the first time, and never as out of
  * order while the leader's log has it; beyond the last five of its producer, which is all that brokers
- * remember (KIP-98), it may be acknowledged without an offset. I6: a producer is
- * not unknown to a leader whose log has a batch of it that has not expired. Sources: KIP-98,
- * KIP-360, KIP-854.
+ * remember (KIP-98), it may be acknowledged without an offset, and so it may once it is deleted: a
+ * replica that began anew never saw it. I6: a producer is not unknown to a leader whose log has a
+ * batch of it that has not expired. Sources: KIP-98, KIP-360, KIP-854.
  */
 import { readInt64 } from "../../../src/base/bytes.ts";
 import type { ErrorCode } from "../../../src/model/errors.ts";
@@ -72,14 +72,16 @@ export function retries(context: RunContext): Invariant {
       const what = `${node} answers sequence ${baseSequence} of producer ${producerId}/${producerEpoch} in ${key}`;
       if (error === undefined) {
         if (one.acks === 0) return;
+        const id = `${producerOf(key, header)} ${baseSequence} ${header.crc}`;
+        const known = placed.get(id);
         if (baseOffset === NONE) {
+          const isBelowStart = (known ?? 0) < logStart(context, node, key);
+          if (isBelowStart && batchesSince(node, key, header) === undefined) return;
           const later = [...(begun.get(producerOf(key, header)) ?? [])].filter(
             (sequence) => sequence > baseSequence,
           );
           if (later.length >= REMEMBERED) return;
         }
-        const id = `${producerOf(key, header)} ${baseSequence} ${header.crc}`;
-        const known = placed.get(id);
         if (known === undefined) placed.set(id, baseOffset);
         else if (known !== baseOffset) {
           context.fail(

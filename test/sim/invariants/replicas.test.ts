@@ -682,6 +682,16 @@ test("I3: a retry with other offsets, or refused while it is known", async () =>
   expect(await play(retries, story(produced(-1), 5))).toBeUndefined();
 });
 
+test("I3: a retry without its offset, by a replica whose log begins behind it or does not", async () => {
+  const story = (logStartOffset: number) => async (stage: Stage) => {
+    await stage.tell(1, "onProduced", produceCall(stage, 1, of(7, 0, 0, 0)), produced(4));
+    await stage.head(2, { logStartOffset });
+    await stage.tell(2, "onProduced", produceCall(stage, 2, of(7, 0, 0, 0)), produced(-1));
+  };
+  expect(await play(retries, story(4))).toMatch(/^I3/);
+  expect(await play(retries, story(5))).toBeUndefined();
+});
+
 test("I6: a producer that the log knows is unknown", async () => {
   const story = (timestamp: number, id: number) => async (stage: Stage) => {
     await stage.batch(1, { ...of(7, 0, 0, 0), timestamp });

@@ -690,6 +690,11 @@ test("I3: a retry without its offset, by a replica whose log begins behind it or
   };
   expect(await play(retries, story(4))).toMatch(/^I3/);
   expect(await play(retries, story(5))).toBeUndefined();
+  const writtenAgain = async (stage: Stage) => {
+    await stage.batch(2, { ...of(7, 0, 5, 0), value: "0" });
+    await story(5)(stage);
+  };
+  expect(await play(retries, writtenAgain)).toMatch(/^I3/);
 });
 
 test("I6: a producer that the log knows is unknown", async () => {

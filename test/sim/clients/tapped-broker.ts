@@ -17,7 +17,7 @@ import { NONE, type Offset } from "../../../src/model/ids.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/record/batch.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { heardOnce } from "../cluster/heard-once.ts";
-import { entryOf, newMap } from "../cluster/place-map.ts";
+import type { PlaceMap } from "../cluster/place-map.ts";
 import {
   type HighWatermarkShown,
   type Invariant,
@@ -32,10 +32,11 @@ export interface Tap {
   readonly cluster: Cluster;
   readonly incarnation: Incarnation;
   /**
-   * Where each acknowledged batch lies, by partition and CRC, which covers producer id, epoch and
-   * sequence. One map for all brokers of a run: a retry may be answered by another one.
+   * Where each acknowledged batch lies, by partition, sequence and CRC. That covers the producer, but
+   * alone it is equal by chance in one run of thousands. One map for all brokers of a run: a retry may
+   * be answered by another one.
    */
-  readonly placed: Map<string, Map<number, Offset>>;
+  readonly placed: PlaceMap<Offset>;
   readonly shown: ShownWatermarks;
 }
 
@@ -123,7 +124,7 @@ function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResu
         minIsr: minIsrOf(image, one.topic, partition ?? { adding: [], replicas: [NONE] }),
       };
       tap.cluster.tell("onAcknowledged", acknowledged);
-      if (head.producerId !== NONE) checkPlace(tap, key, head.crc, baseOffset);
+      if (head.producerId !== NONE) checkPlace(tap, key, head, baseOffset);
     }
     return result;
   });
@@ -157,14 +158,18 @@ function placeOf(
 }
 
 /** I3: whoever answers a retry, and however late, names the offsets of the first time. */
-function checkPlace(tap: Tap, key: string, crc: number, baseOffset: Offset): void {
-  const placed = entryOf(tap.placed, key, newMap);
-  const known = placed.get(crc);
-  if (known === undefined) placed.set(crc, baseOffset);
+function checkPlace(
+  tap: Tap,
+  key: string,
+  { baseSequence, crc }: BatchHeader,
+  baseOffset: Offset,
+): void {
+  const known = tap.placed.get(key, baseSequence, crc);
+  if (known === undefined) tap.placed.set(key, baseSequence, crc, baseOffset);
   else if (known !== baseOffset) {
     tap.cluster.fail(
       "I3 a retry is answered with the same offsets",
-      `${key}: the batch with CRC ${crc} was at ${known}, now at ${baseOffset}`,
+      `${key}: the batch of sequence ${baseSequence} with CRC ${crc} was at ${known}, now at ${baseOffset}`,
     );
   }
 }

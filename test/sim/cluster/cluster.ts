@@ -2,6 +2,7 @@
  * Production brokers on simulated machines. Whoever kills one may start it again; a process that
  * ends itself is started again by a supervisor, as an operator's would.
  */
+
 import { AssertionError } from "../../../src/base/assert.ts";
 import type { DoorApi } from "../../../src/broker/broker-api.ts";
 import type { MetadataImage } from "../../../src/metadata/image.ts";
@@ -30,6 +31,7 @@ import { observedApi } from "./observed-api.ts";
 import { ObservedLogs } from "./observed-logs.ts";
 import { ObservedQuorum } from "./observed-quorum.ts";
 import { ObservedStates } from "./observed-states.ts";
+import { PlaceMap } from "./place-map.ts";
 import { type Invariant, isCompacted, partitionsOf, type RunContext } from "./run-context.ts";
 
 export interface RunningBroker {
@@ -84,7 +86,7 @@ export class Cluster implements RunContext {
   readonly #prng;
   readonly #wiped = new Set<string>();
   /** Where acknowledged batches lie: see `tappedBroker`. */
-  readonly #placed = new Map<string, Map<number, number>>();
+  readonly #placed = new PlaceMap<number>();
   readonly #observation: Observation;
 
   constructor(options: ClusterOptions) {

@@ -2,7 +2,6 @@
  * Production brokers on simulated machines. Whoever kills one may start it again; a process that
  * ends itself is started again by a supervisor, as an operator's would.
  */
-
 import { AssertionError } from "../../../src/base/assert.ts";
 import type { DoorApi } from "../../../src/broker/broker-api.ts";
 import type { MetadataImage } from "../../../src/metadata/image.ts";

@@ -15,6 +15,8 @@ export class LightLoad {
   readonly #consumer: Consumer;
   #running: Promise<unknown> | undefined;
   #stopped = false;
+  #changesTopics = true;
+  #change: Promise<void> | undefined;
   #acknowledgedCount = 0;
   #consumedCount = 0;
 
@@ -54,6 +56,15 @@ export class LightLoad {
     return load;
   }
 
+  /**
+   * Settles once no topic comes or goes any more. A kill amid a creation may have that refused as done
+   * before, and would leave a topic of two replicas, which rightly is under its minimum ISR.
+   */
+  async stopChangingTopics(): Promise<void> {
+    this.#changesTopics = false;
+    await this.#change;
+  }
+
   /** Rejects with what went wrong meanwhile. Idempotent. */
   async stop(): Promise<void> {
     this.#stopped = true;
@@ -81,8 +92,8 @@ export class LightLoad {
       this.#acknowledgedCount += (await Promise.all(sends)).length;
       if (turn % ADMIN_TURNS === 0) {
         await this.#admin.describeTopics([TOPICS[0]]);
-        await this.#admin.createTopics([{ name: PASSING, partitions: 1, replicationFactor: 2 }]);
-        await this.#admin.deleteTopics([PASSING]);
+        if (this.#changesTopics) this.#change = this.#createAndDelete();
+        await this.#change;
         const refused = this.#admin.createTopics([{ name: TOPICS[0] }]);
         await refused.then(
           () => Promise.reject(new Error(`${TOPICS[0]} was created twice`)),
@@ -91,6 +102,11 @@ export class LightLoad {
       }
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
+  }
+
+  async #createAndDelete(): Promise<void> {
+    await this.#admin.createTopics([{ name: PASSING, partitions: 1, replicationFactor: 2 }]);
+    await this.#admin.deleteTopics([PASSING]);
   }
 
   async #consume(): Promise<void> {

@@ -83,6 +83,7 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
     await rulesAreWell(server.api);
     await panelsHaveData(server.api, (where) => !where.endsWith(AFTER_FAULT));
     await exporterSeesOne(server.api);
+    await load.stopChangingTopics();
     await alertsFireAndClear(cluster, server.api);
     // Leaders have moved meanwhile: their series went on.
     await exporterSeesOne(server.api);

@@ -44,6 +44,35 @@ test("P20: a cleaner that removes what nobody wrote again, or changes what is le
   );
 });
 
+test("P20: a copy that arrives when all disks are lost may lack what a cleaner took, and no more", async () => {
+  const made: readonly MadeBatch[] = [
+    { base: 0, epoch: 0, key: "a" },
+    { base: 1, epoch: 0, key: "a" },
+  ];
+  const dense = new DenseBatches({ crc32c, isReferenced: () => false });
+  dense.remove(readBatchHeader(bytesOf(made[0] as MadeBatch)));
+  const emptied = (dense.finish() as Batch).bytes;
+  const story =
+    ({ wasCleaned, isCopy }: { wasCleaned: boolean; isCopy: boolean }) =>
+    async (stage: Stage) => {
+      await stage.cluster3();
+      const policy = { key: "cleanup.policy", value: "compact" };
+      await stage.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+      for (const id of [1, 3]) for (const each of made) await stage.batch(id, each);
+      if (wasCleaned) await stage.stored(1, emptied, 1);
+      for (const id of [1, 3]) {
+        stage.crash(id);
+        stage.cluster.wipe(stage.cluster.broker(id));
+      }
+      if (!isCopy) await stage.batch(2, made[0] as MadeBatch);
+      await stage.stored(2, emptied, isCopy ? 0 : 1);
+    };
+  expect(await play(compaction, story({ wasCleaned: true, isCopy: true }))).toBeUndefined();
+  const lastOfItsKey = /^P20 .* broker-2 .* the last of its key/;
+  expect(await play(compaction, story({ wasCleaned: false, isCopy: true }))).toMatch(lastOfItsKey);
+  expect(await play(compaction, story({ wasCleaned: true, isCopy: false }))).toMatch(lastOfItsKey);
+});
+
 test("P19: a cleaner that is ahead of what enough replicas have", async () => {
   const story = (holders: readonly number[]) => async (stage: Stage) => {
     await stage.cluster3();

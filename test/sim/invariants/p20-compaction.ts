@@ -143,6 +143,8 @@ export function compaction(context: RunContext): Invariant {
   const written = new Map<string, Written>();
   /** Tombstones, by machine and partition, that were gone when the replica came by. */
   const missed = new Set<string>();
+  /** Records that a cleaner was right to take for a later one. A copy may arrive when no disk has that. */
+  const superseded = new WeakSet<Opened>();
   /** By partition, offset and leader epoch: when a batch was first on a disk. */
   const sinceMs = new Map<string, number>();
   /** How far apart the machines' clocks have been, from the slowest to the fastest. */
@@ -209,7 +211,11 @@ export function compaction(context: RunContext): Invariant {
     if (before !== undefined && !open(before.bytes).some((each) => each.offset === record.offset)) {
       return true;
     }
-    if (isSuperseded(log, own, record)) return true;
+    if (!own && superseded.has(record)) return true;
+    if (isSuperseded(log, own, record)) {
+      if (own) superseded.add(record);
+      return true;
+    }
     if (!record.isTombstone) return false;
     // A copy of what the leader's cleaner has left.
     if (!own) {

@@ -68,6 +68,8 @@ export class ProducerBatch<Attachment = unknown> {
   sentTo: BrokerId = -1;
   /** An earlier attempt may have been appended without our hearing of it. */
   ambiguous = false;
+  /** An earlier attempt was refused by a leader that may have passed it on to a follower before. */
+  maybePassedOn = false;
   written: Written | undefined;
   error: OttlaError | undefined;
   /** Set once it was refused as too large and split. */
@@ -82,6 +84,11 @@ export class ProducerBatch<Attachment = unknown> {
 
   get recordsCount(): number {
     return this.builder.recordsCount;
+  }
+
+  /** Whether any replica's log may have it, or may get it yet, from an earlier attempt. */
+  get mayBeWritten(): boolean {
+    return this.ambiguous || this.maybePassedOn;
   }
 
   /** Offset of one record, -1 if no broker told it; throws the batch's error. Only once settled. */

@@ -91,6 +91,14 @@ const AMBIGUOUS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
   "NETWORK_EXCEPTION",
 ]);
+/**
+ * Refusals that mostly come before an append. But a leader that falls, or whose disk fails, also gives
+ * them for what a follower has already, and that one may lead after the next.
+ */
+const MAYBE_PASSED_ON: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  "NOT_LEADER_OR_FOLLOWER",
+  "KAFKA_STORAGE_ERROR",
+]);
 /** Refusals that say: the leader is elsewhere, or not yet here. */
 const LEADER_SUSPECT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "NOT_LEADER_OR_FOLLOWER",
@@ -563,6 +571,7 @@ export class ProducerCore<Attachment> {
     const { queue } = batch;
     queue.remove(batch);
     if (ambiguous) batch.ambiguous = true;
+    if (MAYBE_PASSED_ON.has(error.code)) batch.maybePassedOn = true;
     queue.failingSinceMs ??= nowMs;
     queue.lastError = error;
     if (LEADER_SUSPECT.has(error.code) && batch.sentTo === queue.leader) queue.leaderSuspect = true;
@@ -582,13 +591,16 @@ export class ProducerCore<Attachment> {
   /**
    * The broker misses a sequence that will not come (its batch failed or expired), or forgot the
    * producer. What is left gets a new identity and sequences from 0: safe only for batches that
-   * cannot reach the log any more as they were sent. That is so if every attempt was answered, and
-   * behind a gap that is certain. But a batch that expired unanswered may lie in the socket of a
-   * broken connection, with those behind it: if the broker reads them late, they fill the gap
-   * themselves. Those are failed, like all unanswered ones once the broker forgot the producer.
+   * cannot reach the log any more as they were sent. That is so if every attempt was refused, and
+   * behind a gap that is certain. But a batch that expired may lie in the socket of a broken
+   * connection or in the log of a later leader, with those behind it: then they fill the gap
+   * themselves. And half a batch is out of order without any gap where the log has the whole. Those
+   * are failed, like all unanswered ones once the broker forgot the producer.
    */
   #applyReset(queue: PartitionQueue<Attachment>): void {
-    const certainGap = queue.reset === "out-of-order" && queue.uncertainOrder < 0;
+    const inDoubt =
+      queue.uncertainOrder >= 0 || queue.retry.some(({ parent }) => parent?.mayBeWritten === true);
+    const isForgotten = queue.reset === "unknown-producer";
     queue.reset = undefined;
     queue.retiredIdentity = queue.identity;
     queue.identity = undefined;
@@ -596,13 +608,15 @@ export class ProducerCore<Attachment> {
     queue.uncertainOrder = -1;
     for (const batch of [...queue.retry]) {
       if (batch.baseSequence < 0) continue;
-      if (certainGap || !batch.ambiguous) {
+      const mayRepeat = inDoubt ? batch.mayBeWritten : isForgotten && batch.ambiguous;
+      if (!mayRepeat) {
         batch.baseSequence = -1;
         batch.ambiguous = false;
+        batch.maybePassedOn = false;
         continue;
       }
       const { lastError, partition, topic } = queue;
-      const message = `${topic}-${partition}: unanswered, and the broker lost the producer's sequence; it may have been written`;
+      const message = `${topic}-${partition}: unacknowledged, and the broker lost the producer's sequence; it may have been written`;
       this.#fail(batch, new OttlaError(lastError?.code ?? "UNKNOWN_PRODUCER_ID", message), true);
     }
   }
@@ -618,6 +632,7 @@ export class ProducerCore<Attachment> {
       if (sequence >= 0) {
         half.identity = batch.identity;
         half.ambiguous = batch.ambiguous;
+        half.maybePassedOn = batch.maybePassedOn;
         half.baseSequence = sequence;
         sequence = (sequence + half.recordsCount) % SEQUENCE_MODULUS;
       }
@@ -634,7 +649,7 @@ export class ProducerCore<Attachment> {
 
   /** `answered`: its last attempt got an answer. */
   #fail(batch: ProducerBatch<Attachment>, error: OttlaError, answered = false): void {
-    const underWay = batch.ambiguous || (batch.state === "in-flight" && !answered);
+    const underWay = batch.mayBeWritten || (batch.state === "in-flight" && !answered);
     if (underWay && batch.identity !== undefined && batch.identity === batch.queue.identity) {
       batch.queue.uncertainOrder = Math.max(batch.queue.uncertainOrder, batch.place.order);
     }

@@ -417,6 +417,18 @@ describe("sequences after a loss", () => {
     expect(second.error?.code).toBe("UNKNOWN_PRODUCER_ID");
   });
 
+  it("begin anew for a forgotten producer that has asked a former leader first", () => {
+    const bench = new Bench();
+    bench.answer(bench.send("a"), 0);
+    const second = bench.send("b");
+    bench.answer(second, "NOT_LEADER_OR_FOLLOWER");
+    bench.drain(30);
+    bench.answer(second, "UNKNOWN_PRODUCER_ID");
+    bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
+    bench.drain(1_000);
+    expect([second.state, sequence(second)]).toEqual(["in-flight", 0]);
+  });
+
   it("of a batch that is too large pass to its halves", () => {
     const bench = new Bench();
     const batch = bench.append("a");
@@ -438,6 +450,63 @@ describe("sequences after a loss", () => {
     expect([0, 1, 2].map((index) => batch.offsetOf(index))).toEqual([10, 20, 21]);
     expect(bench.core.usedBytes).toBe(0);
   });
+
+  it.each(["REQUEST_TIMED_OUT", "NOT_LEADER_OR_FOLLOWER"] as const)(
+    "do not begin anew for halves whose whole may have been appended before %s",
+    (code) => {
+      const bench = new Bench();
+      const whole = bench.append("a");
+      bench.append("b");
+      bench.drain(5);
+      bench.answer(whole, code);
+      bench.drain(30);
+      bench.answer(whole, "MESSAGE_TOO_LARGE");
+      const after = bench.send("c");
+      // The next leader has the whole: what follows it is taken, its halves overlap it.
+      const halves = bench.sent.slice(2, 4).map(({ batch }) => batch);
+      for (const half of halves) bench.answer(half, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+      bench.answer(after, 2);
+      bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
+      bench.drain(1_000);
+      expect(bench.sent.slice(2).map(({ batch }) => values(batch))).toEqual([["a"], ["b"], ["c"]]);
+      for (const index of [0, 1])
+        expect(() => whole.offsetOf(index)).toThrow(/may have been written/);
+    },
+  );
+
+  it("begin anew for halves whose whole was only ever refused", () => {
+    const bench = new Bench();
+    const first = bench.send("a");
+    const whole = bench.append("b");
+    bench.append("c");
+    bench.drain(5);
+    bench.answer(first, "INVALID_TIMESTAMP");
+    bench.answer(whole, "MESSAGE_TOO_LARGE");
+    bench.drain();
+    const halves = bench.sent.slice(2).map(({ batch }) => batch);
+    for (const half of halves) bench.answer(half, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
+    bench.drain(1_000);
+    expect(bench.sent.slice(4).map(({ batch }) => sequence(batch))).toEqual([0, 1]);
+  });
+
+  it.each(["NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR"] as const)(
+    "do not begin anew for what a leader may have appended and passed on before %s",
+    (code) => {
+      const bench = new Bench();
+      bench.answer(bench.send("a"), 0);
+      const first = bench.send("b");
+      bench.drain(500);
+      const second = bench.send("c");
+      for (const batch of [first, second]) bench.answer(batch, code);
+      // The first expires. This leader has neither; the one after it may have both.
+      bench.drain(9_500);
+      bench.answer(second, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+      bench.drain();
+      expect(first.error?.code).toBe("DELIVERY_TIMED_OUT");
+      expect(second.error?.message).toMatch(/may have been written/);
+    },
+  );
 
   it("of a single record that is too large fail it", () => {
     const bench = new Bench();

@@ -210,6 +210,9 @@ export class KafkaMember {
     throwIfError(joined.errorCode, "JoinGroup");
     const { generationId, memberId } = joined;
     this.#identity = { memberId, generationId };
+    // A static leader that is back is not told that it leads before JoinGroup 9 (KIP-814), and nobody
+    // would divide new partitions. It takes all for new, and so joins once more.
+    if (joined.leader === "") this.#divided = new Map(this.#topics.map((name) => [name, 0]));
     const synced = await this.#coordinator.ask(
       "SyncGroup",
       SYNC_GROUP_VERSION,

@@ -427,6 +427,19 @@ describe("sequences after a loss", () => {
     bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
     bench.drain(1_000);
     expect([second.state, sequence(second)]).toEqual(["in-flight", 0]);
+    expect(second.mayBeWritten).toBe(false);
+  });
+
+  it("begin anew also for what went unanswered, behind a gap that is certain", () => {
+    const bench = new Bench();
+    const [first, second] = [bench.send("a"), bench.send("b")];
+    bench.answer(first, "INVALID_TIMESTAMP");
+    bench.answer(second, "REQUEST_TIMED_OUT");
+    bench.drain(30);
+    bench.answer(second, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
+    bench.drain(1_000);
+    expect([second.state, sequence(second)]).toEqual(["in-flight", 0]);
   });
 
   it("of a batch that is too large pass to its halves", () => {

@@ -243,6 +243,42 @@ export const ERRORS = {
     "ABORTED",
     "A newer producer with this id exists: stop this one.",
   ),
+  INVALID_TXN_STATE: row(
+    48,
+    false,
+    "FAILED_PRECONDITION",
+    "The transaction is not in a state that allows this request. Start a new producer.",
+  ),
+  INVALID_PRODUCER_ID_MAPPING: row(
+    49,
+    false,
+    "FAILED_PRECONDITION",
+    "The transactional id has expired or belongs to another producer id. Start a new producer.",
+  ),
+  INVALID_TRANSACTION_TIMEOUT: row(
+    50,
+    false,
+    "INVALID_ARGUMENT",
+    "Keep the transaction timeout between 1 ms and the broker's transaction.max.timeout.ms.",
+  ),
+  CONCURRENT_TRANSACTIONS: row(
+    51,
+    true,
+    "UNAVAILABLE",
+    "Retry: the previous transaction of this transactional id is still completing.",
+  ),
+  TRANSACTION_COORDINATOR_FENCED: row(
+    52,
+    false,
+    "ABORTED",
+    "A newer transaction coordinator has taken over. Use its coordinator epoch.",
+  ),
+  OPERATION_NOT_ATTEMPTED: row(
+    55,
+    false,
+    "ABORTED",
+    "Another item of the request failed. Correct that item, and send the request again.",
+  ),
   KAFKA_STORAGE_ERROR: row(
     56,
     true,
@@ -366,6 +402,30 @@ export const ERRORS = {
     "UNAVAILABLE",
     "Retry: a commit of this offset is in progress.",
   ),
+  PRODUCER_FENCED: row(
+    90,
+    false,
+    "ABORTED",
+    "A newer producer has the same transactional id: stop this one.",
+  ),
+  TRANSACTIONAL_ID_NOT_FOUND: row(
+    105,
+    false,
+    "NOT_FOUND",
+    "Check the transactional id: it does not exist, or it has expired.",
+  ),
+  TRANSACTION_ABORTABLE: row(
+    120,
+    false,
+    "ABORTED",
+    "Abort the transaction. The producer can then begin another.",
+  ),
+  INVALID_REGULAR_EXPRESSION: row(
+    128,
+    false,
+    "INVALID_ARGUMENT",
+    "Correct the pattern. Its syntax is that of RE2.",
+  ),
   DUPLICATE_RESOURCE: row(92, false, "INVALID_ARGUMENT", "Name each resource once in a request."),
   INCONSISTENT_VOTER_SET: row(
     94,
@@ -432,7 +492,7 @@ export const ERRORS = {
     53,
     false,
     "FAILED_PRECONDITION",
-    "Transactions are not supported. Remove transactional.id from the producer.",
+    "Transactions need metadata.version 2. Run `ottla cluster upgrade`.",
   ),
   THROTTLING_QUOTA_EXCEEDED: row(
     89,
@@ -458,6 +518,18 @@ export const ERRORS = {
     false,
     "DEADLINE_EXCEEDED",
     "The record may have been written; raise deliveryTimeoutMs if outages last longer.",
+  ),
+  TRANSACTION_ABORTED: row(
+    -1,
+    false,
+    "ABORTED",
+    "Nothing that the transaction wrote is visible. Look at the cause, and run the transaction again.",
+  ),
+  TRANSACTION_OUTCOME_UNKNOWN: row(
+    -1,
+    false,
+    "DEADLINE_EXCEEDED",
+    "The transaction may have committed. Find out from its records or offsets before you repeat it.",
   ),
   LIMIT_EXCEEDED: row(
     -1,

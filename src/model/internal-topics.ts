@@ -5,6 +5,7 @@
  */
 
 export const OFFSETS_TOPIC = "__consumer_offsets";
+export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 
 export type InternalTopicName = typeof OFFSETS_TOPIC;
 

@@ -1,6 +1,7 @@
 /** Raises `metadata.version` once every registered broker supports the new level. */
 import { OttlaError } from "../../model/errors.ts";
-import { formatRange } from "../../model/metadata-version.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
+import { formatRange, TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import type { Decision } from "./decision.ts";
@@ -28,6 +29,14 @@ export function decideUpgradeCluster(
     );
   if (behind.length > 0) {
     throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}`);
+  }
+  // The transaction coordinator would read the topic's records as its own state.
+  const enablesTransactions =
+    current < TRANSACTIONS_METADATA_VERSION && level >= TRANSACTIONS_METADATA_VERSION;
+  if (enablesTransactions && image.topicIds.has(TRANSACTION_STATE_TOPIC)) {
+    throw refusal(
+      `metadata.version cannot be raised to ${level}: that level reserves the topic name ${TRANSACTION_STATE_TOPIC}; delete the topic first`,
+    );
   }
   const reply = { previousMetadataVersion: current, metadataVersion: level };
   if (level === current || request.validateOnly) return { records: [], reply };

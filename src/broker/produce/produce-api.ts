@@ -16,6 +16,17 @@ export interface ProduceOne {
    * For clients that recover with a new producer id, and so keep their order and write no duplicates.
    */
   readonly refuseForgotten?: boolean;
+  /** Required with a transactional batch, and ignored with any other. */
+  readonly transaction?: ProduceTransaction;
+}
+
+export interface ProduceTransaction {
+  readonly transactionalId: string;
+  /**
+   * The flow, as in `transaction.version`. With 1 the client has added the partition to its
+   * transaction, and the broker verifies that. With 2 the broker adds it (KIP-890).
+   */
+  readonly version: 1 | 2;
 }
 
 export interface ProduceResult {

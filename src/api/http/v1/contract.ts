@@ -1,0 +1,483 @@
+/**
+ * The requests and responses of `/api/v1`. Requests are validated with these schemas, the OpenAPI
+ * document is generated from them, and the console imports their types.
+ */
+import { z } from "zod";
+
+const int = z.int();
+const int32 = z.int().min(0).max(2_147_483_647);
+const timeMs = int.describe("Milliseconds since the Unix epoch");
+const brokerIds = z.array(int);
+const flag = z.stringbool();
+const whole = (min: number, max: number) => z.coerce.number().int().min(min).max(max);
+
+// ---------------------------------------------------------------- Errors and paging
+
+export const ApiError = z.object({
+  code: z.string().describe("A code of the error table"),
+  message: z.string(),
+  field: z.string().nullable().describe("The parameter or body field at fault"),
+  retriable: z.boolean(),
+  action: z.string().describe("What to do about it"),
+});
+export type ApiError = z.infer<typeof ApiError>;
+
+/** The body of every response whose status is 400 or more. */
+export const ErrorResponse = z.object({ error: ApiError });
+export type ErrorResponse = z.infer<typeof ErrorResponse>;
+
+const paging = {
+  offset: whole(0, 2_147_483_647).default(0).describe("Items to skip"),
+  limit: whole(1, 1_000).default(100),
+};
+const search = z.string().max(255).default("").describe("Part of the name, in any case");
+const page = { total: int.describe("Matching items on all pages"), offset: int, limit: int };
+
+export const PageQuery = z.strictObject(paging);
+
+// ---------------------------------------------------------------- Cluster
+
+/** `GET /api/v1` */
+export const ApiInfo = z.object({
+  version: z.string().describe("The release of the broker that answered"),
+  brokerId: int,
+  apis: z.array(z.string()).describe("The APIs that this listener serves"),
+});
+export type ApiInfo = z.infer<typeof ApiInfo>;
+
+/** Totals since the broker started. A rate is the difference between two responses. */
+export const Traffic = z.object({ recordsIn: int, bytesIn: int, bytesOut: int });
+export type Traffic = z.infer<typeof Traffic>;
+
+export const Broker = z.object({
+  id: int,
+  rack: z.string(),
+  state: z.enum(["alive", "shutting down", "fenced"]),
+  brokerEpoch: int,
+  endpoints: z.array(z.object({ name: z.string(), host: z.string(), port: int })),
+  metadataVersions: z.object({ min: int, max: int }).nullable(),
+  leaders: int.describe("Partitions that it leads"),
+  replicas: int,
+  inSyncReplicas: int,
+  traffic: Traffic.nullable().describe("Null if the broker did not answer"),
+});
+export type Broker = z.infer<typeof Broker>;
+
+export const QuorumMember = z.object({
+  id: int,
+  directoryId: z.string(),
+  matchIndex: int,
+  lag: int.describe("Metadata log entries behind the leader"),
+  lastContactMs: int.describe("Time since the leader heard from it"),
+});
+export type QuorumMember = z.infer<typeof QuorumMember>;
+
+export const Problem = z.object({
+  kind: z.enum([
+    "no-controller",
+    "broker-fenced",
+    "broker-shutting-down",
+    "offline-partitions",
+    "under-min-isr",
+    "under-replicated",
+  ]),
+  severity: z.enum(["error", "warning"]),
+  sentence: z.string(),
+  topics: z.array(z.string()).describe("Up to five of the affected topics"),
+});
+export type Problem = z.infer<typeof Problem>;
+
+/** `GET /api/v1/cluster` */
+export const Cluster = z.object({
+  clusterId: z.string(),
+  answeredBy: int,
+  timeMs,
+  controllerId: int.nullable(),
+  metadataVersion: int,
+  brokers: z.array(Broker),
+  quorum: z
+    .object({
+      leaderId: int,
+      term: int,
+      commitIndex: int,
+      voters: z.array(QuorumMember),
+      observers: z.array(QuorumMember),
+    })
+    .nullable()
+    .describe("Null while there is no active controller"),
+  counts: z.object({
+    topics: int.describe("Without internal topics"),
+    partitions: int,
+    underReplicatedPartitions: int,
+    offlinePartitions: int,
+  }),
+  problems: z.array(Problem),
+  bootstrap: z
+    .object({ kafka: z.array(z.string()), grpc: z.array(z.string()), http: z.array(z.string()) })
+    .describe("The host:port of each broker, by protocol"),
+});
+export type Cluster = z.infer<typeof Cluster>;
+
+/** `GET /api/v1/brokers/{id}/log-dirs` */
+export const LogDirs = z.object({
+  logDirs: z.array(
+    z.object({
+      path: z.string(),
+      replicas: int,
+      sizeBytes: int,
+      totalBytes: int.nullable(),
+      usableBytes: int.nullable(),
+    }),
+  ),
+});
+export type LogDirs = z.infer<typeof LogDirs>;
+
+// ---------------------------------------------------------------- Settings
+
+export const Setting = z.object({
+  key: z.string(),
+  value: z.string(),
+  source: z.string().describe("DYNAMIC_TOPIC_CONFIG, STATIC_BROKER_CONFIG, DEFAULT_CONFIG, ..."),
+  overridden: z.boolean().describe("Set on this topic or broker"),
+  defaultValue: z.string().nullable().describe("The built-in default, if there is one"),
+  readOnly: z.boolean(),
+  type: z.string(),
+  documentation: z.string(),
+  hasEffect: z.boolean(),
+});
+export type Setting = z.infer<typeof Setting>;
+
+/** `GET` and `PATCH /api/v1/topics/{topic}/configs`, `GET /api/v1/brokers/{id}/configs` */
+export const Settings = z.object({ configs: z.array(Setting) });
+export type Settings = z.infer<typeof Settings>;
+
+const settingValue = z.union([z.string(), z.number(), z.boolean()]);
+
+/** `PATCH /api/v1/topics/{topic}/configs` */
+export const SettingsChange = z.strictObject({
+  configs: z.record(z.string(), settingValue.nullable()).describe("Null restores the default"),
+  validateOnly: z.boolean().optional(),
+});
+export type SettingsChange = z.infer<typeof SettingsChange>;
+
+// ---------------------------------------------------------------- Topics
+
+export const TopicsQuery = z.strictObject({
+  ...paging,
+  search,
+  internal: flag.default(false).describe("Include internal topics"),
+});
+
+/** `GET /api/v1/topics/{topic}` */
+export const Topic = z.object({
+  name: z.string(),
+  id: z.string(),
+  internal: z.boolean(),
+  partitions: int,
+  replicationFactor: int,
+  underReplicatedPartitions: int,
+  offlinePartitions: int,
+  cleanupPolicy: z.string(),
+  minInSyncReplicas: int,
+  records: int.nullable().describe("Sum of the offset ranges; null if a leader did not answer"),
+  sizeBytes: int.nullable().describe("Of the leaders' replicas; null if a leader did not answer"),
+});
+export type Topic = z.infer<typeof Topic>;
+
+/** `GET /api/v1/topics` */
+export const TopicPage = z.object({ topics: z.array(Topic), ...page });
+export type TopicPage = z.infer<typeof TopicPage>;
+
+/** `POST /api/v1/topics` */
+export const NewTopic = z.strictObject({
+  name: z.string(),
+  partitions: int32.min(1).optional(),
+  replicationFactor: int32.min(1).max(32_767).optional(),
+  configs: z.record(z.string(), settingValue).optional(),
+  validateOnly: z.boolean().optional(),
+});
+export type NewTopic = z.infer<typeof NewTopic>;
+
+export const CreatedTopic = z.object({
+  name: z.string(),
+  id: z.string(),
+  partitions: int,
+  replicationFactor: int,
+});
+export type CreatedTopic = z.infer<typeof CreatedTopic>;
+
+export const Partition = z.object({
+  partition: int,
+  leader: int.nullable(),
+  leaderEpoch: int,
+  replicas: brokerIds,
+  isr: brokerIds,
+  elr: brokerIds,
+  offlineReplicas: brokerIds,
+  logStartOffset: int.nullable().describe("Null if the leader did not answer"),
+  highWatermark: int.nullable(),
+  sizeBytes: int.nullable().describe("Of the leader's replica"),
+  replicaSizes: z.array(z.object({ brokerId: int, sizeBytes: int, offsetLag: int })),
+});
+export type Partition = z.infer<typeof Partition>;
+
+/** `GET /api/v1/topics/{topic}/partitions` */
+export const PartitionPage = z.object({ partitions: z.array(Partition), ...page });
+export type PartitionPage = z.infer<typeof PartitionPage>;
+
+/** `POST /api/v1/topics/{topic}/partitions`, which answers 204. */
+export const NewPartitions = z.strictObject({
+  partitions: int32.min(1).describe("The new total"),
+  validateOnly: z.boolean().optional(),
+});
+export type NewPartitions = z.infer<typeof NewPartitions>;
+
+// ---------------------------------------------------------------- Records
+
+export const Encoding = z.enum(["text", "json", "base64"]);
+export type Encoding = z.infer<typeof Encoding>;
+
+const headerEncoding = z.enum(["text", "base64"]);
+const payload = z.unknown().describe("A string, any JSON value, or null for none");
+
+/** `POST /api/v1/topics/{topic}/records` takes one of these, a list of them, or NDJSON. */
+export const NewRecord = z.object({
+  key: payload.optional(),
+  value: payload,
+  keyEncoding: Encoding.optional().describe("Default: text for a string, otherwise json"),
+  valueEncoding: Encoding.optional().describe("Default: text for a string, otherwise json"),
+  headers: z
+    .union([
+      z.record(z.string(), z.string().nullable()),
+      z.array(
+        z.object({
+          key: z.string(),
+          value: z.string().nullable(),
+          encoding: headerEncoding.optional(),
+        }),
+      ),
+    ])
+    .optional(),
+  partition: int32.optional().describe("Default: chosen by the key's murmur2 hash"),
+  timestamp: timeMs.optional(),
+});
+export type NewRecord = z.infer<typeof NewRecord>;
+
+export const ProduceQuery = z.strictObject({
+  acks: z.enum(["all", "1", "0"]).default("all"),
+});
+
+/**
+ * The status is 200 if every record was written and 207 if only some were. If none was, the
+ * response is an `ErrorResponse`.
+ */
+export const ProduceResponse = z.object({
+  topic: z.string(),
+  failed: int,
+  results: z
+    .array(
+      z.union([
+        z.object({ partition: int, offset: int.describe("-1 with acks=0"), timestamp: timeMs }),
+        ErrorResponse,
+      ]),
+    )
+    .describe("In the order of the request"),
+});
+export type ProduceResponse = z.infer<typeof ProduceResponse>;
+
+export const RecordsQuery = z.strictObject({
+  from: z
+    .enum(["beginning", "end"])
+    .optional()
+    .describe("Default: beginning, but end for a live tail and with order=newest"),
+  last: whole(1, 10_000).optional().describe("Start at the last N records of the topic"),
+  offset: whole(0, Number.MAX_SAFE_INTEGER).optional().describe("Start at this offset"),
+  time: z.string().optional().describe("Start at this time: ISO-8601, or ms since the Unix epoch"),
+  cursor: z.string().optional().describe("Continue after an earlier response"),
+  partition: z
+    .string()
+    .regex(/^\d{1,10}(,\d{1,10})*$/, "expected partition numbers such as 0 or 0,3")
+    .optional(),
+  order: z.enum(["oldest", "newest"]).optional().describe("newest reads backwards from the start"),
+  limit: whole(1, 10_000).optional().describe("Default 100, or the value of last"),
+  filter: z
+    .string()
+    .max(2_000)
+    .optional()
+    .describe("A CEL expression over key, value, text, headers, partition, offset and timestamp"),
+  encoding: z
+    .enum(["auto", "text", "base64"])
+    .default("auto")
+    .describe("auto embeds JSON objects and arrays; auto and text use base64 if not UTF-8"),
+  isolation: z.enum(["read_committed", "read_uncommitted"]).default("read_committed"),
+});
+
+/** Can be sent again as it is. */
+export const TopicRecord = z.object({
+  partition: int,
+  offset: int,
+  timestamp: timeMs,
+  key: payload,
+  keyEncoding: Encoding,
+  value: payload,
+  valueEncoding: Encoding,
+  headers: z.array(
+    z.object({ key: z.string(), value: z.string().nullable(), encoding: headerEncoding }),
+  ),
+  sizeBytes: int.describe("Of the key and the value"),
+});
+export type TopicRecord = z.infer<typeof TopicRecord>;
+
+/** `GET /api/v1/topics/{topic}/records` */
+export const RecordPage = z.object({
+  records: z.array(TopicRecord),
+  cursor: z.string().describe("Continues in the same order and partitions; repeat the filter"),
+  done: z.boolean().describe("No further record exists in this direction at present"),
+  scanned: int.describe("Records examined; a filter stops at its scan budget"),
+  unavailablePartitions: z.array(int).describe("Left out because they have no leader"),
+});
+export type RecordPage = z.infer<typeof RecordPage>;
+
+/**
+ * The data of a live tail's `records` event, whose id is the cursor. The first event comes at once
+ * and may be empty. A `failure` event holds an `ErrorResponse` and ends the stream.
+ */
+export const TailEvent = z.object({ records: z.array(TopicRecord), scanned: int });
+export type TailEvent = z.infer<typeof TailEvent>;
+
+// ---------------------------------------------------------------- Groups
+
+export const GroupState = z.enum([
+  "Empty",
+  "PreparingRebalance",
+  "CompletingRebalance",
+  "Stable",
+  "Dead",
+]);
+export type GroupState = z.infer<typeof GroupState>;
+
+export const GroupsQuery = z.strictObject({ ...paging, search, state: GroupState.optional() });
+
+export const GroupSummary = z.object({
+  groupId: z.string(),
+  state: GroupState,
+  protocolType: z.string(),
+  members: int,
+  topics: z.array(z.string()),
+  lag: int.nullable().describe("In records; null if unknown"),
+});
+export type GroupSummary = z.infer<typeof GroupSummary>;
+
+/** `GET /api/v1/groups` */
+export const GroupPage = z.object({
+  groups: z.array(GroupSummary),
+  complete: z.boolean().describe("False if a coordinator did not answer"),
+  ...page,
+});
+export type GroupPage = z.infer<typeof GroupPage>;
+
+const topicPartition = { topic: z.string(), partition: int };
+
+export const GroupMember = z.object({
+  memberId: z.string(),
+  groupInstanceId: z.string().nullable(),
+  clientId: z.string(),
+  host: z.string(),
+  topics: z.array(z.string()),
+  assignment: z.array(z.object(topicPartition)),
+  waitsFor: z.enum(["join", "sync"]).nullable(),
+});
+export type GroupMember = z.infer<typeof GroupMember>;
+
+export const GroupPartition = z.object({
+  ...topicPartition,
+  currentOffset: int.nullable(),
+  committedAtMs: timeMs.nullable(),
+  logStartOffset: int.nullable(),
+  logEndOffset: int.nullable(),
+  lag: int.nullable(),
+  lagMs: int.nullable().describe("Age of the oldest unconsumed record; 0 without lag"),
+  memberId: z.string().nullable(),
+});
+export type GroupPartition = z.infer<typeof GroupPartition>;
+
+/** `GET /api/v1/groups/{group}`. `offset` and `limit` page through `partitions`. */
+export const Group = z.object({
+  groupId: z.string(),
+  state: GroupState,
+  sinceMs: timeMs.nullable(),
+  protocolType: z.string(),
+  protocol: z.string().describe("The assignor"),
+  generationId: int,
+  leader: z.string().describe("The member id of the group leader"),
+  coordinator: int,
+  members: z.array(GroupMember),
+  lag: int.nullable().describe("Over all partitions"),
+  lagMs: int.nullable().describe("The largest on this page"),
+  findings: z
+    .array(z.object({ kind: z.string(), sentence: z.string() }))
+    .describe("Whether the group makes progress, and if not, why"),
+  partitions: z.array(GroupPartition),
+  ...page,
+});
+export type Group = z.infer<typeof Group>;
+
+/** `POST /api/v1/groups/{group}/reset-offsets` */
+export const OffsetReset = z.strictObject({
+  to: z.discriminatedUnion("type", [
+    z.strictObject({ type: z.enum(["earliest", "latest", "current"]) }),
+    z.strictObject({ type: z.literal("offset"), offset: int.min(0) }),
+    z.strictObject({ type: z.literal("timestamp"), timestampMs: timeMs.min(0) }),
+    z.strictObject({ type: z.literal("shift"), by: int }),
+  ]),
+  topics: z
+    .array(z.strictObject({ topic: z.string(), partitions: z.array(int32).min(1).optional() }))
+    .min(1)
+    .optional()
+    .describe("Default: every partition with a committed offset"),
+  execute: z.boolean().optional().describe("Without it, the response is a preview"),
+});
+export type OffsetReset = z.infer<typeof OffsetReset>;
+
+export const ResetPlan = z.object({
+  groupId: z.string(),
+  executed: z.boolean(),
+  offsets: z.array(
+    z.object({
+      ...topicPartition,
+      currentOffset: int.nullable(),
+      newOffset: int,
+      newLag: int,
+      note: z.string().describe("Why the offset differs from the requested one"),
+    }),
+  ),
+});
+export type ResetPlan = z.infer<typeof ResetPlan>;
+
+// ---------------------------------------------------------------- Transactions
+
+export const TransactionsQuery = z.strictObject({
+  ...paging,
+  search,
+  state: z.string().max(64).optional().describe("Ongoing, PrepareCommit, CompleteAbort, ..."),
+});
+
+/**
+ * `GET /api/v1/transactions/{id}`. `POST /api/v1/transactions/{id}/abort` aborts the open
+ * transaction, fences its producer and answers 204.
+ */
+export const Transaction = z.object({
+  transactionalId: z.string(),
+  state: z.string(),
+  producerId: int,
+  producerEpoch: int,
+  coordinator: int,
+  timeoutMs: int,
+  startedAtMs: timeMs.nullable().describe("Null if no transaction is open"),
+  partitions: z.array(z.object(topicPartition)),
+});
+export type Transaction = z.infer<typeof Transaction>;
+
+/** `GET /api/v1/transactions` */
+export const TransactionPage = z.object({ transactions: z.array(Transaction), ...page });
+export type TransactionPage = z.infer<typeof TransactionPage>;

@@ -1,13 +1,21 @@
 /**
- * The idempotent producer state of one log (KIP-98): the epoch and the last five batches of each
- * producer id. It is derived from the log, so it is the same on every replica, and the leader
- * validates new batches against it. It also tracks which producers the log may have forgotten, to
- * tell them from new ones.
+ * The producer state of one log (KIP-98): the epoch, the last five batches, the open transaction and
+ * the last marker of each producer id. It is derived from the log, so it is the same on every
+ * replica, and the leader validates new batches and markers against it. It also tracks which
+ * producers the log may have forgotten, to tell them from new ones.
  */
 import { OttlaError } from "../model/errors.ts";
 import type { Offset, ProducerEpoch, ProducerId } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
-import { type BatchHeader, lastOffset, lastSequence } from "../record/batch.ts";
+import {
+  type Batch,
+  type BatchHeader,
+  isControl,
+  isTransactional,
+  lastOffset,
+  lastSequence,
+} from "../record/batch.ts";
+import { type Marker, readMarker } from "../record/markers.ts";
 import { containsId, type ProducerIdRange, withRange } from "./producer-id-ranges.ts";
 
 export interface ProducerBatch {
@@ -21,9 +29,39 @@ export interface ProducerBatch {
 export interface ProducerState {
   readonly producerId: ProducerId;
   readonly epoch: ProducerEpoch;
-  /** Oldest first, at most `producerBatchesCount`. */
+  /** Oldest first, at most `producerBatchesCount`. Empty after a marker that raised the epoch. */
   readonly batches: readonly ProducerBatch[];
+  /** The first offset of the producer's open transaction. */
+  readonly transactionStart?: Offset | undefined;
+  readonly lastMarker?: ProducerMarker | undefined;
 }
+
+export interface ProducerMarker {
+  readonly offset: Offset;
+  readonly timestamp: number;
+  readonly coordinatorEpoch: number;
+}
+
+/** A transaction that had batches in the log, and whose marker was applied. */
+export interface EndedTransaction {
+  readonly producerId: ProducerId;
+  readonly committed: boolean;
+  readonly firstOffset: Offset;
+  readonly markerOffset: Offset;
+  /** The first offset of the oldest transaction that is still open, or the offset after the marker. */
+  readonly stableOffset: Offset;
+}
+
+/** 1 is the classic flow. In 2 (KIP-890), the end of each transaction raises the producer's epoch. */
+export type TransactionVersion = 1 | 2;
+
+/**
+ * The most open transactions in one partition. Their producers cannot be evicted, so this is below
+ * the limit on producers.
+ */
+export const MAX_OPEN_TRANSACTIONS: number = LIMITS.producersPerPartitionCount / 2;
+
+const MAX_PRODUCER_EPOCH = 0x7fff;
 
 /** How complete a snapshot of producer states is. It may differ between replicas. */
 export interface ProducerCoverage {
@@ -56,6 +94,35 @@ function continues(state: ProducerState | undefined, header: BatchHeader): state
   return header.baseSequence === nextSequence(last);
 }
 
+function isIdleSince(
+  { batches, lastMarker, transactionStart }: ProducerState,
+  offset: Offset,
+): boolean {
+  const last = Math.max(batches.at(-1)?.lastOffset ?? -1, lastMarker?.offset ?? -1);
+  return Math.max(last, transactionStart ?? -1) < offset;
+}
+
+/** Omits the fields that are not set, so that a state without transactions is stored without them. */
+function withTransaction(
+  { producerId, epoch, batches }: ProducerState,
+  transactionStart: Offset | undefined,
+  lastMarker: ProducerMarker | undefined,
+): ProducerState {
+  return {
+    producerId,
+    epoch,
+    batches,
+    ...(transactionStart !== undefined && { transactionStart }),
+    ...(lastMarker !== undefined && { lastMarker }),
+  };
+}
+
+interface OpenTransaction {
+  readonly firstOffset: Offset;
+  /** Undefined for a transaction that was recovered from the log, until its age is first read. */
+  sinceMs: number | undefined;
+}
+
 export class ProducerStates {
   /** Ordered by last use, least recent first. */
   readonly #states = new Map<ProducerId, ProducerState>();
@@ -66,6 +133,8 @@ export class ProducerStates {
   /** Producers that are kept past their expiration. */
   readonly #expired = new Set<ProducerId>();
   readonly #firstSequences = new Map<ProducerId, number>();
+  /** Ordered by first offset. */
+  #open = new Map<ProducerId, OpenTransaction>();
   #lostIds: readonly ProducerIdRange[] | undefined = [];
   #inheritedBelow: ProducerId | undefined;
 
@@ -75,6 +144,33 @@ export class ProducerStates {
 
   get(producerId: ProducerId): ProducerState | undefined {
     return this.#states.get(producerId);
+  }
+
+  get openTransactionsCount(): number {
+    return this.#open.size;
+  }
+
+  /** The first offset of the oldest transaction without a marker. It may be below the log start. */
+  get firstUnstableOffset(): Offset | undefined {
+    return this.#open.size === 0 ? undefined : this.#open.values().next().value?.firstOffset;
+  }
+
+  /** Whether the producer has an open transaction in this epoch, which its next batch may join. */
+  hasOpenTransaction(producerId: ProducerId, epoch: ProducerEpoch): boolean {
+    return this.#open.has(producerId) && this.#states.get(producerId)?.epoch === epoch;
+  }
+
+  /**
+   * How long this replica has known the oldest open transaction, or 0 if none is open. Record
+   * timestamps are not used, because a producer may copy old records.
+   */
+  oldestTransactionAgeMs(nowMs: number): number {
+    let oldestMs = nowMs;
+    for (const open of this.#open.values()) {
+      open.sinceMs ??= nowMs;
+      oldestMs = Math.min(oldestMs, open.sinceMs);
+    }
+    return nowMs - oldestMs;
   }
 
   /** For a snapshot, together with `entries`. */
@@ -100,6 +196,9 @@ export class ProducerStates {
    * A retry that is older than the last five batches is acknowledged without an offset (-1), but only if
    * the log has seen its sequences. Kafka calls it out of order, and a producer that lost the response
    * then writes it a second time under another id.
+   *
+   * Throws INVALID_TXN_STATE if the producer has an open transaction. A transactional batch is checked
+   * with `checkTransactional` instead.
    */
   check(header: BatchHeader, refuseForgotten = false): DuplicateBatch | undefined {
     if (header.producerId < 0) return undefined;
@@ -112,10 +211,11 @@ export class ProducerStates {
         `producer ${header.producerId} is unknown to this partition and sent sequence ${header.baseSequence}, expected 0`,
       );
     }
-    if (header.producerEpoch < state.epoch) {
+    this.#checkEpoch(header);
+    if (state.transactionStart !== undefined) {
       throw new OttlaError(
-        "INVALID_PRODUCER_EPOCH",
-        `producer ${header.producerId} sent epoch ${header.producerEpoch}, but its current epoch is ${state.epoch}`,
+        "INVALID_TXN_STATE",
+        `producer ${header.producerId} sent a batch that is not transactional while its transaction at offset ${state.transactionStart} is open`,
       );
     }
     const last = state.batches.at(-1);
@@ -138,6 +238,78 @@ export class ProducerStates {
     const isAhead = distance(expected, header.baseSequence) < SEQUENCE_MODULUS / 2;
     if (isAhead && !refuseForgotten && this.#mayBeStale(state)) return undefined;
     throw this.#outOfOrder(header, expected);
+  }
+
+  /**
+   * Like `check`, for a transactional batch. A batch without a sequence, which holds a group's
+   * offsets, is checked only for its epoch. Throws THROTTLING_QUOTA_EXCEEDED if the batch would open
+   * one transaction too many.
+   *
+   * This never throws UNKNOWN_PRODUCER_ID, and never assumes that an old sequence was written: on that
+   * error, Java's producer restarts at sequence 0 in the same epoch, and a replica that remembers the
+   * producer would acknowledge the new batches without appending them.
+   */
+  checkTransactional(header: BatchHeader, version: TransactionVersion): DuplicateBatch | undefined {
+    const { producerId, producerEpoch, baseSequence } = header;
+    this.#checkEpoch(header);
+    const repeated = this.findDuplicate(header);
+    if (repeated !== undefined) return repeated;
+    const state = this.#states.get(producerId);
+    const last = state?.epoch === producerEpoch ? state.batches.at(-1) : undefined;
+    const next = last === undefined ? 0 : nextSequence(last);
+    if (baseSequence >= 0 && baseSequence !== next) {
+      // In the classic flow, sequences continue across transactions that the log may have forgotten.
+      const isUnknown = state === undefined || (state.epoch === producerEpoch && !last);
+      const skips = distance(next, baseSequence) < SEQUENCE_MODULUS / 2;
+      const mayContinue = isUnknown
+        ? this.#mayHaveLost(producerId)
+        : skips && this.#mayBeStale(state);
+      if (version === 2 || !mayContinue) throw this.#outOfOrder(header, next);
+    }
+    if (this.#open.size >= MAX_OPEN_TRANSACTIONS && !this.#open.has(producerId)) {
+      throw new OttlaError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `the partition has ${this.#open.size} open transactions, and the limit is ${MAX_OPEN_TRANSACTIONS}`,
+      );
+    }
+    return undefined;
+  }
+
+  /**
+   * Checks a marker before it is appended. Throws INVALID_PRODUCER_EPOCH or
+   * TRANSACTION_COORDINATOR_FENCED. A repeated marker passes, and ends nothing when it is applied.
+   */
+  checkMarker(marker: Marker, version: TransactionVersion): void {
+    const { producerId, producerEpoch, coordinatorEpoch } = marker;
+    this.#checkEpoch(marker);
+    // The marker of this open transaction will have a higher epoch, so this one is late.
+    const isLate = version === 2 && this.hasOpenTransaction(producerId, producerEpoch);
+    if (isLate && producerEpoch < MAX_PRODUCER_EPOCH) {
+      throw new OttlaError(
+        "INVALID_PRODUCER_EPOCH",
+        `the marker of producer ${producerId} has epoch ${producerEpoch}, expected a higher one than its open transaction`,
+      );
+    }
+    this.checkCoordinatorEpoch(producerId, coordinatorEpoch);
+  }
+
+  /** Throws TRANSACTION_COORDINATOR_FENCED if a later coordinator wrote the producer's last marker. */
+  checkCoordinatorEpoch(producerId: ProducerId, coordinatorEpoch: number): void {
+    const current = this.#states.get(producerId)?.lastMarker?.coordinatorEpoch;
+    if (current === undefined || coordinatorEpoch >= current) return;
+    throw new OttlaError(
+      "TRANSACTION_COORDINATOR_FENCED",
+      `coordinator epoch ${coordinatorEpoch} of producer ${producerId} is older than the current one, ${current}`,
+    );
+  }
+
+  #checkEpoch({ producerId, producerEpoch }: Pick<Marker, "producerId" | "producerEpoch">): void {
+    const epoch = this.#states.get(producerId)?.epoch;
+    if (epoch === undefined || producerEpoch >= epoch) return;
+    throw new OttlaError(
+      "INVALID_PRODUCER_EPOCH",
+      `producer ${producerId} sent epoch ${producerEpoch}, but its current epoch is ${epoch}`,
+    );
   }
 
   #mayHaveLost(id: ProducerId): boolean {
@@ -184,8 +356,19 @@ export class ProducerStates {
   }
 
   /**
-   * Applies an appended batch. Batches without a producer id add no state. Pass `nowMs` for a live
-   * append, and omit it when replaying the log.
+   * Applies an appended batch or marker, and returns the transaction that it ends. Pass `nowMs` for
+   * a live append, and omit it when replaying the log.
+   */
+  apply(batch: Batch, nowMs?: number): EndedTransaction | undefined {
+    const marker = readMarker(batch);
+    if (marker !== undefined) return this.#end(marker, batch.header, nowMs);
+    this.update(batch.header, nowMs);
+    return undefined;
+  }
+
+  /**
+   * Like `apply`, for a data batch. Batches without a producer id add no state. Control batches are
+   * ignored, because a marker cannot be read from its header.
    */
   update(header: BatchHeader, nowMs?: number): void {
     if (header.producerId < 0) {
@@ -193,9 +376,22 @@ export class ProducerStates {
       if (header.recordsCount === 0) this.#lostIds = undefined;
       return;
     }
-    this.#expired.delete(header.producerId);
-    if (nowMs !== undefined) this.#lastAppendMs.set(header.producerId, nowMs);
-    const old = this.#states.get(header.producerId);
+    if (isControl(header)) return;
+    const { producerId, producerEpoch: epoch } = header;
+    const old = this.#states.get(producerId);
+    let start = old?.transactionStart;
+    if (start === undefined && isTransactional(header)) {
+      start = header.baseOffset;
+      this.#open.set(producerId, { firstOffset: start, sinceMs: nowMs });
+    }
+    const state = { producerId, epoch, batches: this.#batchesAfter(old, header) };
+    const isPlain = start === undefined && old?.lastMarker === undefined;
+    this.#put(isPlain ? state : withTransaction(state, start, old?.lastMarker), nowMs);
+  }
+
+  #batchesAfter(old: ProducerState | undefined, header: BatchHeader): readonly ProducerBatch[] {
+    // A group's transactional offsets have a producer but no sequence.
+    if (header.baseSequence < 0) return old?.epoch === header.producerEpoch ? old.batches : [];
     // After a gap, the earlier batches say nothing about the sequences in between.
     const kept = continues(old, header) ? old.batches : [];
     if (kept.length === 0 || !this.#firstSequences.has(header.producerId)) {
@@ -209,14 +405,39 @@ export class ProducerStates {
       timestamp: header.maxTimestamp,
     };
     const keptCount = LIMITS.producerBatchesCount - 1;
-    this.#states.delete(header.producerId);
-    this.#states.set(header.producerId, {
-      producerId: header.producerId,
-      epoch: header.producerEpoch,
-      batches: [...kept.slice(-keptCount), batch],
-    });
-    if (this.#states.size > LIMITS.producersPerPartitionCount) {
-      this.#forget(this.#states.keys().next().value as ProducerId);
+    return [...kept.slice(-keptCount), batch];
+  }
+
+  #end(marker: Marker, header: BatchHeader, nowMs?: number): EndedTransaction | undefined {
+    const { producerId, committed, coordinatorEpoch } = marker;
+    const { baseOffset: offset, maxTimestamp: timestamp } = header;
+    const old = this.#states.get(producerId);
+    const epoch = Math.max(marker.producerEpoch, old?.epoch ?? 0);
+    // Sequences continue within an epoch. A state without batches still fences older epochs.
+    const batches = old?.epoch === epoch ? old.batches : [];
+    this.#open.delete(producerId);
+    this.#put(
+      { producerId, epoch, batches, lastMarker: { offset, timestamp, coordinatorEpoch } },
+      nowMs,
+    );
+    const firstOffset = old?.transactionStart;
+    if (firstOffset === undefined) return undefined;
+    const stableOffset = this.firstUnstableOffset ?? offset + 1;
+    return { producerId, committed, firstOffset, markerOffset: offset, stableOffset };
+  }
+
+  /** Stores the state as the most recent one, and evicts the least recent one at the limit. */
+  #put(state: ProducerState, nowMs: number | undefined): void {
+    const { producerId } = state;
+    this.#expired.delete(producerId);
+    if (nowMs !== undefined) this.#lastAppendMs.set(producerId, nowMs);
+    this.#states.delete(producerId);
+    this.#states.set(producerId, state);
+    if (this.#states.size <= LIMITS.producersPerPartitionCount) return;
+    for (const id of this.#states.keys()) {
+      if (this.#open.has(id)) continue;
+      this.#forget(id);
+      return;
     }
   }
 
@@ -226,11 +447,13 @@ export class ProducerStates {
    * copies old records is not idle.
    *
    * The most recent producers are kept regardless, so that their retries and their order are still
-   * checked after a long pause.
+   * checked after a long pause. A producer with an open transaction never expires.
    */
   expire(beforeMs: number): void {
     for (const [id, state] of this.#states) {
-      const timestamp = state.batches.at(-1)?.timestamp ?? 0;
+      if (state.transactionStart !== undefined) continue;
+      const batchMs = state.batches.at(-1)?.timestamp ?? 0;
+      const timestamp = Math.max(batchMs, state.lastMarker?.timestamp ?? 0);
       if (Math.max(timestamp, this.#lastAppendMs.get(id) ?? 0) >= beforeMs) continue;
       this.#expired.add(id);
       if (this.#states.size > LIMITS.producersKeptCount) this.#forget(id);
@@ -257,24 +480,29 @@ export class ProducerStates {
 
   /**
    * Returns the most recent producers that wrote nothing at or after `offset`. A replica whose log
-   * starts there cannot learn of them from batches. See `expire` for why it needs them.
+   * starts there cannot learn of them from batches. See `expire` for why it needs them. Producers
+   * with an open transaction are returned however many there are.
    */
   idleSince(offset: Offset): ProducerState[] {
-    return this.entries()
-      .filter(({ batches }) => batches.every((batch) => batch.lastOffset < offset))
-      .slice(-LIMITS.producersKeptCount);
+    const idle = this.entries().filter((state) => isIdleSince(state, offset));
+    const firstKept = idle.length - LIMITS.producersKeptCount;
+    return idle.filter((state, at) => at >= firstKept || state.transactionStart !== undefined);
   }
 
   /** Returns the states as they were before `offset`, for a log with no batches left to replay. */
   asOf(offset: Offset): ProducerState[] {
     return this.entries().flatMap((state) => {
       const batches = state.batches.filter((batch) => batch.lastOffset < offset);
-      return batches.length === 0 ? [] : [{ ...state, batches }];
+      const start =
+        (state.transactionStart ?? offset) < offset ? state.transactionStart : undefined;
+      const marker = (state.lastMarker?.offset ?? offset) < offset ? state.lastMarker : undefined;
+      if (batches.length === 0 && start === undefined && marker === undefined) return [];
+      return [withTransaction({ ...state, batches }, start, marker)];
     });
   }
 
   /**
-   * Restores a snapshot that is not ahead of the log. Later batches are replayed with `update`.
+   * Restores a snapshot that is not ahead of the log. Later batches are replayed with `apply`.
    * Without `coverage`, any producer may be missing, and only the listed batches are known to be
    * written.
    */
@@ -286,6 +514,13 @@ export class ProducerStates {
     this.#states.clear();
     this.#lastAppendMs.clear();
     for (const state of states) this.#states.set(state.producerId, state);
+    const open = states.flatMap(({ producerId, transactionStart: firstOffset }) => {
+      if (firstOffset === undefined) return [];
+      const known = this.#open.get(producerId);
+      const sinceMs = known?.firstOffset === firstOffset ? known.sinceMs : undefined;
+      return [[producerId, { firstOffset, sinceMs }] as const];
+    });
+    this.#open = new Map(open.sort(([, a], [, b]) => a.firstOffset - b.firstOffset));
   }
 
   #outOfOrder(header: BatchHeader, expected: number): OttlaError {

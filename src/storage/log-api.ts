@@ -22,6 +22,7 @@ import type {
 import type { Batch } from "../record/batch.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
+import type { AbortedIndex } from "../replica/transaction-index.ts";
 
 export interface Logs {
   /** Identity of each `log.dirs` entry, in order. */
@@ -117,6 +118,11 @@ export interface PartitionLog {
   /** State derived from the batches. `append` and `truncateTo` keep it up to date. */
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
+  /**
+   * The aborted transactions that may still have records in the log. Take it before an asynchronous
+   * read: retention and compaction replace it with a shorter one.
+   */
+  readonly aborted: AbortedIndex;
   /** Bytes that are queued for writing. */
   readonly queuedBytes: number;
   /** The error that took the replica offline. Undefined while it is online. */
@@ -142,6 +148,11 @@ export interface PartitionLog {
    * batch fails its CRC, which takes the log offline.
    */
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]>;
+  /**
+   * The first offset of the oldest transaction whose marker is not below `highWatermark`, kept
+   * between the log start and `highWatermark`.
+   */
+  lastStableOffset(highWatermark: Offset): Offset;
   /** Removes everything at and above `offset`, durably. Nothing is appended meanwhile. */
   truncateTo(offset: Offset): Promise<void>;
   /**

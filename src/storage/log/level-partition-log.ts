@@ -10,6 +10,7 @@ import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
 import type { Batch, BatchHeader } from "../../record/batch.ts";
 import type { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../replica/producer-states.ts";
+import type { AbortedIndex } from "../../replica/transaction-index.ts";
 import type { PartitionLog, ReadLimits, TimestampedOffset } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
 import { isStrict } from "./flush-policy.ts";
@@ -100,6 +101,10 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#state.savedHighWatermark;
   }
 
+  get aborted(): AbortedIndex {
+    return this.#state.transactions.aborted;
+  }
+
   get sizeBytes(): number {
     return this.#state.layout.sizeBytes;
   }
@@ -143,6 +148,10 @@ export class LevelPartitionLog implements PartitionLog {
       return state.cache.read(from, limits.maxBytes, limits.upTo);
     };
     return cached() ?? this.#reads.retrying(async () => cached() ?? this.#reads.read(from, limits));
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    return this.#state.lastStableOffset(highWatermark);
   }
 
   async offsetForTimestamp(

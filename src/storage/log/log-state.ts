@@ -7,6 +7,7 @@ import type { Offset } from "../../model/ids.ts";
 import type { Batch } from "../../record/batch.ts";
 import type { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import type { ProducerStates } from "../../replica/producer-states.ts";
+import { TransactionIndex } from "../../replica/transaction-index.ts";
 import type { ReplicaHead } from "../directory/replica-states.ts";
 import { Segment } from "../segments/segment.ts";
 import { outOfRange } from "../storage-error.ts";
@@ -20,6 +21,7 @@ import { type TailBudget, TailCache } from "./tail-cache.ts";
 export class LogState {
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
+  readonly transactions = new TransactionIndex();
   readonly layout: SegmentLayout;
   readonly cache: TailCache;
   config: TopicConfig;
@@ -72,12 +74,20 @@ export class LogState {
     throw outOfRange(offset, this.logStartOffset, this.#logEndOffset);
   }
 
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset {
+    const { firstUnstableOffset } = this.producers;
+    const stable = this.transactions.lastStableOffset(highWatermark, firstUnstableOffset);
+    return Math.min(highWatermark, Math.max(stable, this.logStartOffset));
+  }
+
   /** Adds a batch to the active segment. Returns its time index entry, if it gets one. */
   add(batch: Batch, nowMs: number): number | undefined {
     const { header, bytes } = batch;
     const { active } = this.layout;
     this.epochs.assign(header.leaderEpoch, header.baseOffset);
-    this.producers.update(header, nowMs);
+    const ended = this.producers.apply(batch, nowMs);
+    if (ended !== undefined) this.transactions.add(ended);
     const timeIndex = active.add(batch, nowMs);
     this.layout.grow(bytes.length);
     this.#logEndOffset = active.endOffset;

@@ -16,6 +16,7 @@ import {
 import { type Batch, lastOffset } from "../../../src/record/batch.ts";
 import { LeaderEpochs } from "../../../src/replica/leader-epochs.ts";
 import { type ProducerState, ProducerStates } from "../../../src/replica/producer-states.ts";
+import { type AbortedIndex, TransactionIndex } from "../../../src/replica/transaction-index.ts";
 import type {
   DirectorySpace,
   LocalReplica,
@@ -32,6 +33,7 @@ export class MemoryLog implements PartitionLog {
   readonly partition: number;
   readonly epochs = new LeaderEpochs();
   readonly producers = new ProducerStates();
+  readonly transactions = new TransactionIndex();
   readonly segmentsCount = 1;
   batches: Batch[] = [];
   logStartOffset: Offset = 0;
@@ -67,13 +69,24 @@ export class MemoryLog implements PartitionLog {
     return this.batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
   }
 
+  get aborted(): AbortedIndex {
+    return this.transactions.aborted;
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    const { firstUnstableOffset } = this.producers;
+    const stable = this.transactions.lastStableOffset(highWatermark, firstUnstableOffset);
+    return Math.min(highWatermark, Math.max(stable, this.logStartOffset));
+  }
+
   append(batches: readonly Batch[]): void {
     if (this.failure !== undefined) throw this.failure;
     if (this.full) throw new OttlaError("DISK_FULL", "the disk is full");
     for (const batch of batches) {
       if (batch.header.baseOffset !== this.logEndOffset) throw new Error("not contiguous");
       this.epochs.assign(batch.header.leaderEpoch, batch.header.baseOffset);
-      this.producers.update(batch.header);
+      const ended = this.producers.apply(batch);
+      if (ended !== undefined) this.transactions.add(ended);
       this.batches.push(batch);
       this.logEndOffset = lastOffset(batch.header) + 1;
     }

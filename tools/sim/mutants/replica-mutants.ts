@@ -262,8 +262,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "one-batch-remembered",
     file: "src/replica/producer-states.ts",
-    find: "batches: [...kept.slice(-keptCount), batch],",
-    replace: "batches: [...kept.slice(kept.length + keptCount), batch],",
+    find: "return [...kept.slice(-keptCount), batch];",
+    replace: "return [...kept.slice(kept.length + keptCount), batch];",
     scenario: "idempotence",
     seeds: "cluster",
   },

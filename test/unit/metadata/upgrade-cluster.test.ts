@@ -57,3 +57,11 @@ test.each([
   };
   expect(await updateFeatures(request, { broker })).toMatchObject(expected);
 });
+
+test("refuses level 2 while a user's topic is named __transaction_state", () => {
+  const topicIds = new Map([["__transaction_state", "an id"]]);
+  expect(() => decide({ ...imageOf(2, 2), metadataVersion: 1, topicIds })).toThrow(
+    "reserves the topic name __transaction_state; delete the topic first",
+  );
+  expect(decide({ ...imageOf(3, 3), topicIds }).records).toMatchObject([{ level: 3 }]);
+});

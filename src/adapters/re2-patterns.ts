@@ -1,0 +1,34 @@
+/** Patterns with re2js, which is loaded on first use. */
+import type * as Re2 from "re2js";
+import { OttlaError } from "../model/errors.ts";
+import type { Patterns } from "../ports/patterns.ts";
+import { loadPackage } from "./load-package.ts";
+
+/** Matching takes time in proportion to the compiled size, which counted repetitions multiply. */
+const PATTERN_CHARACTERS = 1_000;
+const PROGRAM_INSTRUCTIONS_COUNT = 5_000;
+
+export const re2Patterns: Patterns = {
+  compile(pattern) {
+    if (pattern.length > PATTERN_CHARACTERS) {
+      throw invalid(`has ${pattern.length} characters; the limit is ${PATTERN_CHARACTERS}`);
+    }
+    const { RE2JS, RE2JSException } = loadPackage<typeof Re2>("re2js");
+    let compiled: Re2.RE2JS;
+    try {
+      compiled = RE2JS.compile(pattern);
+    } catch (thrown) {
+      if (thrown instanceof RE2JSException) throw invalid(`is invalid: ${thrown.message}`);
+      throw thrown;
+    }
+    const size = compiled.programSize();
+    if (size > PROGRAM_INSTRUCTIONS_COUNT) {
+      throw invalid(`compiles to ${size} instructions; the limit is ${PROGRAM_INSTRUCTIONS_COUNT}`);
+    }
+    return (text) => compiled.matches(text);
+  },
+};
+
+function invalid(problem: string): OttlaError {
+  return new OttlaError("INVALID_REGULAR_EXPRESSION", `the pattern ${problem}`);
+}

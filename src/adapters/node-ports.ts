@@ -9,6 +9,7 @@ import { createNativeCodecs } from "./native-codecs.ts";
 import { nodeFiles } from "./node-files.ts";
 import { PinoLogger, type PinoLoggerOptions } from "./pino-logger.ts";
 import { PrometheusMeter } from "./prometheus-meter.ts";
+import { re2Patterns } from "./re2-patterns.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
 import { systemTimers } from "./system-timers.ts";
@@ -48,6 +49,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,
+    patterns: re2Patterns,
     network: new GrpcPeerNetwork(logger, meter),
     logger,
     meter,

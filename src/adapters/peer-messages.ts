@@ -13,6 +13,8 @@ import { LIMITS } from "../model/limits.ts";
 import type { PeerChannel, PeerChannels } from "../ports/peer-network.ts";
 import type { ReplicationUp } from "../replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
+import type { TransactionAnswers } from "../replica/transaction-messages.ts";
+import type { TransactionsUp } from "../replica/transaction-stream.ts";
 import { decodeRaftFrame, encodeRaftFrame } from "./raft-frames.ts";
 import {
   decodeReplicationDown,
@@ -58,6 +60,11 @@ export const PEER_CODECS: PeerCodecs = {
     path: "/ottla.internal.v1.Peer/Offsets",
     up: { encode: encodeOffsetsQuestion, decode: decodeOffsetsQuestion },
     down: { encode: encodeOffsetsAnswer, decode: decodeOffsetsAnswer },
+  },
+  transactions: {
+    path: "/ottla.internal.v1.Peer/Transactions",
+    up: { encode: encodeTransactionsUp, decode: decodeTransactionsUp },
+    down: { encode: encodeTransactionAnswers, decode: decodeTransactionAnswers },
   },
 };
 
@@ -211,6 +218,63 @@ function decodeOffsetsAnswer(bytes: Buffer): OffsetsAnswer {
       logStartOffset: each.logStartOffset ?? 0,
       highWatermark: each.highWatermark ?? 0,
       timestamps: each.timestamps ?? [],
+    })),
+  };
+}
+
+function encodeTransactionsUp(message: TransactionsUp): Buffer {
+  const lists = { verifications: [...message.verifications], markers: [...message.markers] };
+  const questions = new v1.TransactionQuestions({ ...message, ...lists });
+  return encodeMessage(v1.TransactionQuestions, questions);
+}
+
+function decodeTransactionsUp(bytes: Buffer): TransactionsUp {
+  const message = decodeMessage(v1.TransactionQuestions, bytes);
+  return {
+    incarnationId: message.incarnationId ?? "",
+    streamNumber: message.streamNumber ?? 0,
+    verifications: (message.verifications ?? []).map((each) => ({
+      id: each.id ?? 0,
+      topicId: each.topicId ?? "",
+      partition: each.partition ?? 0,
+      transactionalId: each.transactionalId ?? "",
+      producerId: each.producerId ?? 0,
+      producerEpoch: each.producerEpoch ?? 0,
+      add: each.add ?? false,
+    })),
+    markers: (message.markers ?? []).map((each) => ({
+      id: each.id ?? 0,
+      topicId: each.topicId ?? "",
+      partition: each.partition ?? 0,
+      leaderEpoch: each.leaderEpoch ?? 0,
+      producerId: each.producerId ?? 0,
+      producerEpoch: each.producerEpoch ?? 0,
+      commit: each.commit ?? false,
+      coordinatorEpoch: each.coordinatorEpoch ?? 0,
+      transactionVersion: each.transactionVersion === 2 ? 2 : 1,
+    })),
+  };
+}
+
+function encodeTransactionAnswers({ markers, verifications }: TransactionAnswers): Buffer {
+  const answers = new v1.TransactionAnswers({
+    verifications: verifications.map((each) => ({ ...each, error: each.error ?? null })),
+    markers: markers.map((each) => ({ ...each, error: each.error ?? null })),
+  });
+  return encodeMessage(v1.TransactionAnswers, answers);
+}
+
+function decodeTransactionAnswers(bytes: Buffer): TransactionAnswers {
+  const { markers, verifications } = decodeMessage(v1.TransactionAnswers, bytes);
+  return {
+    verifications: (verifications ?? []).map((each) => ({
+      id: each.id ?? 0,
+      error: itemError(each) ?? undefined,
+      coordinatorEpoch: each.coordinatorEpoch ?? 0,
+    })),
+    markers: (markers ?? []).map((each) => ({
+      id: each.id ?? 0,
+      error: itemError(each) ?? undefined,
     })),
   };
 }

@@ -15,7 +15,7 @@ import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, IncarnationId } from "../model/ids.ts";
 import { NONE, uuidFrom } from "../model/ids.ts";
 import { SUPPORTED_METADATA_VERSIONS } from "../model/metadata-version.ts";
-import type { PeerAddress, PeerListener } from "../ports/peer-network.ts";
+import type { PeerAddress, PeerHandlers, PeerListener } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import { ControllerSession } from "../quorum/controller-session.ts";
 import { MetadataLoader } from "../quorum/metadata-loader.ts";
@@ -64,6 +64,8 @@ export class Lifecycle {
     this.replicas.get(topicId, partition)?.leader;
   /** Called when a replica here begins to lead. */
   onLeaderStarted: (leader: LeaderReplica) => void = () => undefined;
+  /** Until this is set, streams are closed, and their senders retry. */
+  onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
   readonly #ports: Ports;
   readonly #discovery: VoterDiscovery;
   #listener: PeerListener | undefined;
@@ -250,6 +252,7 @@ export class Lifecycle {
       },
       replication: (stream) => this.replicas.accept(stream),
       offsets: (stream) => serveOffsets(this.#ports, stream, this.leaderHere),
+      transactions: (stream) => this.onTransactionsStream(stream),
     });
     this.#discovery.start();
     // The quorum forms meanwhile; the broker registers once it knows which replicas it has lost.

@@ -7,6 +7,8 @@ import type { ControllerChannel } from "../metadata/session-messages.ts";
 import type { RaftStreamMessage } from "../raft/messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
+import type { TransactionAnswers } from "../replica/transaction-messages.ts";
+import type { TransactionsUp } from "../replica/transaction-stream.ts";
 
 /** The message types of each channel. `up` is sent by the side that opened the stream. */
 export interface PeerChannels {
@@ -18,6 +20,8 @@ export interface PeerChannels {
   readonly controller: ControllerChannel;
   /** Opened by a group coordinator to a leader, to query the offsets of its logs. */
   readonly offsets: { readonly up: OffsetsQuestion; readonly down: OffsetsAnswer };
+  /** Opened by a leader to verify a transaction's first write, or by a coordinator to send markers. */
+  readonly transactions: { readonly up: TransactionsUp; readonly down: TransactionAnswers };
 }
 export type PeerChannel = keyof PeerChannels;
 

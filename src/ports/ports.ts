@@ -5,6 +5,7 @@ import type { Files } from "./files.ts";
 import type { KeyValueStores } from "./key-value-store.ts";
 import type { Logger } from "./logger.ts";
 import type { Meter } from "./meter.ts";
+import type { Patterns } from "./patterns.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 import type { Random } from "./random.ts";
 
@@ -20,6 +21,7 @@ export interface Ports {
   readonly files: Files;
   readonly codecs: Codecs;
   readonly cleaners: BatchCleaners;
+  readonly patterns: Patterns;
   readonly network: PeerNetwork;
   readonly logger: Logger;
   readonly meter: Meter;

@@ -30,6 +30,7 @@ const REFUSE: PeerHandlers = {
   replication: (stream) => stream.close(),
   controller: (stream) => stream.close(),
   offsets: (stream) => stream.close(),
+  transactions: (stream) => stream.close(),
 };
 
 function vote(term: number): RaftStreamMessage {

@@ -2,6 +2,7 @@
  * A machine for tests of hosts: disk that outlives incarnations, network with latency, virtual time.
  * A crash ends an incarnation's ports: what it waits for never settles, its timers never fire.
  */
+import { re2Patterns } from "../../src/adapters/re2-patterns.ts";
 import { compareBytes } from "../../src/base/bytes.ts";
 import { Prng } from "../../src/base/prng.ts";
 import { OttlaError } from "../../src/model/errors.ts";
@@ -311,6 +312,7 @@ export function startIncarnation(options: {
       compress: async (_, bytes) => bytes,
       decompress: async (_, bytes) => bytes,
     },
+    patterns: re2Patterns,
     cleaners: {
       open: () => {
         throw new Error("these logs are not compacted");

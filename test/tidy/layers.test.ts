@@ -44,7 +44,7 @@ const LAYERS = {
   adapters: layer(
     "edge",
     `${COMMON} record raft metadata replica ports grpc gen`,
-    `${GRPC} ${CODECS} level pino prom-client`,
+    `${GRPC} ${CODECS} level pino prom-client re2js`,
   ),
   "api/kafka": layer("host", `${API} kafka-wire`),
   "api/grpc": layer("edge", `${API} grpc gen`, `${GRPC} @grpc/reflection grpc-health-check`),

@@ -122,6 +122,7 @@ async function startNode(ports: Ports, config: BrokerConfig): Promise<QuorumNode
       replication: (stream) => stream.close(),
       controller: (stream) => stream.close(),
       offsets: (stream) => stream.close(),
+      transactions: (stream) => stream.close(),
     },
   );
   const api = { image: () => machine.image } as ListenerApi;

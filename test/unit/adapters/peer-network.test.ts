@@ -14,6 +14,7 @@ const REFUSE: PeerHandlers = {
   replication: (stream) => stream.close(),
   controller: (stream) => stream.close(),
   offsets: (stream) => stream.close(),
+  transactions: (stream) => stream.close(),
 };
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 

@@ -1,4 +1,5 @@
 /** All ports of one life of a process on a simulated machine. */
+import { re2Patterns } from "../../../src/adapters/re2-patterns.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
 import { SimBatchCleaners } from "./sim-batch-cleaners.ts";
 import { SimCodecs } from "./sim-codecs.ts";
@@ -32,6 +33,7 @@ export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
     files: new SimFiles(incarnation),
     codecs: new SimCodecs(incarnation),
     cleaners: new SimBatchCleaners(incarnation),
+    patterns: re2Patterns,
     network: network.port(incarnation),
     logger: new SimLogger(incarnation),
     meter,

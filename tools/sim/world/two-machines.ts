@@ -64,6 +64,7 @@ export async function twoMachines(
         replication: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         controller: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         offsets: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
+        transactions: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
       },
     ),
   );

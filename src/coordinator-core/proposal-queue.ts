@@ -5,9 +5,12 @@
  * A proposal is atomic: the runtime writes all of its records into one batch, and a batch is
  * replicated whole or not at all.
  */
+
 import { assert } from "../base/assert.ts";
+import type { ProducerEpoch, ProducerId } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import { BATCH_HEADER_BYTES } from "../record/batch.ts";
+import type { Marker } from "../record/markers.ts";
 
 /** A null value is a tombstone. */
 export interface ProposedRecord {
@@ -15,8 +18,18 @@ export interface ProposedRecord {
   readonly value: Uint8Array | null;
 }
 
+export interface ProposingProducer {
+  readonly producerId: ProducerId;
+  readonly producerEpoch: ProducerEpoch;
+}
+
 /** Records that are committed together or not at all. */
-export type Proposal = readonly ProposedRecord[];
+export interface Proposal extends ReadonlyArray<ProposedRecord> {
+  /** Set if the records are part of this producer's transaction. */
+  readonly producer?: ProposingProducer;
+  /** Set if the proposal is a marker. It then has no records. */
+  readonly marker?: Marker;
+}
 
 export interface TakenProposals {
   /** In the order in which they must be appended. */
@@ -41,6 +54,8 @@ interface Uncommitted<Answer> {
 
 /** The most that a batch adds to a key and a value: lengths, attributes and deltas. */
 const RECORD_OVERHEAD_BYTES = 32;
+/** The key and value of a control record. */
+const MARKER_BYTES = 10;
 /** The largest sum of `recordBytes` that fits one batch. */
 export const PROPOSAL_MAX_BYTES: number = LIMITS.batchBytes - BATCH_HEADER_BYTES;
 
@@ -75,6 +90,11 @@ export class ProposalQueue<Answer> {
     return this.#sequence;
   }
 
+  /** The sequence number of the latest committed proposal. 0 if there has been none. */
+  get committedSequence(): number {
+    return this.#committed;
+  }
+
   /** The size of the keys and values that the runtime has not taken yet. */
   get waitingBytes(): number {
     return this.#waitingBytes;
@@ -94,11 +114,14 @@ export class ProposalQueue<Answer> {
   propose(proposal: Proposal, onCommitted?: () => void): number {
     assert(proposal.length > 0, "a proposal has no records");
     assert(proposalBytes(proposal) <= PROPOSAL_MAX_BYTES, "a proposal does not fit one batch");
-    this.#waiting.push(proposal);
     for (const { key, value } of proposal) this.#waitingBytes += key.length + (value?.length ?? 0);
-    const sequence = ++this.#sequence;
-    this.#uncommitted.push({ sequence, proposedAtMs: this.nowMs, onCommitted, answers: [] });
-    return sequence;
+    return this.#enqueue(proposal, onCommitted);
+  }
+
+  /** A marker waits its turn, so that it cannot overtake the records of its transaction. */
+  proposeMarker(marker: Marker, onCommitted?: () => void): number {
+    this.#waitingBytes += MARKER_BYTES;
+    return this.#enqueue(Object.assign([], { marker }), onCommitted);
   }
 
   /** Releases the answer once that proposal is committed. Sequence 0 releases it at once. */
@@ -148,6 +171,13 @@ export class ProposalQueue<Answer> {
       if (proposedAtMs + commitTimeoutMs > this.nowMs) return;
       for (const answer of answers.splice(0)) this.#answers.push(timedOut(answer));
     }
+  }
+
+  #enqueue(proposal: Proposal, onCommitted: (() => void) | undefined): number {
+    this.#waiting.push(proposal);
+    const sequence = ++this.#sequence;
+    this.#uncommitted.push({ sequence, proposedAtMs: this.nowMs, onCommitted, answers: [] });
+    return sequence;
   }
 
   /** Uncommitted proposals have consecutive sequence numbers. */

@@ -1,6 +1,8 @@
 /** The contract between a coordinator's pure state and the runtime (`coordinator/`) that drives it. */
+
 import type { ErrorCode } from "../model/errors.ts";
-import type { ProposalQueue } from "./proposal-queue.ts";
+import type { Marker } from "../record/markers.ts";
+import type { ProposalQueue, ProposingProducer } from "./proposal-queue.ts";
 
 /** Identifies a call, so that its answer can be matched to it later. */
 export type Token = number;
@@ -35,8 +37,13 @@ export interface StateMachine {
   >;
   /** When `tick` should run next. Infinity if there is no deadline. */
   readonly nextDeadlineMs: number;
-  /** Applies one committed record, in log order. Throws an OttlaError if the record is unreadable. */
-  replay(key: Uint8Array, value: Uint8Array | null): void;
+  /**
+   * Applies one committed record, in log order. `producer` is given if the record is part of a
+   * transaction. Throws an OttlaError if the record is unreadable.
+   */
+  replay(key: Uint8Array, value: Uint8Array | null, producer?: ProposingProducer): void;
+  /** Applies one committed marker. Only a state machine that proposes markers needs it. */
+  replayMarker?(marker: Marker): void;
   /** Called once, after the last `replay` and before the first call. */
   loaded(now: Now): void;
   tick(now: Now): void;

@@ -1,4 +1,6 @@
 /** Reads the committed records of a partition of an internal topic, without blocking the event loop. */
+
+import type { ProposingProducer } from "../coordinator-core/proposal-queue.ts";
 import { toOttlaError } from "../model/errors.ts";
 import type { Offset } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
@@ -7,9 +9,11 @@ import {
   type Batch,
   compressionOf,
   isControl,
+  isTransactional,
   lastOffset,
   recordsSection,
 } from "../record/batch.ts";
+import { type Marker, readMarker } from "../record/markers.ts";
 import { visitRecords } from "../record/records.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 
@@ -23,7 +27,9 @@ export interface ReadRecordsOptions {
   readonly maxBytes: number;
   /** Returns true if the read should be abandoned. */
   readonly stopped: () => boolean;
-  readonly visit: (key: Uint8Array, value: Uint8Array | null) => void;
+  /** `producer` is given for the records of a transaction. */
+  readonly visit: (key: Uint8Array, value: Uint8Array | null, producer?: ProposingProducer) => void;
+  readonly visitMarker?: (marker: Marker) => void;
 }
 
 /**
@@ -58,10 +64,16 @@ export async function readRecords(
 async function visitBatch(
   { codecs, logger }: Ports,
   batch: Batch,
-  { leader, visit }: ReadRecordsOptions,
+  { leader, visit, visitMarker }: ReadRecordsOptions,
 ): Promise<void> {
   const { header } = batch;
-  if (isControl(header)) return;
+  if (isControl(header)) {
+    const marker = readMarker(batch);
+    if (marker !== undefined) visitMarker?.(marker);
+    return;
+  }
+  const { producerId, producerEpoch } = header;
+  const producer = isTransactional(header) ? { producerId, producerEpoch } : undefined;
   const codec = compressionOf(header) ?? "none";
   let section = recordsSection(batch);
   if (codec !== "none") {
@@ -70,7 +82,7 @@ async function visitBatch(
   visitRecords(header, section, (offset, _timestamp, key, value) => {
     if (key === null) return;
     try {
-      visit(key, value);
+      visit(key, value, producer);
     } catch (thrown) {
       // One unreadable record must not prevent the rest from loading.
       const { code, message } = toOttlaError(thrown);

@@ -224,7 +224,8 @@ export abstract class CoordinatorShard<Machine extends StateMachine> implements 
           upTo,
           maxBytes: this.#options.loadBufferBytes,
           stopped: () => this.#state !== "loading",
-          visit: (key, value) => this.#machine.replay(key, value),
+          visit: (key, value, producer) => this.#machine.replay(key, value, producer),
+          visitMarker: (marker) => this.#machine.replayMarker?.(marker),
         });
       } catch (thrown) {
         if (this.#state !== "loading") return;

@@ -3,8 +3,11 @@
  * answer carries the same token and may come much later. Errors are returned in `error`, never
  * thrown.
  */
+
+import type { ProposingProducer } from "../coordinator-core/proposal-queue.ts";
 import type { CoordinatorError, Now, Token } from "../coordinator-core/state-machine.ts";
 import type { LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { Marker } from "../record/markers.ts";
 import type { WideOffset } from "./offsets/wide-offset.ts";
 
 export type { Now, Token };
@@ -122,6 +125,28 @@ export interface OffsetCommit {
    * kafkajs, for one, commits -1 or -2 after OFFSET_OUT_OF_RANGE.
    */
   readonly acceptsAnyValue?: boolean;
+  /** Makes this a TxnOffsetCommit: the offsets take effect only if that transaction commits. */
+  readonly transaction?: OffsetsTransaction | undefined;
+}
+
+export interface OffsetsTransaction extends ProposingProducer {
+  readonly transactionalId: string;
+  /**
+   * With 1, the client has added the group to the transaction (AddOffsetsToTxn). With 2, the commit
+   * adds it (KIP-890).
+   */
+  readonly version: 1 | 2;
+}
+
+/** The transaction coordinator's confirmation that it will send a marker to this partition. */
+export interface OffsetsPermission {
+  readonly coordinatorEpoch: LeaderEpoch;
+  /** The producer's last marker before the question was sent. A later one voids the permission. */
+  readonly markerSequence: number;
+}
+
+export interface OffsetsMarker extends Marker {
+  readonly transactionVersion: 1 | 2;
 }
 
 export interface CommitOffset extends WideOffset {
@@ -154,9 +179,12 @@ export interface OffsetFetch {
   readonly partitions:
     | readonly { readonly topic: string; readonly partition: PartitionIndex }[]
     | null;
-  /** Return UNSTABLE_OFFSET_COMMIT for an offset that an in-flight commit may replace (KIP-447). */
+  /**
+   * Return UNSTABLE_OFFSET_COMMIT for an offset that an in-flight commit or an open transaction may
+   * replace (KIP-447).
+   */
   readonly requireStable: boolean;
-  /** With `requireStable`: wait for the in-flight commits instead of refusing, as Kafka does. */
+  /** With `requireStable`: wait for in-flight commits, and refuse only for open transactions. */
   readonly waitsUntilStable?: boolean;
 }
 
@@ -237,6 +265,7 @@ export interface GroupResults {
   readonly "delete-group": DeleteGroupResult;
   readonly describe: DescribedGroup;
   readonly flush: { readonly error: GroupError | undefined };
+  readonly marker: { readonly error: GroupError | undefined };
 }
 export type GroupCall = keyof GroupResults;
 
@@ -262,6 +291,7 @@ export const REFUSED: {
   }),
   heartbeat: (error) => ({ error }),
   flush: (error) => ({ error }),
+  marker: (error) => ({ error }),
   leave: (error) => ({ error, members: [] }),
   commit: (error) => ({ error, partitions: [] }),
   "delete-offsets": (error) => ({ error, partitions: [] }),

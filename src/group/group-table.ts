@@ -1,9 +1,12 @@
 /** The groups of one shard by id, and how they are rebuilt from the log. */
+import type { ProposingProducer } from "../coordinator-core/proposal-queue.ts";
 import type { TopicId } from "../model/ids.ts";
 import { Group } from "./classic/group.ts";
 import { decodeGroupValue, decodeKey, decodeOffsetValue } from "./offsets-topic/records.ts";
+import { TransactionalProducers } from "./transactional-producers.ts";
 
 export class GroupTable {
+  readonly producers = new TransactionalProducers();
   readonly #groups = new Map<string, Group>();
   /** Topic ids by name while the log is replayed, so that a topic's offsets share one string. */
   readonly #topicIds = new Map<string, TopicId>();
@@ -40,7 +43,7 @@ export class GroupTable {
   }
 
   /** Applies one committed record. Throws if its key or value cannot be decoded. */
-  replay(key: Uint8Array, value: Uint8Array | null): void {
+  replay(key: Uint8Array, value: Uint8Array | null, producer?: ProposingProducer): void {
     const decoded = decodeKey(key);
     if (decoded === undefined) return;
     const { groupId } = decoded;
@@ -48,13 +51,15 @@ export class GroupTable {
       const { topic, partition } = decoded;
       if (value === null) {
         const group = this.#groups.get(groupId);
-        group?.offsets.replay(topic, partition, undefined);
+        group?.offsets.replay({ topic, partition, value: undefined });
         if (group !== undefined) this.removeIfUnused(group);
       } else {
         const group = this.#groups.get(groupId) ?? this.create(groupId);
         const offset = decodeOffsetValue(value, this.#topicIds.get(topic));
         if (offset.topicId !== undefined) this.#topicIds.set(topic, offset.topicId);
-        group.offsets.replay(topic, partition, offset);
+        const table = group.offsets;
+        table.replay({ topic, partition, value: offset }, producer?.producerId);
+        if (producer !== undefined) this.producers.add(producer, { table, topic, partition });
       }
     } else if (decoded.type === "departure") {
       this.#groups.get(groupId)?.replayDeparture(decoded.memberId);

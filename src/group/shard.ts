@@ -3,11 +3,13 @@
  * for each call, passes the call to the membership protocol or the offset manager, and chooses the
  * proposal that the answer must wait for.
  */
+
 import { DeadlineQueue } from "../coordinator-core/deadline-queue.ts";
-import { ProposalQueue } from "../coordinator-core/proposal-queue.ts";
+import { ProposalQueue, type ProposingProducer } from "../coordinator-core/proposal-queue.ts";
 import type { StateMachine } from "../coordinator-core/state-machine.ts";
-import type { TopicId } from "../model/ids.ts";
+import type { ProducerId, TopicId } from "../model/ids.ts";
 import { OFFSETS_TOPIC } from "../model/internal-topics.ts";
+import type { Marker } from "../record/markers.ts";
 import {
   type Answer,
   type DeleteOffsets,
@@ -22,6 +24,8 @@ import {
   type OffsetCommit,
   type OffsetFetch,
   type OffsetFetchResult,
+  type OffsetsMarker,
+  type OffsetsPermission,
   REFUSED,
   type SyncGroup,
   type Token,
@@ -39,6 +43,7 @@ import {
   type OffsetsConfig,
   proposeOffsetRecords,
 } from "./offsets/offset-manager.ts";
+import { latestValue } from "./offsets/offset-table.ts";
 import {
   encodeDepartureKey,
   encodeGroupKey,
@@ -46,6 +51,7 @@ import {
   encodeOffsetKey,
   type GroupRecord,
 } from "./offsets-topic/records.ts";
+import type { TransactionalProducers, WrittenOffset } from "./transactional-producers.ts";
 
 export interface ShardConfig extends MembershipConfig, OffsetsConfig {
   /** `offsets.commit.timeout.ms`: how long an answer may wait for its records to be committed. */
@@ -97,6 +103,13 @@ export class GroupShard implements StateMachine {
 
   get groupsCount(): number {
     return this.#groups.size;
+  }
+
+  get producers(): Pick<
+    TransactionalProducers,
+    "epochRefusal" | "isOpen" | "markerSequence" | "size"
+  > {
+    return this.#groups.producers;
   }
 
   /** Returns the groups that began to rebalance since the last call. */
@@ -185,8 +198,16 @@ export class GroupShard implements StateMachine {
 
   // Offsets.
 
-  commit(token: Token, request: OffsetCommit, now: Now): void {
+  /** A transaction's first offsets in this partition need a `permission`. */
+  commit(token: Token, request: OffsetCommit, now: Now, permission?: OffsetsPermission): void {
     this.proposals.nowMs = now.monotonicMs;
+    const { transaction } = request;
+    const { producers } = this.#groups;
+    const fenced = transaction && producers.commitRefusal(transaction, permission);
+    if (fenced !== undefined) {
+      this.#answer(0, "commit", token, REFUSED.commit(fenced));
+      return;
+    }
     let group = this.#groups.get(request.groupId);
     if (group === undefined) {
       if (request.generationId >= 0) {
@@ -196,22 +217,51 @@ export class GroupShard implements StateMachine {
       }
       group = this.#groups.create(request.groupId);
     }
-    const refusal =
-      group.state === "Dead"
-        ? deadGroup(request.groupId)
-        : this.#membership.commitRefusal(group, request, now);
+    const refusal = this.#commitRefusal(group, request, now);
     if (refusal !== undefined) {
       this.#answer(group.proposedSequence, "commit", token, REFUSED.commit(refusal));
       return;
     }
-    const { partitions, sequence } = this.#offsets.commit(group, request.offsets, now.wallMs);
+    const { partitions, sequence } = this.#offsets.commit(
+      group,
+      request.offsets,
+      now.wallMs,
+      transaction,
+    );
+    if (transaction !== undefined) {
+      const table = group.offsets;
+      for (const { error, partition, topic } of partitions) {
+        if (error === undefined) producers.add(transaction, { table, topic, partition });
+      }
+    }
     this.#answer(sequence, "commit", token, { error: undefined, partitions });
     this.#groups.removeIfUnused(group);
   }
 
-  /** Returns the committed offsets without waiting. */
-  fetch(request: OffsetFetch): OffsetFetchResult {
-    return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request);
+  /** Ends the producer's transaction for all groups of this partition. */
+  writeMarker(token: Token, marker: OffsetsMarker, now: Now): void {
+    this.proposals.nowMs = now.monotonicMs;
+    const { producers } = this.#groups;
+    const error = producers.markerRefusal(marker);
+    if (error === undefined) {
+      const written = producers.end(marker, this.proposals.lastSequence + 1);
+      this.proposals.proposeMarker(marker, () => endTransaction(written, marker));
+    }
+    // The coordinator gives up after a refusal, so the records that caused it must be committed too.
+    this.#answer(this.proposals.lastSequence, "marker", token, { error });
+  }
+
+  /** Forgets idle producers once the partition's producer state has forgotten them. */
+  expireProducers(isKnownToLog: (producerId: ProducerId) => boolean): void {
+    const { committedSequence } = this.proposals;
+    this.#groups.producers.expire(
+      (id, markerSequence) => markerSequence <= committedSequence && !isKnownToLog(id),
+    );
+  }
+
+  /** Returns the committed offsets without waiting. See `fetchOffsets`. */
+  fetch(request: OffsetFetch, ignoresInFlight = false): OffsetFetchResult {
+    return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
   }
 
   /** Answers when everything proposed so far is committed. */
@@ -244,9 +294,8 @@ export class GroupShard implements StateMachine {
     isStale: (topic: string, topicId: TopicId | undefined) => boolean,
   ): DeleteOffsets | undefined {
     const partitions: DeleteOffsets["partitions"][number][] = [];
-    for (const [topic, partition, { value }] of this.#groups.get(groupId)?.offsets.entries() ??
-      []) {
-      if (isStale(topic, value?.topicId)) partitions.push({ topic, partition });
+    for (const [topic, partition, entry] of this.#groups.get(groupId)?.offsets.entries() ?? []) {
+      if (isStale(topic, latestValue(entry)?.topicId)) partitions.push({ topic, partition });
     }
     return partitions.length === 0 ? undefined : { groupId, partitions };
   }
@@ -312,8 +361,12 @@ export class GroupShard implements StateMachine {
 
   // From the log.
 
-  replay(key: Uint8Array, value: Uint8Array | null): void {
-    this.#groups.replay(key, value);
+  replay(key: Uint8Array, value: Uint8Array | null, producer?: ProposingProducer): void {
+    this.#groups.replay(key, value, producer);
+  }
+
+  replayMarker(marker: Marker): void {
+    endTransaction(this.#groups.producers.end(marker, 0), marker);
   }
 
   /** Starts the members' sessions once the log has been replayed. */
@@ -334,6 +387,13 @@ export class GroupShard implements StateMachine {
   ): void {
     const answer = { token, call, result } as unknown as Answer;
     this.proposals.answerAfter(afterSequence, answer);
+  }
+
+  #commitRefusal(group: Group, request: OffsetCommit, now: Now): GroupError | undefined {
+    if (group.state === "Dead") return deadGroup(request.groupId);
+    return request.transaction === undefined
+      ? this.#membership.commitRefusal(group, request, now)
+      : this.#membership.transactionalCommitRefusal(group, request);
   }
 
   #proposeGroup(group: Group): void {
@@ -361,6 +421,11 @@ export class GroupShard implements StateMachine {
     if (records.length === 0) remove();
     else group.proposedSequence = proposeOffsetRecords(this.proposals, records, remove);
   }
+}
+
+function endTransaction(written: readonly WrittenOffset[], marker: Marker): void {
+  for (const offset of written)
+    offset.table.endTransaction(offset, marker.producerId, marker.committed);
 }
 
 function deleteOffsetsRefusal(group: Group | undefined, groupId: string): GroupError | undefined {

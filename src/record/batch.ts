@@ -72,6 +72,12 @@ export function isTransactional(header: BatchHeader): boolean {
   return (header.attributes & ATTRIBUTE_TRANSACTIONAL) !== 0;
 }
 
+/** Returns the header with the transactional attribute set or cleared. */
+export function withTransactional(header: BatchHeader, transactional: boolean): BatchHeader {
+  const others = header.attributes & ~ATTRIBUTE_TRANSACTIONAL;
+  return { ...header, attributes: transactional ? others | ATTRIBUTE_TRANSACTIONAL : others };
+}
+
 export function isControl(header: BatchHeader): boolean {
   return (header.attributes & ATTRIBUTE_CONTROL) !== 0;
 }

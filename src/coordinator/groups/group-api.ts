@@ -56,7 +56,10 @@ export interface GroupApi {
   syncGroup(request: SyncGroup): Promise<SyncGroupResult>;
   heartbeat(request: Heartbeat): Promise<HeartbeatResult>;
   leaveGroup(request: LeaveGroup): Promise<LeaveGroupResult>;
-  /** Settles when the in-sync replicas have it. */
+  /**
+   * Settles when the in-sync replicas have it. With `transaction`, it may also fail with the
+   * transaction coordinator's errors, such as INVALID_PRODUCER_EPOCH and TRANSACTION_ABORTABLE.
+   */
   offsetCommit(request: OffsetCommit): Promise<PartitionsResult>;
   offsetFetch(request: OffsetFetch): Promise<OffsetFetchResult>;
   listGroups(request: ListGroups): ListedGroups;

@@ -16,6 +16,7 @@ import { LIMITS } from "../../model/limits.ts";
 
 const TIMEOUT_LONGEST_MS = 0x7fff_ffff;
 const LARGEST_INDEX = 0x7fff_ffff;
+const LARGEST_EPOCH = 0x7fff;
 /** UTF-8 takes at most three bytes for one UTF-16 code unit. */
 const UTF8_LONGEST = 3;
 /** Each offset's record repeats the group id, so a small request could fill the memory. */
@@ -84,7 +85,7 @@ export function checkLeave(request: LeaveGroup): GroupError | undefined {
 
 export function checkCommit(request: OffsetCommit): GroupError | undefined {
   const { groupId, offsets } = request;
-  const error = checkGroupId(groupId);
+  const error = checkGroupId(groupId) ?? checkTransaction(request);
   if (error !== undefined) return error;
   if (offsets.length > LIMITS.offsetsPerRequestCount) {
     return limit("offsets", offsets.length, `${LIMITS.offsetsPerRequestCount} offsets`);
@@ -118,6 +119,17 @@ export function checkFetch(request: {
     return limit("partitions", count, `${LIMITS.offsetsPerRequestCount} partitions`);
   }
   return checkGroupId(request.groupId);
+}
+
+function checkTransaction({ transaction }: OffsetCommit): GroupError | undefined {
+  if (transaction === undefined) return undefined;
+  const { producerEpoch, producerId, transactionalId } = transaction;
+  if (transactionalId === "") return invalid("transactional.id", '""', "at least 1 character");
+  if (!(producerId >= 0)) return invalid("producer.id", producerId, "0 or more");
+  if (!isIndex(producerEpoch) || producerEpoch > LARGEST_EPOCH) {
+    return invalid("producer.epoch", producerEpoch, `0 to ${LARGEST_EPOCH}`);
+  }
+  return checkLength("transactional.id", transactionalId);
 }
 
 function checkLength(field: string, value: string): GroupError | undefined {

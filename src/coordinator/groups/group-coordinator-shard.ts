@@ -14,6 +14,7 @@ import {
 import { GroupShard } from "../../group/shard.ts";
 import type { TopicId } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
 
 export interface GroupCoordinatorShardOptions {
@@ -55,6 +56,10 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     return this.submit<GroupResults[Call]>(run, REFUSED[call]);
   }
 
+  get leader(): LeaderReplica {
+    return this.#context.leader;
+  }
+
   onTopicDeleted(topic: string, topicId: TopicId): void {
     if (!this.active) {
       this.#deletedTopics.set(topicId, topic);
@@ -64,12 +69,14 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     this.afterChange();
   }
 
-  /** Deletes expired offsets and groups. */
+  /** Deletes expired offsets and groups, and forgets expired producers. */
   async expireOffsets(): Promise<void> {
     if (!this.active || this.#expiring || this.writeRefusal !== undefined) return;
     this.#expiring = true;
     const { clock, timers } = this.#ports;
     try {
+      const { producers } = this.leader.log;
+      this.machine.expireProducers((id) => producers.get(id) !== undefined);
       let sliceMs = clock.monotonicMs();
       for (const groupId of this.machine.groupIds()) {
         this.machine.expire(groupId, this.#context.now());

@@ -6,6 +6,7 @@ import {
   type DeleteOffsets,
   type DescribedGroup,
   type GroupError,
+  type GroupResults,
   type GroupState,
   type Heartbeat,
   type HeartbeatResult,
@@ -17,6 +18,7 @@ import {
   type OffsetCommit,
   type OffsetFetch,
   type OffsetFetchResult,
+  type OffsetsPermission,
   type PartitionResult,
   type PartitionsResult,
   REFUSED,
@@ -33,6 +35,7 @@ import { type BrokerId, uuidFrom } from "../../model/ids.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { WriteMarker } from "../../replica/transaction-messages.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { newInternalTopic } from "../new-internal-topic.ts";
 import { CoordinatorRuntime } from "../runtime.ts";
@@ -53,6 +56,7 @@ import {
   checkSync,
 } from "./group-checks.ts";
 import { GroupCoordinatorShard } from "./group-coordinator-shard.ts";
+import { type AskPermission, obtainPermission } from "./offsets-permission.ts";
 
 export interface GroupCoordinatorOptions {
   readonly self: BrokerId;
@@ -60,6 +64,8 @@ export interface GroupCoordinatorOptions {
   readonly config: GroupsConfig;
   /** `ensure` returns the topic, and creates it first if it is missing. */
   readonly topics: { ensure(topic: NewTopic): Promise<TopicImage> };
+  /** Without it, transactional commits are refused. */
+  readonly askPermission?: AskPermission;
 }
 
 type GroupPartition = DeleteOffsets["partitions"][number];
@@ -176,6 +182,15 @@ export class GroupCoordinator implements GroupApi {
     const shard = this.#shardFor(request.groupId);
     const error = checkCommit(request) ?? writeRefusal(shard) ?? unnamedRefusal(shard, request);
     if (error !== undefined || "code" in shard) return REFUSED.commit(error as GroupError);
+    const { transaction } = request;
+    let permission: OffsetsPermission | undefined;
+    if (transaction !== undefined && !shard.machine.producers.isOpen(transaction)) {
+      const obtained = await obtainPermission(shard, transaction, this.#options.askPermission);
+      if ("code" in obtained) return REFUSED.commit(obtained);
+      // The shard may have closed in the meantime.
+      if (shard.writeRefusal !== undefined) return REFUSED.commit(shard.writeRefusal);
+      permission = obtained;
+    }
     const unknown = this.#unknownPartitions(request.offsets);
     const { topicIds } = this.#options.image();
     const offsets: CommitOffset[] = [];
@@ -183,7 +198,7 @@ export class GroupCoordinator implements GroupApi {
       if (!unknown?.has(one)) offsets.push({ ...one, topicId: topicIds.get(one.topic) });
     }
     const result = await shard.call("commit", (groups, token, now) =>
-      groups.commit(token, { ...request, offsets }, now),
+      groups.commit(token, { ...request, offsets }, now, permission),
     );
     if (result.error === undefined) {
       const count = result.partitions.filter((one) => one.error === undefined).length;
@@ -191,6 +206,23 @@ export class GroupCoordinator implements GroupApi {
       this.#ports.meter.count(name, {}, count);
     }
     return withUnknown(request.offsets, unknown, result);
+  }
+
+  /**
+   * Writes a marker to the partition of `__consumer_offsets` that `leader` leads. Settles when the
+   * marker is committed and the offsets of its transaction are visible or gone. Never rejects.
+   */
+  async writeMarker(leader: LeaderReplica, request: WriteMarker): Promise<GroupResults["marker"]> {
+    const shard = this.#runtime.shards().find((one) => one.leader === leader);
+    if (shard === undefined) {
+      const message = `this broker does not coordinate partition ${leader.name.partition} of ${OFFSETS_TOPIC}`;
+      return { error: { code: "NOT_COORDINATOR", message } };
+    }
+    if (shard.writeRefusal !== undefined) return { error: shard.writeRefusal };
+    const marker = { ...request, committed: request.commit };
+    return await shard.call("marker", (groups, token, now) =>
+      groups.writeMarker(token, marker, now),
+    );
   }
 
   async offsetFetch(request: OffsetFetch): Promise<OffsetFetchResult> {
@@ -205,7 +237,7 @@ export class GroupCoordinator implements GroupApi {
     const flushed = await shard.call("flush", (groups, token) => groups.flush(token));
     if (flushed.error !== undefined) return { error: flushed.error, partitions: [] };
     // Commits that arrived after this request need not be waited for.
-    return shard.machine.fetch({ ...request, requireStable: false });
+    return shard.machine.fetch(request, true);
   }
 
   listGroups({ states }: ListGroups): ListedGroups {

@@ -180,6 +180,20 @@ export class Membership {
     return undefined;
   }
 
+  /**
+   * The commit comes from a producer, so it is no heartbeat, and it may arrive before the member has
+   * its assignment. Producers from before KIP-447 name no member, and only their epoch fences them.
+   */
+  transactionalCommitRefusal(
+    group: Group,
+    request: Parameters<typeof memberRefusal>[1],
+  ): GroupError | undefined {
+    const { generationId, memberId, groupInstanceId } = request;
+    const isAnonymous = memberId === "" && groupInstanceId === null;
+    if (generationId < 0 && (isAnonymous || group.state === "Empty")) return undefined;
+    return memberRefusal(group, request);
+  }
+
   /** Handles the timeout of the join phase or the sync phase. */
   stepExpired(group: Group, now: Now): void {
     if (group.state === "PreparingRebalance") {

@@ -1,20 +1,26 @@
 /** OffsetFetch: reads committed offsets, never ones that are only proposed. */
 import { NONE, type PartitionIndex } from "../../model/ids.ts";
 import type { FetchedOffset, GroupError, OffsetFetch, OffsetFetchResult } from "../calls.ts";
-import type { OffsetTable } from "./offset-table.ts";
+import type { OffsetEntry, OffsetTable } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
-/** @param offsets undefined if the group does not exist. */
+/**
+ * @param offsets undefined if the group does not exist.
+ * @param ignoresInFlight the caller has already waited for the commits that preceded the request.
+ */
 export function fetchOffsets(
   offsets: OffsetTable | undefined,
   request: OffsetFetch,
+  ignoresInFlight = false,
 ): OffsetFetchResult {
+  const isUnstable = ({ pendingCount, transactional }: OffsetEntry): boolean =>
+    request.requireStable && (transactional.length > 0 || (pendingCount > 0 && !ignoresInFlight));
   const fetched = (topic: string, partition: PartitionIndex): FetchedOffset => {
     const entry = offsets?.get(topic, partition);
     const value = entry?.value;
-    const unstable = request.requireStable && (entry?.pendingCount ?? 0) > 0;
+    const unstable = entry !== undefined && isUnstable(entry);
     if (value === undefined || unstable) {
-      const error = unstable ? unstableOffset(topic, partition) : undefined;
+      const error = unstable ? unstableOffset(topic, partition, entry) : undefined;
       const nothing = { offset: NONE, leaderEpoch: NONE, metadata: "", commitTimestampMs: NONE };
       return { topic, partition, error, ...nothing };
     }
@@ -28,17 +34,19 @@ export function fetchOffsets(
       partitions.push(fetched(topic, partition));
     }
   } else if (offsets !== undefined) {
-    for (const [topic, partition, { value, pendingCount }] of offsets.entries()) {
-      if (value === undefined && !(request.requireStable && pendingCount > 0)) continue;
+    for (const [topic, partition, entry] of offsets.entries()) {
+      if (entry.value === undefined && !isUnstable(entry)) continue;
       partitions.push(fetched(topic, partition));
     }
   }
   return { error: undefined, partitions };
 }
 
-function unstableOffset(topic: string, partition: PartitionIndex): GroupError {
-  return {
-    code: "UNSTABLE_OFFSET_COMMIT",
-    message: `a commit of ${topic}-${partition} is in progress`,
-  };
+function unstableOffset(topic: string, partition: PartitionIndex, entry: OffsetEntry): GroupError {
+  const [open] = entry.transactional;
+  const message =
+    open === undefined
+      ? `a commit of ${topic}-${partition} is in progress`
+      : `an open transaction of producer ${open.producerId} has an offset of ${topic}-${partition}`;
+  return { code: "UNSTABLE_OFFSET_COMMIT", message };
 }

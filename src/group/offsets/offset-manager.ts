@@ -5,11 +5,13 @@
 import { utf8 } from "../../base/bytes.ts";
 import {
   PROPOSAL_MAX_BYTES,
+  type Proposal,
   type ProposalQueue,
+  type ProposingProducer,
   recordBytes,
 } from "../../coordinator-core/proposal-queue.ts";
 import { STRING_MAX_BYTES } from "../../kafka-wire/reader.ts";
-import { NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
+import { NONE, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { CommitOffset, DeleteOffsets, GroupError, PartitionResult } from "../calls.ts";
 import type { Group } from "../classic/group.ts";
@@ -19,6 +21,7 @@ import {
   type GroupRecord,
   type OffsetValue,
 } from "../offsets-topic/records.ts";
+import { isStable, latestValue, type OffsetChange } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
 export interface OffsetsConfig {
@@ -36,12 +39,6 @@ export interface ProposedOffsets {
 
 type Proposer = Pick<ProposalQueue<unknown>, "propose">;
 
-interface OffsetChange {
-  readonly topic: string;
-  readonly partition: PartitionIndex;
-  readonly value: OffsetValue | undefined;
-}
-
 /** UTF-8 takes at most three bytes for one UTF-16 code unit. */
 const UTF8_LONGEST = 3;
 
@@ -54,7 +51,13 @@ export class OffsetManager {
     this.#proposals = proposals;
   }
 
-  commit(group: Group, offsets: readonly CommitOffset[], wallMs: number): ProposedOffsets {
+  /** With a `producer`, the offsets become visible only when its transaction commits. */
+  commit(
+    group: Group,
+    offsets: readonly CommitOffset[],
+    wallMs: number,
+    producer?: ProposingProducer,
+  ): ProposedOffsets {
     const changes: OffsetChange[] = [];
     const partitions = offsets.map((one): PartitionResult => {
       const { topic, partition, offset, leaderEpoch, metadata, retentionMs, topicId } = one;
@@ -72,7 +75,7 @@ export class OffsetManager {
       }
       return { topic, partition, error };
     });
-    return { sequence: this.#propose(group, changes), partitions };
+    return { sequence: this.#propose(group, changes, producer), partitions };
   }
 
   /** KIP-496: deletes only offsets of topics that the group does not subscribe to. */
@@ -95,8 +98,8 @@ export class OffsetManager {
   /** Deletes a deleted topic's offsets, but not those of a newer topic with the same name. */
   onTopicDeleted(group: Group, topic: string, topicId: TopicId): void {
     const changes: OffsetChange[] = [];
-    for (const [partition, { value }] of group.offsets.entriesOf(topic)) {
-      if ((value?.topicId ?? topicId) !== topicId) continue;
+    for (const [partition, entry] of group.offsets.entriesOf(topic)) {
+      if ((latestValue(entry)?.topicId ?? topicId) !== topicId) continue;
       changes.push({ topic, partition, value: undefined });
     }
     this.#propose(group, changes);
@@ -124,9 +127,10 @@ export class OffsetManager {
     if (!isEmpty && !knowsTopics) return false;
     const changes: OffsetChange[] = [];
     let kept = !isEmpty;
-    for (const [topic, partition, { value, pendingCount }] of group.offsets.entries()) {
+    for (const [topic, partition, entry] of group.offsets.entries()) {
       if (knowsTopics && group.isSubscribedTo(topic)) continue;
-      if (pendingCount === 0 && value !== undefined && this.#isExpired(group, value, wallMs)) {
+      const { value } = entry;
+      if (isStable(entry) && value !== undefined && this.#isExpired(group, value, wallMs)) {
         changes.push({ topic, partition, value: undefined });
       } else kept = true;
     }
@@ -138,7 +142,7 @@ export class OffsetManager {
    * Returns what an answer has to wait for. A group that loses its last offset stays until `expire`, as
    * in Kafka: tools delete a topic or offsets first and then the group, and expect to find it.
    */
-  #propose(group: Group, changes: readonly OffsetChange[]): number {
+  #propose(group: Group, changes: readonly OffsetChange[], producer?: ProposingProducer): number {
     if (changes.length === 0) return group.proposedSequence;
     const { id, offsets } = group;
     const records = changes.map(({ topic, partition, value }): GroupRecord => {
@@ -148,9 +152,10 @@ export class OffsetManager {
         value: value === undefined ? null : encodeOffsetValue(value),
       };
     });
-    return proposeOffsetRecords(this.#proposals, records, () => {
-      for (const { topic, partition, value } of changes) offsets.finish(topic, partition, value);
-    });
+    const finish = (): void => {
+      for (const change of changes) offsets.finish(change, producer?.producerId);
+    };
+    return proposeOffsetRecords(this.#proposals, records, finish, producer);
   }
 
   #isExpired(group: Group, value: OffsetValue, wallMs: number): boolean {
@@ -182,20 +187,23 @@ export function proposeOffsetRecords(
   proposals: Proposer,
   records: readonly GroupRecord[],
   onCommitted: () => void,
+  producer?: ProposingProducer,
 ): number {
+  const proposalOf = (part: GroupRecord[]): Proposal =>
+    producer === undefined ? part : Object.assign(part, { producer });
   let proposal: GroupRecord[] = [];
   let bytes = 0;
   for (const record of records) {
     const size = recordBytes(record);
     if (bytes + size > PROPOSAL_MAX_BYTES || proposal.length === LIMITS.offsetsPerRequestCount) {
-      proposals.propose(proposal);
+      proposals.propose(proposalOf(proposal));
       proposal = [];
       bytes = 0;
     }
     proposal.push(record);
     bytes += size;
   }
-  return proposals.propose(proposal, onCommitted);
+  return proposals.propose(proposalOf(proposal), onCommitted);
 }
 
 /** Clamped, so that any retention gives a time that a record can hold and that is not -1. */

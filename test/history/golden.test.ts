@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { checkHistory } from "../../tools/history/check.ts";
-import { ANOMALIES } from "../../tools/history/findings.ts";
+import { LOG_ANOMALIES } from "../../tools/history/findings.ts";
 import type { HistoryLine } from "../../tools/history/format.ts";
 import { parseLine } from "../../tools/history/parse.ts";
 
@@ -42,7 +42,7 @@ describe("golden histories", () => {
     },
   );
 
-  it.each(ANOMALIES)("there are five or more about %s", (anomaly) => {
+  it.each(LOG_ANOMALIES)("there are five or more about %s", (anomaly) => {
     const about = names.filter((name) => name.startsWith(`${anomaly}-`));
     const found = about.filter((name) => read(name).expects.includes(anomaly));
     expect(about.length).toBeGreaterThanOrEqual(5);

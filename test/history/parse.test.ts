@@ -50,7 +50,7 @@ describe("a line", () => {
       { ...SEND, type: "maybe" },
       'field "type" is "maybe", allowed: "invoke", "ok", "fail", "info"',
     ],
-    [{ ...SEND, f: "txn" }, 'field "f" is "txn", allowed: assign, poll, send'],
+    [{ ...SEND, f: "jump" }, 'field "f" is "jump", allowed: assign, poll, send'],
     [{ ...SEND, f: undefined }, 'field "f" is missing'],
     [{ ...SEND, key: "orders" }, 'field "key" is "orders", allowed: a key "topic-partition"'],
     [{ ...SEND, value: 3 }, 'field "value" is 3, allowed: text of 1 to 256'],

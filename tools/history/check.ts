@@ -13,8 +13,10 @@ import { checkLosses } from "./anomalies/losses.ts";
 import { checkMetadata } from "./anomalies/metadata.ts";
 import { checkPolls } from "./anomalies/polls.ts";
 import { checkSends } from "./anomalies/sends.ts";
+import { checkTransactions, checkVisibility } from "./anomalies/transactions.ts";
+import { checkTransforms } from "./anomalies/transforms.ts";
 import { checkValues } from "./anomalies/values.ts";
-import { ALL_STAYS, compactedAway } from "./compaction.ts";
+import { ALL_STAYS, compactedAway, orUncommitted } from "./compaction.ts";
 import { type Anomaly, type AnomalyName, Findings } from "./findings.ts";
 import type { HistoryLine, JsonObject, JsonValue, OperationName } from "./format.ts";
 import { isCommitted, KeyOrder } from "./key-order.ts";
@@ -72,7 +74,9 @@ export function checkHistory(lines: Iterable<HistoryLine>, options: CheckOptions
     reorderedSends: 0,
     lostWithWeakAcks: 0,
     staleReads: 0,
+    writeCycles: 0,
   };
+  checkVisibility(tables, findings);
   const doubts: string[] = [];
   const rules = removalRules(tables, options);
   const final = tables.finals.at(-1);
@@ -89,8 +93,9 @@ export function checkHistory(lines: Iterable<HistoryLine>, options: CheckOptions
       processNames: tables.processNames,
       allowed,
       staleLeaders: options.staleLeaders === true,
-      mayBeGone: isCompacted ? compactedAway(key, order) : ALL_STAYS,
+      mayBeGone: orUncommitted(key, isCompacted ? compactedAway(key, order) : ALL_STAYS),
       isCompacted,
+      hasGaps: isCompacted || tables.transactions.size > 0,
       passed: new Uint8Array(order.count),
     };
     checks.set(key.name, check);
@@ -102,6 +107,8 @@ export function checkHistory(lines: Iterable<HistoryLine>, options: CheckOptions
     if (doubt !== undefined) doubts.push(doubt);
   }
   checkGroups({ tables, findings, keys: checks });
+  checkTransactions({ tables, findings, allowed, keys: checks });
+  checkTransforms({ tables, findings, allowed, keys: checks });
   const { configurationsMax = CONFIGURATIONS_MAX } = options;
   for (const topic of checkMetadata(tables.admin, { findings, configurationsMax })) {
     doubts.push(`the calls on topic ${topic} have too many possible orders (${configurationsMax})`);

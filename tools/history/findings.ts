@@ -1,6 +1,6 @@
 /** Counts the anomalies of a history, and keeps the first of each kind with its lines. */
 
-export const ANOMALIES = [
+export const LOG_ANOMALIES = [
   "inconsistent-offset",
   "duplicate",
   "phantom",
@@ -23,6 +23,17 @@ export const ANOMALIES = [
   "group-skip",
   "undelivered",
 ] as const;
+
+export const TRANSACTION_ANOMALIES = [
+  "aborted-read",
+  "premature-read",
+  "torn-transaction",
+  "circular-read",
+  "transformed-twice",
+  "never-transformed",
+] as const;
+
+export const ANOMALIES = [...LOG_ANOMALIES, ...TRANSACTION_ANOMALIES] as const;
 
 export type AnomalyName = (typeof ANOMALIES)[number];
 

@@ -20,16 +20,19 @@
  * several operations open (a producer pipelines).
  *
  *     f              invoke                            ok
- *     assign         keys, seek                        -
+ *     assign         keys, seek, isolation?            -
  *     poll           ahead?                            recs, resets?
  *     send           key, value, acks, idempotent,     offset?, leaderEpoch?
- *                    recordKey?, tombstone?
+ *                    recordKey?, tombstone?, txn?,
+ *                    source?
  *     listOffsets    key, which                        offset
  *     deleteRecords  key, before                       lowWatermark
  *     admin          call, args                        result?
  *     final          keys                              ends
  *     commit         group, generation, offsets        -
  *     drain          group, keys                       -
+ *     txn            txn, excused?                     -
+ *     fetchOffsets   group, keys                       offsets
  *
  * and, of type `info` only, with neither invoke nor completion:
  *
@@ -39,6 +42,7 @@
  *     own            group, generation, keys, auto?    p has these keys, as a member of the group
  *     disown         group, keys                       p has them no more
  *     deliver        group, recs                       p, a member of the group, was given records
+ *     committing     txn, group?, offsets?             p is about to ask for the commit
  *
  * - A key is one partition's log, `topic-partition`. A topic that is deleted and
  *   created again is another topic: its keys need another name, `topic@id-partition`.
@@ -86,11 +90,34 @@
  *   lack a record whose `recordKey` is written again later, and a `tombstone` (a record without
  *   value; its name in the history travels in a header). The last value of each record key stays.
  *
+ * - `txn` is one transaction, under a name that is unique in the history. `ok`: it committed.
+ *   `fail`: it was aborted, or will be. `info`: unknown. Its sends name it in `txn`. The client
+ *   writes `committing` before it sends the commit, with the group offsets that the transaction
+ *   carries; a transaction without that line counts as aborted. A client that does not know when
+ *   its library commits writes `committing` at once.
+ * - `excused: true`: an earlier EndTxn of the same producer epoch went unanswered. In the classic
+ *   flow that request can end this transaction at any point (KAFKA-17754), so it is not judged.
+ * - `isolation` is "read_committed" unless an `assign` says "read_uncommitted". Members of groups
+ *   and the final read must read committed.
+ * - `source: {group, key, offset}` names the input that a transactional send is the one output of.
+ * - `fetchOffsets` reads a group's stable offsets; a key without an offset is left out. Use it for
+ *   groups that commit only in transactions, move only forward and began at the log's start. Those
+ *   invoked after the `final` invoke must be at rest.
+ *
  * Lines that are empty or begin with `#` are comments.
  */
 
 export type Acks = 0 | 1 | "all";
 export type Seek = "none" | "beginning" | "end" | Readonly<Record<string, number>>;
+
+export type Isolation = "read_committed" | "read_uncommitted";
+
+/** The input record of a consume-transform-produce program. */
+export interface Source {
+  readonly group: string;
+  readonly key: string;
+  readonly offset: number;
+}
 
 /** Offset, value, then leaderEpoch, producerId, producerEpoch, sequence as far as known. */
 export type PolledRecord = readonly [offset: number, value: string, ...known: number[]];
@@ -112,7 +139,7 @@ interface Common {
 
 /** What an operation asks, and what it answers when it is ok. */
 interface Operations {
-  assign: { invoke: { keys: readonly string[]; seek: Seek }; ok: object };
+  assign: { invoke: { keys: readonly string[]; seek: Seek; isolation?: Isolation }; ok: object };
   poll: {
     invoke: { ahead?: boolean };
     ok: {
@@ -129,6 +156,8 @@ interface Operations {
       /** Key of the record itself, where that matters. */
       recordKey?: string;
       tombstone?: boolean;
+      txn?: string;
+      source?: Source;
     };
     /** Without an offset when the client was not told one: acks=0, or known to be a duplicate. */
     ok: { offset?: number; leaderEpoch?: number };
@@ -152,6 +181,11 @@ interface Operations {
     ok: object;
   };
   drain: { invoke: { group: string; keys: readonly string[] }; ok: object };
+  txn: { invoke: { txn: string; excused?: boolean }; ok: object };
+  fetchOffsets: {
+    invoke: { group: string; keys: readonly string[] };
+    ok: { offsets: Readonly<Record<string, number>> };
+  };
 }
 
 export type OperationName = keyof Operations;
@@ -192,6 +226,12 @@ export type EventLine = Common & { readonly type: "info" } & (
         readonly keys: readonly string[];
         readonly auto?: boolean;
       }
+    | {
+        readonly f: "committing";
+        readonly txn: string;
+        readonly group?: string;
+        readonly offsets?: Readonly<Record<string, number>>;
+      }
     | { readonly f: "disown"; readonly group: string; readonly keys: readonly string[] }
     | {
         readonly f: "deliver";
@@ -201,6 +241,8 @@ export type EventLine = Common & { readonly type: "info" } & (
   );
 
 export type DeliverLine = Extract<EventLine, { readonly f: "deliver" }>;
+
+export type CommittingLine = Extract<EventLine, { readonly f: "committing" }>;
 
 export type HistoryLine = InvokeLine | OkLine | FailureLine | EventLine;
 

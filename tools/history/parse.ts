@@ -54,6 +54,13 @@ function isOffsetByKey(value: unknown): boolean {
   return isObject(value) && Object.entries(value).every(([key, at]) => isKey(key) && isIndex(at));
 }
 
+function isSource(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { group, key, offset, ...rest } = value;
+  const isComplete = isText(group, VALUE_LENGTH_MAX) && isKey(key) && isIndex(offset);
+  return isComplete && Object.keys(rest).length === 0;
+}
+
 function isRecord(value: unknown): boolean {
   if (!Array.isArray(value) || value.length < 2 || value.length > 6) return false;
   if (!isIndex(value[0]) || !isText(value[1], VALUE_LENGTH_MAX)) return false;
@@ -119,6 +126,7 @@ const OPERATIONS: Readonly<Record<string, readonly [invoke: object, ok: object]>
         '"none", "beginning", "end" or an object of offsets by key',
         (each) => each === "none" || each === "beginning" || each === "end" || isOffsetByKey(each),
       ),
+      isolation: optional(oneOf("read_committed", "read_uncommitted")),
     },
     {},
   ],
@@ -137,6 +145,8 @@ const OPERATIONS: Readonly<Record<string, readonly [invoke: object, ok: object]>
       idempotent: flag,
       recordKey: optional(value),
       tombstone: optional(flag),
+      txn: optional(value),
+      source: optional(field("an object {group, key, offset}", isSource)),
     },
     {
       offset: optional(index),
@@ -158,6 +168,8 @@ const OPERATIONS: Readonly<Record<string, readonly [invoke: object, ok: object]>
   final: [{ keys }, { ends: offsetByKey }],
   commit: [{ group, generation, offsets: offsetByKey }, {}],
   drain: [{ group, keys }, {}],
+  txn: [{ txn: value, excused: optional(flag) }, {}],
+  fetchOffsets: [{ group, keys }, { offsets: offsetByKey }],
 };
 
 const EVENTS: Readonly<Record<string, object>> = {
@@ -174,6 +186,7 @@ const EVENTS: Readonly<Record<string, object>> = {
   own: { group, generation, keys, auto: optional(flag) },
   disown: { group, keys },
   deliver: { group, recs: records },
+  committing: { txn: value, group: optional(group), offsets: optional(offsetByKey) },
 };
 
 /** By `type f`. */

@@ -4,6 +4,7 @@
  * before each invoke, which only the order of lines can tell.
  */
 import type {
+  CommittingLine,
   DeliverLine,
   HistoryLine,
   InvokeLine,
@@ -18,6 +19,7 @@ import type {
 import { type Commit, type Drain, GroupTables } from "./group-tables.ts";
 import { FAIL, INFO, NEVER_SENT, OK, OPEN, type Outcome } from "./outcome.ts";
 import { HistoryError } from "./parse.ts";
+import type { FetchedOffset, Transaction } from "./transaction-tables.ts";
 
 export { FAIL, INFO, NEVER_SENT, OK, OPEN, type Outcome };
 
@@ -51,6 +53,10 @@ export class SentValues {
   /** The largest offset that anyone knew to be committed as the send was invoked; -1 for none. */
   readonly knownBefore: number[] = [];
   readonly knownBeforeAt: number[] = [];
+  /** Only transactional values have an entry. */
+  readonly transaction = new Map<number, Transaction>();
+  /** The first line in which a read_committed client received a transactional value. */
+  readonly readCommittedAt = new Map<number, number>();
 
   get count(): number {
     return this.names.length;
@@ -181,6 +187,7 @@ interface Process {
   crashedAt: number;
   /** The line of the open poll or assign, -1. A consumer does one at a time. */
   readingSince: number;
+  readsCommitted: boolean;
   readonly next: Map<KeyTable, Position>;
 }
 
@@ -205,7 +212,11 @@ export class HistoryTables {
     final: noOutcomes(),
     commit: noOutcomes(),
     drain: noOutcomes(),
+    txn: noOutcomes(),
+    fetchOffsets: noOutcomes(),
   };
+  readonly transactions = new Map<string, Transaction>();
+  readonly fetchedOffsets: FetchedOffset[] = [];
   readonly groups = new GroupTables();
   linesCount = 0;
   readsCount = 0;
@@ -247,6 +258,8 @@ export class HistoryTables {
       for (const key of line.keys) this.groups.disown(line.group, key, process.id);
     } else if (line.f === "deliver") {
       for (const name in line.recs) this.#given(process, line, name);
+    } else if (line.f === "committing") {
+      this.#committing(line);
     } else if (line.type === "invoke") {
       this.#open.set(i, { process, line, taken: this.#invoke(process, line) });
     } else {
@@ -279,7 +292,14 @@ export class HistoryTables {
     let process = this.#processes.get(name);
     if (process === undefined) {
       const id = this.processNames.push(name) - 1;
-      process = { name, id, crashedAt: -1, readingSince: -1, next: new Map() };
+      process = {
+        name,
+        id,
+        crashedAt: -1,
+        readingSince: -1,
+        readsCommitted: true,
+        next: new Map(),
+      };
       this.#processes.set(name, process);
     }
     return process;
@@ -300,6 +320,7 @@ export class HistoryTables {
           );
         }
         process.readingSince = line.i;
+        if (line.f === "assign") process.readsCommitted = line.isolation !== "read_uncommitted";
         return undefined;
       case "listOffsets": {
         const { known, knownAt } = this.key(line.key);
@@ -337,6 +358,43 @@ export class HistoryTables {
       }
       case "drain":
         return this.groups.drain(line.group, line.keys, line.i);
+      case "txn":
+        return this.#begin(line);
+      case "fetchOffsets":
+        return undefined;
+    }
+  }
+
+  #begin(line: InvokeOf<"txn">): Transaction {
+    const { txn: name, excused = false, i: invokedAt } = line;
+    const known = this.transactions.get(name);
+    if (known !== undefined) wrong(line, "txn", name, `a new name; i ${known.invokedAt} has it`);
+    const transaction: Transaction = {
+      name,
+      invokedAt,
+      excused,
+      sends: [],
+      offsets: [],
+      committingAt: -1,
+      completedAt: -1,
+      outcome: OPEN,
+      observedAt: -1,
+    };
+    this.transactions.set(name, transaction);
+    return transaction;
+  }
+
+  #transaction(line: HistoryLine, name: string): Transaction {
+    return this.transactions.get(name) ?? wrong(line, "txn", name, "the name of an invoked txn");
+  }
+
+  #committing(line: CommittingLine): void {
+    const transaction = this.#transaction(line, line.txn);
+    if (transaction.committingAt === -1) transaction.committingAt = line.i;
+    const { group, offsets = {} } = line;
+    for (const [key, offset] of Object.entries(offsets)) {
+      if (group === undefined) wrong(line, "group", null, "the group of the offsets");
+      transaction.offsets.push({ group, key, offset });
     }
   }
 
@@ -361,6 +419,14 @@ export class HistoryTables {
     sent.tombstone[id] = line.tombstone === true;
     sent.knownBefore[id] = key.known;
     sent.knownBeforeAt[id] = key.knownAt;
+    const { source, txn } = line;
+    if (txn === undefined) {
+      if (source !== undefined) wrong(line, "source", source, "none in a send without txn");
+      return;
+    }
+    const transaction = this.#transaction(line, txn);
+    sent.transaction.set(id, transaction);
+    transaction.sends.push({ key: line.key, value: id, source });
   }
 
   #final({ i, keys }: InvokeOf<"final">): FinalRead {
@@ -437,6 +503,20 @@ export class HistoryTables {
       case "commit":
         for (const commit of taken as readonly Commit[]) endWithout(commit, OK, line.i);
         break;
+      case "txn":
+        if ((taken as Transaction).committingAt === -1) {
+          wrong(line, "type", line.type, "fail or info, as there is no committing line");
+        }
+        endWithout(taken as Transaction, OK, line.i);
+        break;
+      case "fetchOffsets": {
+        const { group, keys, i: invokedAt } = invoke as InvokeOf<"fetchOffsets">;
+        for (const key of keys) {
+          const offset = line.offsets[key] ?? -1;
+          this.fetchedOffsets.push({ group, key, offset, invokedAt, completedAt: line.i });
+        }
+        break;
+      }
       case "drain":
         endWithout(taken as Drain, OK, line.i);
     }
@@ -469,12 +549,14 @@ export class HistoryTables {
       case "deleteRecords":
       case "final":
       case "drain":
-        endWithout(taken as Deletion | FinalRead | Drain, outcome, at);
+      case "txn":
+        endWithout(taken as Deletion | FinalRead | Drain | Transaction, outcome, at);
         break;
       case "commit":
         for (const commit of taken as readonly Commit[]) endWithout(commit, outcome, at);
         break;
       case "listOffsets":
+      case "fetchOffsets":
     }
   }
 
@@ -522,6 +604,7 @@ export class HistoryTables {
       completedAt: line.i,
       process: process.id,
       ahead: invoke.ahead === true,
+      readsCommitted: process.readsCommitted,
       next: next?.offset ?? -1,
       from: next?.from ?? ANYWHERE,
       assignedAt: next?.assignedAt ?? -1,
@@ -557,6 +640,7 @@ export class HistoryTables {
       completedAt: i,
       process,
       ahead: true,
+      readsCommitted: true,
       next,
       from: next < 0 ? ANYWHERE : FROM_START,
       assignedAt: -1,
@@ -580,6 +664,9 @@ export class HistoryTables {
     const values = records.map(([offset, value]) => {
       const id = sent.id(value);
       if (sent.outcome[id] === NEVER_SENT) key.unsent.push({ value: id, at: completedAt });
+      if (delivery.readsCommitted && sent.transaction.has(id) && !sent.readCommittedAt.has(id)) {
+        sent.readCommittedAt.set(id, completedAt);
+      }
       readOffsets.push(offset);
       readValues.push(id);
       key.learn(offset, completedAt);
@@ -597,6 +684,7 @@ interface Delivery {
   readonly completedAt: number;
   readonly process: number;
   readonly ahead: boolean;
+  readonly readsCommitted: boolean;
   readonly next: number;
   readonly from: number;
   readonly assignedAt: number;

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { Prng } from "../../../src/base/prng.ts";
 import { checkHistory } from "../../../tools/history/check.ts";
-import { ANOMALIES } from "../../../tools/history/findings.ts";
+import { LOG_ANOMALIES } from "../../../tools/history/findings.ts";
 import { Site } from "./editing.ts";
 import { GROUP_MUTATORS } from "./mutate-groups.ts";
 import { LOG_MUTATORS } from "./mutate-log.ts";
@@ -71,6 +71,6 @@ describe("the checker", () => {
         if (mutant !== undefined) break;
       }
     }
-    expect([...found].sort()).toEqual([...ANOMALIES].sort());
+    expect([...found].sort()).toEqual([...LOG_ANOMALIES].sort());
   });
 });

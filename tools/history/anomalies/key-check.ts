@@ -16,10 +16,11 @@ export interface KeyCheck {
   readonly allowed: AllowedCounts;
   /** A reader may have asked a leader that was cut off. */
   readonly staleLeaders: boolean;
-  /** By compaction. */
+  /** By compaction, or because its transaction may not have committed. */
   readonly mayBeGone: MayBeGone;
-  /** The log may end behind its last record. */
   readonly isCompacted: boolean;
+  /** The log may end behind its last readable record: it is compacted, or may hold markers. */
+  readonly hasGaps: boolean;
   /** By position: some reader passed over it, though it cannot be gone. Written by the check of polls. */
   readonly passed: Uint8Array;
 }
@@ -34,6 +35,8 @@ export interface AllowedCounts {
   lostWithWeakAcks: number;
   /** Below a promised log start, from a leader that may have been cut off. */
   staleReads: number;
+  /** Sets of committed transactions whose records are ordered both ways (G0). */
+  writeCycles: number;
 }
 
 export function nameOf({ key }: KeyCheck, value: number): string {

@@ -3,6 +3,7 @@
  * - lost-write: an acknowledged value was never read although a later one was, and either the final
  *   read is complete or a reader skipped it.
  * - unseen: the same at the tail. The final read is complete, and no later value was read either.
+ * - torn-transaction: such a value belongs to a transaction of which another part was read.
  * - vanished: a value that was read earlier is missing from a complete final read.
  *
  * Records that may have been deleted or compacted are not judged. Retention can remove a prefix at
@@ -43,7 +44,7 @@ export function checkLosses(check: KeyCheck): string | undefined {
   }
   const last = seen.lastIndexOf(1);
   const reached = last === -1 ? removed : (order.offsets[last] as number) + 1;
-  if (reached >= end || removed >= end || check.isCompacted) return undefined;
+  if (reached >= end || removed >= end || check.hasGaps) return undefined;
   return `the final read of ${key.name} stopped at offset ${reached}, before its end ${end}`;
 }
 
@@ -95,7 +96,7 @@ function readDuring({ key, order }: KeyCheck, { invokedAt, completedAt }: FinalR
 }
 
 /** Offsets below are not judged. */
-function removedBy({ key, removals }: KeyCheck, final: FinalRead): number {
+export function removedBy({ key, removals }: KeyCheck, final: FinalRead): number {
   if (removals.topicDeleted) return Number.POSITIVE_INFINITY;
   if (!removals.byRetention) return removals.reachAt(final.completedAt);
   // Readers of before may still bring what was removed by then.
@@ -123,6 +124,15 @@ function lost(check: KeyCheck, value: number, lastRead: number): void {
   const { key, order, findings } = check;
   const { sent } = key;
   const offset = sent.offset[value] as number;
+  const transaction = sent.transaction.get(value);
+  if (transaction !== undefined && transaction.observedAt !== -1) {
+    findings.add("torn-transaction", () => ({
+      key: key.name,
+      text: `a part of transaction ${transaction.name} was read, but never ${nameOf(check, value)} at offset ${offset}`,
+      lines: [sent.completedAt[value] as number, transaction.committingAt, transaction.observedAt],
+    }));
+    return;
+  }
   const overtaken = lastRead !== -1 && (order.offsets[lastRead] as number) >= offset;
   findings.add(overtaken ? "lost-write" : "unseen", () => ({
     key: key.name,

@@ -2,7 +2,9 @@
  * Counts of the hot paths, kept as plain numbers and handed to the meter when it is read: a label
  * look-up for each batch would cost more than the count is worth.
  */
+
 import type { CounterName } from "../../model/metrics.ts";
+import type { TrafficTotals } from "../../ports/gateway-messages.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
 
@@ -54,6 +56,8 @@ export class Traffic {
   #topics = new Map<string, TopicTraffic>([[ALL_TOPICS, zero()]]);
   /** Topics that the meter has series of. */
   readonly #shown = new Set<string>();
+  /** The totals up to the last scrape. */
+  #scraped: TrafficTotals = { recordsIn: 0, bytesIn: 0, bytesOut: 0 };
 
   constructor(ports: Ports, options: TrafficOptions) {
     this.#ports = ports;
@@ -73,6 +77,17 @@ export class Traffic {
     return this.of(ALL_TOPICS);
   }
 
+  /** The totals of all topics since the broker started. */
+  totals(): TrafficTotals {
+    let { recordsIn, bytesIn, bytesOut } = this.#scraped;
+    for (const traffic of this.#topics.values()) {
+      recordsIn += traffic.messagesIn;
+      bytesIn += traffic.bytesIn;
+      bytesOut += traffic.bytesOut;
+    }
+    return { recordsIn, bytesIn, bytesOut };
+  }
+
   failed(request: string, error: string): void {
     const labels = { request, error };
     this.#ports.meter.count("kafka_network_requestmetrics_errors_total", labels, 1);
@@ -80,6 +95,7 @@ export class Traffic {
 
   async #flush(): Promise<void> {
     const slices = new TimeSlices(this.#ports);
+    this.#scraped = this.totals();
     // Counts that arrive while this yields go to the next scrape.
     const topics = this.#topics;
     this.#topics = new Map([[ALL_TOPICS, zero()]]);

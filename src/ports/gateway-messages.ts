@@ -1,0 +1,35 @@
+/**
+ * The messages of the gateway channel. One stream carries one call of the public gRPC API, which a
+ * broker makes on behalf of its own client.
+ */
+import type { ItemError } from "../metadata/commands.ts";
+
+export interface GatewayOpen {
+  readonly type: "open";
+  /** A method of the public API, `Ping` or `Traffic`. */
+  readonly method: string;
+  readonly principal: string;
+  readonly clientAddress: string;
+  readonly clientId: string;
+  /** 0 for a streaming method. */
+  readonly timeoutMs: number;
+}
+
+export type GatewayUp =
+  | GatewayOpen
+  /** With `confirm`, the receiver answers `taken` once it has read the message. */
+  | { readonly type: "message"; readonly bytes: Uint8Array; readonly confirm: boolean }
+  | { readonly type: "half-close" };
+
+/** The opener closes the stream after `end`. */
+export type GatewayDown =
+  | { readonly type: "message"; readonly bytes: Uint8Array }
+  | { readonly type: "taken" }
+  | { readonly type: "end"; readonly error: ItemError | null };
+
+/** The JSON response of `Traffic`: a broker's totals since it started. */
+export interface TrafficTotals {
+  readonly recordsIn: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+}

@@ -69,6 +69,11 @@ const SERVER_OPTIONS = {
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
+interface Connection {
+  readonly client: Client;
+  streamsCount: number;
+}
+
 type Call =
   | ClientDuplexStream<OutgoingMessage, unknown>
   | ServerDuplexStream<unknown, OutgoingMessage>;
@@ -79,7 +84,7 @@ const serialize = (message: OutgoingMessage): Buffer => message as Buffer;
 export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
-  readonly #clients = new Map<string, Client>();
+  readonly #connections = new Map<string, Connection>();
 
   constructor(logger: Logger, meter: Pick<Meter, "count">) {
     this.#logger = logger;
@@ -91,11 +96,15 @@ export class GrpcPeerNetwork implements PeerNetwork {
     channel: Channel,
   ): PeerStream<PeerChannels[Channel]["up"], PeerChannels[Channel]["down"]> {
     const { path, up, down } = this.#codecOf(channel);
-    const call = this.#client(to).makeBidiStreamRequest<OutgoingMessage, unknown>(
+    const connection =
+      channel === "gateway" ? this.#gatewayConnection(to) : this.#connection(to, 0);
+    const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
       path,
       serialize,
       down.decode,
     );
+    connection.streamsCount++;
+    call.once("status", () => connection.streamsCount--);
     const stream = new GrpcPeerStream(call, up.encode);
     call.on("error", ({ code, details }: ServiceError) =>
       stream.ended(`${status[code] ?? code}: ${details}`),
@@ -112,7 +121,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const streams = new Set<GrpcPeerStream<unknown>>();
     for (const channel of Object.keys(PEER_CODECS) as PeerChannel[]) {
       const { path, up, down } = this.#codecOf(channel);
-      const handle = handlers[channel] as (stream: PeerStream<unknown, unknown>) => void;
+      const handle = handlers[channel] as
+        | ((stream: PeerStream<unknown, unknown>) => void)
+        | undefined;
+      if (handle === undefined) continue;
       const accept = (call: ServerDuplexStream<unknown, OutgoingMessage>): void => {
         const stream = new GrpcPeerStream(call, down.encode as MessageCodec<unknown>["encode"]);
         streams.add(stream);
@@ -140,7 +152,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
 
   /** Ends all connections to peers; `open` fails from then on. */
   close(): void {
-    for (const client of this.#clients.values()) client.close();
+    for (const { client } of this.#connections.values()) client.close();
   }
 
   /** Quorum traffic is counted here, per message. Replication counts its own batches. */
@@ -177,14 +189,24 @@ export class GrpcPeerNetwork implements PeerNetwork {
     };
   }
 
-  #client(to: PeerAddress): Client {
-    const address = formatAddress(to);
-    let client = this.#clients.get(address);
-    if (client === undefined) {
-      client = new Client(address, credentials.createInsecure(), CLIENT_OPTIONS);
-      this.#clients.set(address, client);
+  /** A stream beyond a connection's limit would wait, so a full connection gets a successor. */
+  #gatewayConnection(to: PeerAddress): Connection {
+    for (let index = 1; ; index++) {
+      const connection = this.#connection(to, index);
+      if (connection.streamsCount < LIMITS.streamsPerConnectionCount) return connection;
     }
-    return client;
+  }
+
+  #connection(to: PeerAddress, index: number): Connection {
+    const address = formatAddress(to);
+    const key = `${address}/${index}`;
+    let connection = this.#connections.get(key);
+    if (connection === undefined) {
+      const client = new Client(address, credentials.createInsecure(), CLIENT_OPTIONS);
+      connection = { client, streamsCount: 0 };
+      this.#connections.set(key, connection);
+    }
+    return connection;
   }
 }
 

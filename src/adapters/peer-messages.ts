@@ -2,6 +2,7 @@
  * Encodes and decodes messages between brokers. Decoding a malformed message throws, which ends the
  * stream that carried it.
  */
+
 import type { Buffer } from "node:buffer";
 import { text, utf8 } from "../base/bytes.ts";
 import { ottla } from "../gen/internal.js";
@@ -10,6 +11,7 @@ import type { ControllerRequestName, ItemError } from "../metadata/commands.ts";
 import type { ControllerDown, ControllerUp } from "../metadata/session-messages.ts";
 import { isErrorCode, OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
+import type { GatewayDown, GatewayUp } from "../ports/gateway-messages.ts";
 import type { PeerChannel, PeerChannels } from "../ports/peer-network.ts";
 import type { ReplicationUp } from "../replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
@@ -55,6 +57,11 @@ export const PEER_CODECS: PeerCodecs = {
     path: "/ottla.internal.v1.Peer/Controller",
     up: { encode: encodeControllerUp, decode: decodeControllerUp },
     down: { encode: encodeControllerDown, decode: decodeControllerDown },
+  },
+  gateway: {
+    path: "/ottla.internal.v1.Peer/Gateway",
+    up: { encode: encodeGatewayUp, decode: decodeGatewayUp },
+    down: { encode: encodeGatewayDown, decode: decodeGatewayDown },
   },
   offsets: {
     path: "/ottla.internal.v1.Peer/Offsets",
@@ -277,6 +284,44 @@ function decodeTransactionAnswers(bytes: Buffer): TransactionAnswers {
       error: itemError(each) ?? undefined,
     })),
   };
+}
+
+function encodeGatewayUp(up: GatewayUp): Buffer {
+  if (up.type === "open") return encodeMessage(v1.GatewayUp, new v1.GatewayUp({ open: up }));
+  const body =
+    up.type === "message" ? { message: up.bytes, confirm: up.confirm } : { halfClose: true };
+  return encodeMessage(v1.GatewayUp, new v1.GatewayUp(body));
+}
+
+function decodeGatewayUp(bytes: Buffer): GatewayUp {
+  const { open, message, halfClose, confirm } = decodeMessage(v1.GatewayUp, bytes);
+  if (open) {
+    return {
+      type: "open",
+      method: open.method ?? "",
+      principal: open.principal ?? "",
+      clientAddress: open.clientAddress ?? "",
+      clientId: open.clientId ?? "",
+      timeoutMs: open.timeoutMs ?? 0,
+    };
+  }
+  if (halfClose) return { type: "half-close" };
+  return { type: "message", bytes: message ?? new Uint8Array(0), confirm: confirm ?? false };
+}
+
+function encodeGatewayDown(down: GatewayDown): Buffer {
+  if (down.type === "end") {
+    return encodeMessage(v1.GatewayDown, new v1.GatewayDown({ end: true, error: down.error }));
+  }
+  const body = down.type === "message" ? { message: down.bytes } : { taken: true };
+  return encodeMessage(v1.GatewayDown, new v1.GatewayDown(body));
+}
+
+function decodeGatewayDown(bytes: Buffer): GatewayDown {
+  const down = decodeMessage(v1.GatewayDown, bytes);
+  if (down.end) return { type: "end", error: itemError(down) };
+  if (down.taken) return { type: "taken" };
+  return { type: "message", bytes: down.message ?? new Uint8Array(0) };
 }
 
 function itemError({

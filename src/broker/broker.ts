@@ -18,6 +18,7 @@ import type { BrokerRegistration, MetadataImage } from "../metadata/image.ts";
 import { OttlaError } from "../model/errors.ts";
 import { type BrokerId, NONE } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
+import type { TrafficTotals } from "../ports/gateway-messages.ts";
 import type { PeerAddress } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
@@ -281,6 +282,10 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }> {
     return this.#producerIds.init();
+  }
+
+  trafficTotals(): TrafficTotals {
+    return this.#traffic.totals();
   }
 
   /** This broker's local view of the metadata quorum. */

@@ -138,6 +138,10 @@ export const COUNTERS = {
     help: "Leader changes in the metadata quorum seen by this broker.",
     labels: [],
   },
+  ottla_http_requests_total: {
+    help: "Requests to the HTTP APIs, by route and response status. Metrics and health checks are not counted.",
+    labels: ["route", "status"],
+  },
   ottla_connections_refused_total: {
     help: "Client connections closed by the broker, by reason.",
     labels: ["listener", "reason"],
@@ -447,6 +451,7 @@ export const GAUGES = {
     help: "Recent request latency in milliseconds: a quantile of ottla_request_duration_seconds.",
     labels: ["request", "quantile"],
   },
+  ottla_http_event_streams: { help: "Open HTTP event streams, such as live tails.", labels: [] },
   kafka_network_socketserver_networkprocessoravgidle_percent: {
     help: "Recent fraction of time that the event loop was idle, from 0 to 1.",
     labels: [],
@@ -487,6 +492,11 @@ export const GAUGES = {
 } as const satisfies Record<string, MetricRow>;
 
 export const HISTOGRAMS = {
+  ottla_http_request_duration_seconds: {
+    help: "Time from the arrival of an HTTP API request to the end of its response. Event streams are not measured.",
+    labels: ["route"],
+    buckets: LATENCY_SECONDS,
+  },
   ottla_request_duration_seconds: {
     help: "Time from the arrival of a request to its response. Produce is measured per partition.",
     labels: ["request"],

@@ -3,12 +3,14 @@
  * ends once, and both sides are notified if the network allows it. Neither side may change a
  * message after sending or receiving it.
  */
+
 import type { ControllerChannel } from "../metadata/session-messages.ts";
 import type { RaftStreamMessage } from "../raft/messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
 import type { TransactionAnswers } from "../replica/transaction-messages.ts";
 import type { TransactionsUp } from "../replica/transaction-stream.ts";
+import type { GatewayDown, GatewayUp } from "./gateway-messages.ts";
 
 /** The message types of each channel. `up` is sent by the side that opened the stream. */
 export interface PeerChannels {
@@ -22,6 +24,8 @@ export interface PeerChannels {
   readonly offsets: { readonly up: OffsetsQuestion; readonly down: OffsetsAnswer };
   /** Opened by a leader to verify a transaction's first write, or by a coordinator to send markers. */
   readonly transactions: { readonly up: TransactionsUp; readonly down: TransactionAnswers };
+  /** One call on behalf of a client. It has its own connections, so that it cannot delay Raft. */
+  readonly gateway: { readonly up: GatewayUp; readonly down: GatewayDown };
 }
 export type PeerChannel = keyof PeerChannels;
 
@@ -57,10 +61,15 @@ export interface PeerNetwork {
   listen(address: PeerAddress, handlers: PeerHandlers): Promise<PeerListener>;
 }
 
+type PeerHandler<Channel extends PeerChannel> = (
+  stream: PeerStream<PeerChannels[Channel]["down"], PeerChannels[Channel]["up"]>,
+) => void;
+
 export type PeerHandlers = {
-  readonly [Channel in PeerChannel]: (
-    stream: PeerStream<PeerChannels[Channel]["down"], PeerChannels[Channel]["up"]>,
-  ) => void;
+  readonly [Channel in Exclude<PeerChannel, "gateway">]: PeerHandler<Channel>;
+} & {
+  /** Added by the process, because the client API that it serves lies above the broker. */
+  readonly gateway?: PeerHandler<"gateway">;
 };
 
 export interface PeerListener {

@@ -71,6 +71,7 @@ const SECTIONS: readonly Section[] = [
       "One event loop handles all requests, so there are no queue times between threads. Its idle ratio is exported under both of Kafka's idle metrics.",
     holds: begins(
       "kafka_network_",
+      "ottla_http_",
       "ottla_request_",
       "ottla_connections_",
       "kafka_server_socket",

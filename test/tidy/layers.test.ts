@@ -15,7 +15,7 @@ const COMMON = "base model config";
 const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group`;
 const DATA = `${PURE} ports scheduling storage`;
 const BROKER = `${DATA} quorum replication controller coordinator broker`;
-const PROCESS = `${BROKER} adapters api/kafka api/grpc api/http`;
+const PROCESS = `${BROKER} adapters api/kafka gateway api/grpc api/http`;
 const API = `${COMMON} record metadata group ports broker`;
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
@@ -47,14 +47,20 @@ const LAYERS = {
     `${GRPC} ${CODECS} level pino prom-client re2js`,
   ),
   "api/kafka": layer("host", `${API} kafka-wire`),
-  "api/grpc": layer("edge", `${API} grpc gen`, `${GRPC} @grpc/reflection grpc-health-check`),
-  "api/http": layer("edge", `${COMMON} ports broker`, "node: prom-client"),
   client: layer("edge", `${COMMON} record kafka-wire group ports adapters gen`, "@grpc/grpc-js"),
+  inspect: layer("edge", `${COMMON} client`),
+  gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
+  "api/grpc": layer(
+    "edge",
+    `${API} grpc gen client gateway`,
+    `${GRPC} @grpc/reflection grpc-health-check`,
+  ),
+  "api/http": layer("edge", `${API} adapters client inspect gateway`, "node: zod"),
   main: layer("edge", PROCESS, "node:"),
   testing: layer("edge", `${PROCESS} client main`, "node:"),
   cli: layer(
     "edge",
-    `${PROCESS} client main`,
+    `${PROCESS} client inspect main`,
     "node: commander cli-progress csv-parse string-width",
   ),
 };

@@ -13,6 +13,7 @@ const STREAMS_MOST: Readonly<Record<PeerChannel, number>> = {
   replication: 2,
   controller: 2,
   offsets: 2,
+  gateway: 0,
   transactions: 2,
 };
 /** Of the broker itself, of each peer, of each partition that it has a replica of. */

@@ -111,6 +111,10 @@ export class DataDirectory implements LogDirectory {
     return this.#meta.clusterId ?? undefined;
   }
 
+  get formatVersion(): number {
+    return this.#meta.version;
+  }
+
   get states(): ReplicaStates {
     return this.#states;
   }

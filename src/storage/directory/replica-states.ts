@@ -10,6 +10,7 @@
  *   s/<topicId>-<partition>/cleaned          offset that the log cleaner has reached
  *   p/<topicId>-<partition>                  producer states at that offset
  *   c/<topicId>-<partition>/<offset>         checkpoint
+ *   a/<topicId>-<partition>/<offset>         aborted transaction, by the offset of its marker
  *   clean-shutdown                           broker epoch of a clean shutdown
  */
 import { text, utf8 } from "../../base/bytes.ts";
@@ -24,6 +25,7 @@ import type {
   WriteOperation,
 } from "../../ports/key-value-store.ts";
 import type { ProducerState } from "../../replica/producer-states.ts";
+import type { AbortedTransaction } from "../../replica/transaction-index.ts";
 import type { Checkpoint, SegmentSummary } from "../log/checkpoint.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import { segmentName } from "../segments/keys.ts";
@@ -76,6 +78,13 @@ export interface CleanedState {
   readonly producers: readonly ProducerState[];
 }
 
+/** See `stored-aborts.ts`. */
+export interface StoredAbort {
+  readonly transaction: AbortedTransaction;
+  /** The marker of the aborted transaction before this one, or -1. */
+  readonly previousOffset: Offset;
+}
+
 export interface ReplicaState {
   readonly head: ReplicaHead | undefined;
   readonly highWatermark: Offset;
@@ -99,6 +108,8 @@ export type StateChange =
   | { readonly type: "drop-swap"; readonly replica: string }
   | { readonly type: "cleaned"; readonly replica: string; readonly cleaned: CleanedState }
   | { readonly type: "drop-cleaned"; readonly replica: string }
+  | { readonly type: "abort"; readonly replica: string; readonly abort: StoredAbort }
+  | { readonly type: "drop-abort"; readonly replica: string; readonly offset: Offset }
   | { readonly type: "checkpoint"; readonly replica: string; readonly checkpoint: Checkpoint }
   | { readonly type: "drop-checkpoint"; readonly replica: string; readonly offset: Offset };
 
@@ -145,7 +156,7 @@ export class ReplicaStates {
     this.#store = store;
   }
 
-  /** Opens and reads everything but the checkpoints. Rejects as `KeyValueStores.open`. */
+  /** Opens and reads everything but the checkpoints and aborts. Rejects as `KeyValueStores.open`. */
   static async open(options: ReplicaStatesOptions): Promise<ReplicaStates> {
     const store = await options.pending.watch(
       options.stores.open(options.path, {
@@ -200,7 +211,7 @@ export class ReplicaStates {
   async forget(replica: string, remove: () => Promise<void>): Promise<void> {
     // A high watermark write may be in flight. The other keys are read from disk, even if damaged.
     const keys = new Set([`s/${replica}/hw`, `p/${replica}`]);
-    for (const prefix of [`s/${replica}/`, `c/${replica}/`]) {
+    for (const prefix of [`s/${replica}/`, `c/${replica}/`, `a/${replica}/`]) {
       await this.#visit(prefix, (key) => keys.add(key));
     }
     this.#unsavedHighWatermarks.delete(replica);
@@ -245,6 +256,17 @@ export class ReplicaStates {
     const value = await this.#watched(this.#store.get(key));
     if (value === undefined) return undefined;
     return decodeChecked(value, this.#options.crc32c) as Checkpoint | undefined;
+  }
+
+  /** The stored aborts by marker offset. A damaged one is undefined. */
+  async aborts(replica: string): Promise<Map<Offset, StoredAbort | undefined>> {
+    const prefix = `a/${replica}/`;
+    const aborts = new Map<Offset, StoredAbort | undefined>();
+    await this.#visit(prefix, (key, value) => {
+      const abort = decodeChecked(value, this.#options.crc32c) as StoredAbort | undefined;
+      aborts.set(Number(key.slice(prefix.length)), abort);
+    });
+    return aborts;
   }
 
   /** Undefined if the log was never cleaned, or if the stored value is damaged. */
@@ -358,6 +380,12 @@ export class ReplicaStates {
       }
       case "drop-cleaned":
         return [remove(`${state}cleaned`), remove(`p/${replica}`)];
+      case "abort": {
+        const { abort } = change;
+        return [this.#put(`a/${replica}/${segmentName(abort.transaction.markerOffset)}`, abort)];
+      }
+      case "drop-abort":
+        return [remove(`a/${replica}/${segmentName(change.offset)}`)];
       case "checkpoint": {
         const { checkpoint } = change;
         return [this.#put(`c/${replica}/${segmentName(checkpoint.offset)}`, checkpoint)];
@@ -398,6 +426,8 @@ export class ReplicaStates {
       case "drop-cleaned":
         state.cleanedOffset = undefined;
         break;
+      case "abort":
+      case "drop-abort":
       case "checkpoint":
       case "drop-checkpoint":
         break;

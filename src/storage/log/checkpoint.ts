@@ -7,6 +7,7 @@
 import type { Offset } from "../../model/ids.ts";
 import type { EpochStart } from "../../replica/leader-epochs.ts";
 import type { ProducerCoverage, ProducerState } from "../../replica/producer-states.ts";
+import type { RecentMarker } from "../../replica/transaction-index.ts";
 
 export interface Checkpoint {
   /** The checkpoint covers all batches below this offset. */
@@ -17,6 +18,12 @@ export interface Checkpoint {
   readonly producers: readonly ProducerState[];
   /** Absent in checkpoints of older versions. */
   readonly producerCoverage?: ProducerCoverage;
+  /** Absent if the log has no aborted transaction and no recent marker. */
+  readonly transactions?: {
+    /** The marker of the last aborted transaction, or -1. See `stored-aborts.ts`. */
+    readonly lastAbortOffset: Offset;
+    readonly recentMarkers: readonly RecentMarker[];
+  };
 }
 
 /** What is known of a segment without opening it. */

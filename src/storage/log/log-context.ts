@@ -22,6 +22,10 @@ export interface LogDirectory {
   readonly full: boolean;
   /** How many bytes the log cleaner may write, as of the last measurement. */
   readonly draftBytes: number;
+  /** The version in `meta.json`. */
+  readonly formatVersion: number;
+  /** Durably raises the version in `meta.json`, so that older releases refuse the directory. */
+  raiseFormat(version: number): Promise<void>;
   /** Counts written bytes. Free space is measured again after enough of them. */
   noteWritten(bytes: number): void;
 }

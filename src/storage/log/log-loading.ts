@@ -10,11 +10,18 @@
  */
 import { isErrorCode, OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../model/ids.ts";
+import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { Batch } from "../../record/batch.ts";
 import { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import { ProducerStates } from "../../replica/producer-states.ts";
+import { type AbortedTransaction, TransactionIndex } from "../../replica/transaction-index.ts";
 import { DELETED_SUFFIX } from "../directory/replica-names.ts";
-import type { ReplicaHead, ReplicaState, StateChange } from "../directory/replica-states.ts";
+import type {
+  ReplicaHead,
+  ReplicaState,
+  StateChange,
+  StoredAbort,
+} from "../directory/replica-states.ts";
 import { batchKey, isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
 import {
   barrier,
@@ -27,6 +34,7 @@ import {
 import { recoverSwap } from "../segments/swap.ts";
 import { type Checkpoint, emptySegmentSummary, type SegmentSummary } from "./checkpoint.ts";
 import type { LogContext } from "./log-context.ts";
+import { abortedFloor, checkpointOf, linkedAborts, storingAborts } from "./stored-aborts.ts";
 
 /**
  * - `trust`: do not read a log that was closed cleanly.
@@ -43,6 +51,7 @@ export interface LoadedLog {
   readonly segments: readonly Segment[];
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
+  readonly transactions: TransactionIndex;
   readonly checkpointOffsets: readonly Offset[];
 }
 
@@ -88,21 +97,35 @@ function emptyCheckpoint(offset: Offset): Checkpoint {
   };
 }
 
+/** A checkpoint with the aborted transactions below it. */
+interface FoldStart extends Checkpoint {
+  readonly aborted?: readonly AbortedTransaction[];
+  /** The stored high watermark. */
+  readonly highWatermark?: Offset;
+}
+
 /** The state that is rebuilt by replaying batches in order from a checkpoint. */
 class Fold {
   readonly epochs: LeaderEpochs;
   readonly producers = new ProducerStates();
+  readonly transactions = new TransactionIndex();
+  /** The offset at which the replay began. */
+  readonly start: Offset;
   /** Summaries of segments that were read to their end. */
   readonly sealed: SegmentSummary[] = [];
   readonly #path: string;
   readonly #nowMs: number;
+  readonly #highWatermark: Offset;
   segment: Segment;
 
-  constructor(path: string, from: Checkpoint, nowMs: number) {
+  constructor(path: string, from: FoldStart, nowMs: number) {
     this.#path = path;
     this.#nowMs = nowMs;
     this.epochs = new LeaderEpochs(from.epochs);
     this.producers.restore(from.producers, from.producerCoverage);
+    this.transactions.restore(from.aborted ?? [], from.transactions?.recentMarkers ?? []);
+    this.start = from.offset;
+    this.#highWatermark = from.highWatermark ?? 0;
     this.segment = new Segment(path, from.segment, true);
   }
 
@@ -131,7 +154,11 @@ class Fold {
       );
     }
     this.epochs.assign(header.leaderEpoch, header.baseOffset);
-    this.producers.update(header);
+    const ended = this.producers.apply(batch);
+    if (ended !== undefined) {
+      this.transactions.add(ended);
+      this.transactions.replicatedUpTo(this.#highWatermark);
+    }
     this.segment.add(batch, this.#nowMs);
   }
 }
@@ -150,6 +177,7 @@ class LogLoader {
   #markEpoch: LeaderEpoch;
   /** The log was emptied, so all earlier checkpoints are void. */
   #emptied = false;
+  #storedAborts: ReadonlyMap<Offset, StoredAbort | undefined> | undefined;
 
   constructor(context: LogContext) {
     const { directory, key, replica } = context;
@@ -259,8 +287,38 @@ class LogLoader {
     if (checkpoint === undefined || !this.#covers(checkpoint)) return undefined;
     const last = this.#bases.at(-1);
     if (last !== undefined && last > checkpoint.segment.baseOffset) return undefined;
-    const fold = new Fold(this.#context.path, checkpoint, -1);
-    return this.#loaded(fold, this.#head);
+    const start = await this.#withAborts(checkpoint);
+    if (start === undefined) return undefined;
+    return this.#loaded(new Fold(this.#context.path, start, -1), this.#head);
+  }
+
+  /** Returns undefined if an aborted transaction below the checkpoint is missing or damaged. */
+  async #withAborts(checkpoint: Checkpoint): Promise<FoldStart | undefined> {
+    const lastOffset = checkpoint.transactions?.lastAbortOffset ?? -1;
+    const floor = abortedFloor(this.#head.logStartOffset, this.#state);
+    if (lastOffset < floor) return checkpoint;
+    const aborted = linkedAborts(await this.#aborts(), lastOffset, floor);
+    return aborted === undefined ? undefined : { ...checkpoint, aborted };
+  }
+
+  async #aborts(): Promise<ReadonlyMap<Offset, StoredAbort | undefined>> {
+    const { directory, key } = this.#context;
+    const mayHaveAborts =
+      directory.formatVersion >= TRANSACTIONS_METADATA_VERSION && this.#state.head !== undefined;
+    this.#storedAborts ??= mayHaveAborts ? await directory.states.aborts(key) : new Map();
+    return this.#storedAborts;
+  }
+
+  /** Returns the changes that make the stored aborts equal to those of the verified log. */
+  async #settlingAborts({ transactions, start, end }: Fold): Promise<StateChange[]> {
+    const { key: replica } = this.#context;
+    transactions.dropBelow(abortedFloor(this.#head.logStartOffset, this.#state));
+    const kept = new Set(transactions.aborted.entries.map(({ markerOffset }) => markerOffset));
+    const dropped = [...(await this.#aborts()).keys()].filter((offset) => !kept.has(offset));
+    return [
+      ...dropped.map((offset) => ({ type: "drop-abort", replica, offset }) as const),
+      ...storingAborts(replica, transactions, start, end),
+    ];
   }
 
   /** Whether everything before the checkpoint's segment is accounted for, and that segment is there. */
@@ -301,7 +359,7 @@ class LogLoader {
     }
   }
 
-  async #startingPoint(whole: boolean): Promise<Checkpoint> {
+  async #startingPoint(whole: boolean): Promise<FoldStart> {
     const { states } = this.#context.directory;
     const { key } = this.#context;
     if (!whole) {
@@ -310,7 +368,8 @@ class LogLoader {
         if (offset > limit || this.#emptied) continue;
         const checkpoint = await states.checkpoint(key, offset);
         if (checkpoint === undefined || !this.#covers(checkpoint)) continue;
-        if (await this.#reaches(checkpoint)) return checkpoint;
+        const start = await this.#withAborts(checkpoint);
+        if (start !== undefined && (await this.#reaches(checkpoint))) return start;
       }
     }
     const { logStartOffset } = this.#head;
@@ -321,7 +380,9 @@ class LogLoader {
 
   async #verify(whole: boolean): Promise<LoadResult> {
     const nowMs = this.#context.ports.clock.wallMs();
-    let fold = new Fold(this.#context.path, await this.#startingPoint(whole), nowMs);
+    const start = await this.#startingPoint(whole);
+    const { highWatermark } = this.#state;
+    let fold = new Fold(this.#context.path, { ...start, highWatermark }, nowMs);
     const defect = await this.#scan(fold);
     const { logStartOffset } = this.#head;
     const lost = this.#isLost(Math.max(fold.end, logStartOffset));
@@ -451,7 +512,10 @@ class LogLoader {
       cut: null,
     };
     raiseEpochStart(fold.epochs, head.logStartOffset, end);
-    const changes: StateChange[] = [{ type: "head", replica: key, head }];
+    const changes: StateChange[] = [
+      { type: "head", replica: key, head },
+      ...(await this.#settlingAborts(fold)),
+    ];
     for (const offset of await states.checkpointOffsets(key)) {
       if (offset > end || this.#emptied)
         changes.push({ type: "drop-checkpoint", replica: key, offset });
@@ -462,6 +526,7 @@ class LogLoader {
       epochs: fold.epochs.starts,
       producers: fold.producers.entries(),
       producerCoverage: fold.producers.coverage(),
+      ...checkpointOf(fold.transactions),
     };
     changes.push({ type: "checkpoint", replica: key, checkpoint });
     if (states.get(key).highWatermark > end) {
@@ -511,6 +576,7 @@ class LogLoader {
       segments,
       epochs: fold.epochs,
       producers: fold.producers,
+      transactions: fold.transactions,
       checkpointOffsets: await directory.states.checkpointOffsets(key),
     };
   }

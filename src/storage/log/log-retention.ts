@@ -70,6 +70,8 @@ export class LogRetention {
       state.head = head;
     });
     raiseEpochStart(state.epochs, offset, state.logEndOffset);
+    const aborts = state.droppingAborts();
+    if (aborts.length > 0) health.inBackground(context.directory.states.commit(aborts));
     for (const { path } of dropped) health.inBackground(removeDirectory(context, path));
   }
 }

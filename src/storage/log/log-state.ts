@@ -7,8 +7,8 @@ import type { Offset } from "../../model/ids.ts";
 import type { Batch } from "../../record/batch.ts";
 import type { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import type { ProducerStates } from "../../replica/producer-states.ts";
-import { TransactionIndex } from "../../replica/transaction-index.ts";
-import type { ReplicaHead } from "../directory/replica-states.ts";
+import type { TransactionIndex } from "../../replica/transaction-index.ts";
+import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
 import { Segment } from "../segments/segment.ts";
 import { outOfRange } from "../storage-error.ts";
 import { type Checkpoint, emptySegmentSummary } from "./checkpoint.ts";
@@ -16,12 +16,13 @@ import { CheckpointSchedule } from "./checkpoint-schedule.ts";
 import type { LogContext } from "./log-context.ts";
 import type { LoadedLog } from "./log-loading.ts";
 import { SegmentLayout } from "./segment-layout.ts";
+import { abortedFloor, checkpointOf, storingAborts } from "./stored-aborts.ts";
 import { type TailBudget, TailCache } from "./tail-cache.ts";
 
 export class LogState {
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
-  readonly transactions = new TransactionIndex();
+  readonly transactions: TransactionIndex;
   readonly layout: SegmentLayout;
   readonly cache: TailCache;
   config: TopicConfig;
@@ -32,11 +33,15 @@ export class LogState {
   #checkpoints: CheckpointSchedule;
   #logEndOffset: Offset;
   #savedHighWatermark: Offset;
+  /** The aborts with markers below this offset are stored. */
+  #abortsStoredUpTo: Offset;
 
   constructor(context: LogContext, loaded: LoadedLog, config: TopicConfig, budget: TailBudget) {
     this.#context = context;
     this.epochs = loaded.epochs;
     this.producers = loaded.producers;
+    this.transactions = loaded.transactions;
+    this.#abortsStoredUpTo = loaded.logEndOffset;
     const { inheritedProducersBelow } = loaded.head;
     if (inheritedProducersBelow !== undefined) this.producers.inherit(inheritedProducersBelow);
     this.layout = new SegmentLayout(context, loaded.segments);
@@ -111,15 +116,37 @@ export class LogState {
       epochs: [...this.epochs.starts],
       producers: this.producers.entries(),
       producerCoverage: this.producers.coverage(),
+      ...checkpointOf(this.transactions),
     };
+  }
+
+  /** Returns the changes that store a checkpoint and the aborts below it. */
+  storing(checkpoint: Checkpoint): StateChange[] {
+    const dropped = this.droppingAborts();
+    const from = this.#abortsStoredUpTo;
+    this.#abortsStoredUpTo = checkpoint.offset;
+    const aborts = storingAborts(this.#context.key, this.transactions, from, checkpoint.offset);
+    return [...dropped, ...aborts, ...this.#checkpoints.storing(checkpoint)];
+  }
+
+  /** Forgets the aborts that have no records left, and returns the changes that delete them. */
+  droppingAborts(): StateChange[] {
+    const { directory, key: replica } = this.#context;
+    return this.transactions
+      .dropBelow(abortedFloor(this.logStartOffset, directory.states.get(replica)))
+      .map(({ markerOffset }) => ({ type: "drop-abort", replica, offset: markerOffset }));
   }
 
   saveHighWatermark(highWatermark: Offset): void {
     this.#savedHighWatermark = highWatermark;
     this.#context.directory.states.saveHighWatermark(this.#context.key, highWatermark);
+    if (this.transactions.recentMarkers.length === 0) return;
+    // After a restart, the high watermark falls back to the one on disk.
+    const stored = this.#context.directory.states.get(this.#context.key).highWatermark;
+    this.transactions.replicatedUpTo(Math.min(stored, highWatermark));
   }
 
-  /** Adopts the log as it was reloaded after a truncation. `epochs` and `producers` change in place. */
+  /** Adopts the log as it was reloaded after a truncation. The derived state changes in place. */
   reload(loaded: LoadedLog): void {
     this.head = loaded.head;
     this.layout.replaceAll(loaded.segments);
@@ -129,6 +156,9 @@ export class LogState {
       this.epochs.assign(epoch, startOffset);
     }
     this.producers.restore(loaded.producers.entries(), loaded.producers.coverage());
+    const { aborted, recentMarkers } = loaded.transactions;
+    this.transactions.restore(aborted.entries, recentMarkers);
+    this.#abortsStoredUpTo = loaded.logEndOffset;
     this.cache.truncateTo(loaded.logEndOffset);
     this.cache.writtenUpTo(loaded.logEndOffset);
     this.#logEndOffset = loaded.logEndOffset;

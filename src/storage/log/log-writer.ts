@@ -10,7 +10,8 @@
 import { AssertionError, assert } from "../../base/assert.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { Offset } from "../../model/ids.ts";
-import { type Batch, lastOffset } from "../../record/batch.ts";
+import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import { type Batch, isTransactional, lastOffset } from "../../record/batch.ts";
 import { rollAfterMs } from "../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../directory/replica-states.ts";
 import { barrier, type Segment } from "../segments/segment.ts";
@@ -53,6 +54,7 @@ export class LogWriter {
   /** Settles when the write loop has nothing left to do. Undefined while the writer is idle. */
   #draining: Promise<void> | undefined;
   #lastAppendMs: number;
+  #hasTransactions = false;
 
   /** `onDurable` is called after `durableEndOffset` has advanced. */
   constructor(parts: LogParts, shared: SharedResources, onDurable: () => void) {
@@ -141,7 +143,7 @@ export class LogWriter {
       // A checkpoint asserts that everything below it is fsynced.
       await this.#writeBarrier();
       const { states } = this.#context.directory;
-      this.#health.inBackground(states.commit(this.#state.checkpoints.storing(next.checkpoint)));
+      this.#health.inBackground(states.commit(this.#state.storing(next.checkpoint)));
       return;
     }
     if (next.type === "seal") {
@@ -207,6 +209,7 @@ export class LogWriter {
     if (state.checkpoints.isDue(segment)) {
       this.#queue.push({ type: "checkpoint", checkpoint: state.takeCheckpoint() });
     }
+    this.#hasTransactions ||= isTransactional(header);
     const timeIndex = state.add(batch, nowMs);
     if (state.isCompacted) this.#shared.onDirtied(bytes.length);
     this.#queue.push({ type: "batch", batch, segment, timeIndex });
@@ -246,8 +249,13 @@ export class LogWriter {
 
   async #writeRun(): Promise<void> {
     if (this.#state.head.cleanEnd !== null) await this.#becomeDirty();
-    if (!this.#health.isUsable) return;
     const { ports, pool, directory } = this.#context;
+    // An older release would write checkpoints without the open transactions. The cluster's level
+    // does not tell when to raise the format, because a follower's metadata may lag behind its log.
+    if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_METADATA_VERSION) {
+      await directory.raiseFormat(TRANSACTIONS_METADATA_VERSION);
+    }
+    if (!this.#health.isUsable) return;
     const run = this.#queue.takeRun(WRITE_BYTES);
     const { segment, batch } = run.at(-1) as QueuedBatch;
     if (!segment.onDisk) {
@@ -296,7 +304,7 @@ export class LogWriter {
     const { directory, key, pool } = this.#context;
     await directory.states.commit([
       { type: "segment", replica: key, segment: segment.summary() },
-      ...this.#state.checkpoints.storing(checkpoint),
+      ...this.#state.storing(checkpoint),
     ]);
     segment.sealed = true;
     // Closing releases the write buffers at once. A reader reopens the segment with small ones.
@@ -361,7 +369,7 @@ export class LogWriter {
     if (!this.#queue.isEmpty || this.flushedEnd !== state.logEndOffset) return;
     const { directory, key } = this.#context;
     const head: ReplicaHead = { ...state.head, cleanEnd: state.logEndOffset };
-    const changes = state.checkpoints.storing(state.takeCheckpoint());
+    const changes = state.storing(state.takeCheckpoint());
     state.head = head;
     await directory.states.commit([...changes, { type: "head", replica: key, head }]);
   }

@@ -352,6 +352,22 @@ export const GAUGES = {
     help: "Time since the follower was last caught up with its leader; 0 while it is caught up.",
     labels: ["topic", "partition", "follower"],
   },
+  ottla_partition_last_stable_offset: {
+    help: "The offset below which read_committed consumers can read. Only for partitions with transactions.",
+    labels: ["topic", "partition"],
+  },
+  kafka_cluster_partition_laststableoffsetlag: {
+    help: "Offsets from the last stable offset to the high watermark. Only for partitions with transactions.",
+    labels: ["topic", "partition"],
+  },
+  ottla_partition_open_transaction_age_seconds: {
+    help: "Age of the oldest open transaction; 0 if there is none. Only for partitions with transactions.",
+    labels: ["topic", "partition"],
+  },
+  ottla_partition_open_transaction_max_age_seconds: {
+    help: "Age of the oldest open transaction in the partitions that this broker leads; 0 if there is none.",
+    labels: [],
+  },
   ottla_partition_series_dropped: {
     help: "Partition series omitted because of the series limit.",
     labels: [],

@@ -105,7 +105,7 @@ configuration gives cluster-wide series one \`instance\` label: the cluster's na
 | What | Series | Bound |
 |---|---|---|
 | each replica | 4 | \`partitionSeriesCount\` |
-| each partition, on its leader | 10, and 2 for each follower | \`partitionSeriesCount\` |
+| each partition, on its leader | 10, 2 for each follower, and 3 if it has transactions | \`partitionSeriesCount\` |
 | each topic with traffic | 10 | existing topics |
 | each group, on its coordinator | 5, 2 for each topic, 3 for each partition with an offset | \`groupSeriesCount\` |
 | each kind of request | 27 | the supported request types |

@@ -60,8 +60,8 @@ export class AbortedIndex {
   }
 
   /**
-   * Maps each aborted data batch to its transaction. `headers` must be in offset order and below
-   * the last stable offset.
+   * Maps each aborted data batch to its transaction. `headers` must be in offset order, and the
+   * result keeps that order.
    */
   match(headers: readonly BatchHeader[]): Map<BatchHeader, AbortedTransaction> {
     const matches = new Map<BatchHeader, AbortedTransaction>();

@@ -7,6 +7,7 @@ import type { CallerApi } from "../../broker/caller-api.ts";
 import type {
   FetchMemory,
   FetchStreamControl,
+  IsolationLevel,
   PartitionStreamStart,
   StreamedPartition,
 } from "../../broker/fetch/fetch-api.ts";
@@ -50,7 +51,8 @@ class FetchStream {
   /** Stops are applied first, because a start may move the same partition to another offset. */
   onMessage(request: Request): void {
     for (const handle of request.stop ?? []) this.#session.stop(handle);
-    for (const start of request.start ?? []) this.#start(start);
+    const isolationLevel = request.readCommitted ? "read_committed" : "read_uncommitted";
+    for (const start of request.start ?? []) this.#start(start, isolationLevel);
     if (request.creditBytes) this.#session.credit(request.creditBytes);
   }
 
@@ -58,7 +60,7 @@ class FetchStream {
     this.#session.close();
   }
 
-  #start(start: Start): void {
+  #start(start: Start, isolationLevel: IsolationLevel): void {
     let one: PartitionStreamStart;
     try {
       one = {
@@ -71,6 +73,7 @@ class FetchStream {
         maxBytes: start.maxBytes || this.#maxBytes,
         clientRack: rack(start.clientRack),
         topicId: start.topicId ?? undefined,
+        isolationLevel,
       };
     } catch (thrown) {
       this.#refuse(start.handle ?? 0, thrown);

@@ -41,6 +41,10 @@ export interface DescribedProducers {
     readonly producerEpoch: ProducerEpoch;
     readonly lastSequence: number;
     readonly lastTimestamp: number;
+    /** The coordinator epoch of the producer's last marker, or -1. */
+    readonly coordinatorEpoch: number;
+    /** The first offset of the producer's open transaction, or -1. */
+    readonly currentTxnStartOffset: number;
   }[];
 }
 

@@ -15,13 +15,17 @@ export function describeProducersOf(
     // As in Kafka, a follower answers too: tools compare the replicas of a partition.
     const { log } =
       partitions.readable(topic, partition, true) ?? partitions.require(topic, partition);
-    const producers = log.producers.entries().map(({ producerId, epoch, batches }) => {
+    const producers = log.producers.entries().map((state) => {
+      const { producerId, epoch, batches, lastMarker, transactionStart } = state;
       const last = batches.at(-1);
+      const latest = (lastMarker?.offset ?? NONE) > (last?.lastOffset ?? NONE) ? lastMarker : last;
       return {
         producerId,
         producerEpoch: epoch,
         lastSequence: last?.lastSequence ?? NONE,
-        lastTimestamp: last?.timestamp ?? NONE,
+        lastTimestamp: latest?.timestamp ?? NONE,
+        coordinatorEpoch: lastMarker?.coordinatorEpoch ?? NONE,
+        currentTxnStartOffset: transactionStart ?? NONE,
       };
     });
     return { error: undefined, producers };

@@ -6,6 +6,7 @@ import { NONE, type Offset } from "../../model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { type Batch, lastOffset } from "../../record/batch.ts";
+import type { AbortedIndex } from "../../replica/transaction-index.ts";
 import type { LeaderListener } from "../../replication/readable-replica.ts";
 import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
 import type { ReadLimits } from "../../storage/log-api.ts";
@@ -22,6 +23,7 @@ import {
   PartitionReader,
   UNKNOWN_OFFSETS,
 } from "./partition-reader.ts";
+import { AbortedList } from "./read-committed.ts";
 import { readRecords } from "./read-records.ts";
 
 export interface DelayedFetchOptions extends FetchOptions, FetchContext {
@@ -37,6 +39,11 @@ const WAIT_MOST_MS = 300_000;
 const EMPTY_TAIL_GRACE_MS = 5;
 const NO_BATCHES: readonly Batch[] = [];
 
+/** The limits of one read, and the aborted transactions as of its start. */
+interface PartRead extends ReadLimits {
+  readonly aborted: AbortedIndex | undefined;
+}
+
 class Part {
   readonly one: PartitionFetch;
   /** Undefined if this broker cannot serve the partition. */
@@ -48,6 +55,7 @@ class Part {
   /** The partition's limit or the end of a segment stopped a read below the high watermark. */
   hasBacklog = false;
   batches: readonly Batch[] = NO_BATCHES;
+  aborted: AbortedList | undefined;
   /** An error, a divergence or a redirect. It stops reads of this partition and ends the wait. */
   ended: PartitionFetchResult | undefined;
 
@@ -250,7 +258,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     } = reader;
     if (part.offset >= endOffset || part.isFull) return undefined;
     try {
-      const limits = { maxBytes, upTo: endOffset };
+      const limits = { maxBytes, upTo: endOffset, aborted: reader.aborted };
       const read = readRecords(log, part.offset, limits);
       if (!(read instanceof Promise)) {
         if (isFirst || this.#fits(read)) this.#take(part, read, limits);
@@ -277,9 +285,13 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.#end(part, { error: partitionError(topic, partition, thrown), leader });
   }
 
-  #take(part: Part, batches: readonly Batch[], limits: ReadLimits): void {
+  #take(part: Part, batches: readonly Batch[], limits: PartRead): void {
     const last = batches.at(-1);
     if (last === undefined) return;
+    if (limits.aborted !== undefined) {
+      part.aborted ??= new AbortedList();
+      part.aborted.add(limits.aborted, batches);
+    }
     part.batches = part.batches.length === 0 ? batches : [...part.batches, ...batches];
     part.offset = lastOffset(last.header) + 1;
     const bytesCount = recordBytesOf(batches);
@@ -300,7 +312,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   }
 
   /** Disk reads finish in any order. The first partition in the request keeps its exemption. */
-  #takeFromDisk(part: Part, batches: readonly Batch[], limits: ReadLimits): void {
+  #takeFromDisk(part: Part, batches: readonly Batch[], limits: PartRead): void {
     if (this.#settled) return;
     const before = this.#bytesCount;
     const isFirst = part === this.#first && part.bytesCount === 0;
@@ -393,6 +405,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
           // A deposed leader's high watermark is frozen, while its log start may still rise.
           logStartOffset: Math.min(reader.replica.log.logStartOffset, highWatermark),
           batches: part.batches,
+          ...(part.aborted && { abortedTransactions: part.aborted.entries }),
           leader: undefined,
           diverging: undefined,
           preferredReadReplica: NONE,

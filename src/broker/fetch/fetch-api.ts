@@ -4,6 +4,7 @@ import type { BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId } from "../
 import type { Batch } from "../../record/batch.ts";
 import type { EpochEnd } from "../../replica/leader-epochs.ts";
 import type { LeaderHint } from "../leader-hint.ts";
+import type { ListedAbort } from "./read-committed.ts";
 
 export interface PartitionStreamStart {
   readonly handle: number;
@@ -24,6 +25,8 @@ export interface PartitionStreamStart {
   readonly clientRack?: string | undefined;
   /** The id of the topic that the offset belongs to. Default: any topic with that name. */
   readonly topicId?: TopicId | undefined;
+  /** With `read_committed`, aborted batches arrive as empty ones. Default: `read_uncommitted`. */
+  readonly isolationLevel?: IsolationLevel | undefined;
 }
 
 export interface StreamedPartition {
@@ -115,6 +118,8 @@ export interface PartitionFetchResult {
   readonly logStartOffset: Offset;
   /** Whole batches. The first may begin before the requested offset. */
   readonly batches: readonly Batch[];
+  /** With `read_committed`: the aborted transactions in `batches`. Default: none. */
+  readonly abortedTransactions?: readonly ListedAbort[] | undefined;
   readonly leader: LeaderHint | undefined;
   /** Where the client's log diverges from this one, judged by its `lastFetchedEpoch`. */
   readonly diverging: EpochEnd | undefined;

@@ -3,6 +3,7 @@ import { OttlaError } from "../../model/errors.ts";
 import type { LeaderEpoch } from "../../model/ids.ts";
 import { NONE } from "../../model/ids.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import { nextRecord } from "../../replication/next-record.ts";
 import type { TimestampedOffset } from "../../storage/log-api.ts";
 import type { Partitions } from "../partitions.ts";
 import { epochRefusal, partitionError } from "../partitions.ts";
@@ -22,11 +23,11 @@ export async function listOffset(
   partitions: Partitions,
   item: ListOffsetOne,
 ): Promise<ListOffsetResult> {
-  const { topic, partition, timestamp } = item;
+  const { topic, partition } = item;
   try {
     const leader = partitions.require(topic, partition);
     checkEpoch(leader, item.currentLeaderEpoch ?? NONE);
-    const found = await lookUp(leader, timestamp);
+    const found = await lookUp(leader, item);
     return { topic, partition, ...found, error: undefined, leader: undefined };
   } catch (thrown) {
     return {
@@ -60,19 +61,24 @@ function checkEpoch(leader: LeaderReplica, known: LeaderEpoch): void {
   if (stale !== undefined) throw new OttlaError(stale.code, stale.message);
 }
 
-async function lookUp(leader: LeaderReplica, timestamp: number): Promise<TimestampedOffset> {
-  const { log } = leader;
+async function lookUp(leader: LeaderReplica, item: ListOffsetOne): Promise<TimestampedOffset> {
+  const { log, highWatermark } = leader;
+  const { timestamp, fromOffset } = item;
+  const isCommitted = item.isolationLevel === "read_committed";
+  const endOffset = isCommitted ? log.lastStableOffset(highWatermark) : highWatermark;
   switch (timestamp) {
-    case EARLIEST:
-      return {
-        offset: log.logStartOffset,
-        timestamp: NONE,
-        leaderEpoch: log.epochs.epochAt(log.logStartOffset),
-      };
+    case EARLIEST: {
+      let offset = log.logStartOffset;
+      if (fromOffset !== undefined) {
+        offset = (await nextRecord(leader, Math.max(offset, Math.min(fromOffset, highWatermark))))
+          .offset;
+      }
+      return { offset, timestamp: NONE, leaderEpoch: log.epochs.epochAt(offset) };
+    }
     case LATEST:
       checkSettled(leader);
       return {
-        offset: leader.highWatermark,
+        offset: endOffset,
         timestamp: NONE,
         leaderEpoch: leader.leaderEpoch,
       };
@@ -85,11 +91,10 @@ async function lookUp(leader: LeaderReplica, timestamp: number): Promise<Timesta
           { field: "timestamp" },
         );
       }
-      const { highWatermark } = leader;
       const found =
         timestamp === MAX_TIMESTAMP
-          ? await log.offsetOfMaxTimestamp(highWatermark)
-          : await log.offsetForTimestamp(timestamp, highWatermark);
+          ? await log.offsetOfMaxTimestamp(endOffset)
+          : await log.offsetForTimestamp(timestamp, endOffset);
       // The largest timestamp and "not found" depend on the whole log. A match stays the first one
       // regardless.
       if (found === undefined || timestamp === MAX_TIMESTAMP) checkSettled(leader);

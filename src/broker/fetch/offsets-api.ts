@@ -2,6 +2,7 @@
 import type { ItemError } from "../../metadata/commands.ts";
 import type { LeaderEpoch, Offset, PartitionIndex } from "../../model/ids.ts";
 import type { LeaderHint } from "../leader-hint.ts";
+import type { IsolationLevel } from "./fetch-api.ts";
 
 export interface ListOffsetOne {
   readonly topic: string;
@@ -10,9 +11,16 @@ export interface ListOffsetOne {
   readonly timestamp: number;
   /** Refused if it is not the leader's; -1, the default: not known. */
   readonly currentLeaderEpoch?: LeaderEpoch;
+  /** With `read_committed`, the log ends at the last stable offset. Default: `read_uncommitted`. */
+  readonly isolationLevel?: IsolationLevel | undefined;
+  /**
+   * With timestamp -2: the earliest offset at or above this one that is not a marker or an aborted
+   * record. A consumer's lag counts from there.
+   */
+  readonly fromOffset?: Offset | undefined;
 }
 
-export interface ListOffsetResult extends Omit<ListOffsetOne, "currentLeaderEpoch"> {
+export interface ListOffsetResult extends Pick<ListOffsetOne, "topic" | "partition" | "timestamp"> {
   readonly error: ItemError | undefined;
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;

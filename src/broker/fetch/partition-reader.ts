@@ -12,6 +12,7 @@ import {
   type TopicId,
 } from "../../model/ids.ts";
 import type { EpochEnd } from "../../replica/leader-epochs.ts";
+import type { AbortedIndex } from "../../replica/transaction-index.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { Traffic } from "../metrics/traffic.ts";
 import {
@@ -80,9 +81,18 @@ export class PartitionReader {
     return PartitionReader.open(this.#context, this.#target);
   }
 
-  /** Without transactions, every committed offset is stable. */
   get lastStableOffset(): Offset {
-    return this.replica.highWatermark;
+    return this.replica.log.lastStableOffset(this.replica.highWatermark);
+  }
+
+  /**
+   * The aborted transactions that this consumer must not see, or undefined if there are none. Take
+   * it in the same turn as `endOffset`, before the read.
+   */
+  get aborted(): AbortedIndex | undefined {
+    if (this.#target.isolationLevel !== "read_committed") return undefined;
+    const { aborted } = this.replica.log;
+    return aborted.entries.length === 0 ? undefined : aborted;
   }
 
   get watermarks(): Watermarks {

@@ -26,6 +26,7 @@ import {
   UNKNOWN_OFFSETS,
   type Watermarks,
 } from "./partition-reader.ts";
+import { withoutAborted } from "./read-committed.ts";
 
 export interface StreamingFetchOptions extends FetchContext {
   readonly sink: FetchSink;
@@ -251,6 +252,7 @@ export class StreamingFetch implements FetchStreamControl {
       replica: { log },
       watermarks,
       endOffset,
+      aborted,
     } = reader;
     const preferredReadReplica = reader.redirect(offset);
     if (preferredReadReplica !== NONE) {
@@ -269,14 +271,16 @@ export class StreamingFetch implements FetchStreamControl {
     }
     try {
       const read = log.read(offset, { maxBytes: Math.max(1, maxBytes), upTo: endOffset });
-      if (!(read instanceof Promise)) return this.#answer(cursor, watermarks, read);
+      const { crc32c } = this.#ports.codecs;
+      if (!(read instanceof Promise))
+        return this.#answer(cursor, watermarks, withoutAborted(aborted, read, crc32c));
       const { memory } = this.#options;
       memory?.hold(maxBytes);
       return read.then(
         (batches) => {
           memory?.hold(-maxBytes);
           return this.#cursors.get(cursor.start.handle) === cursor
-            ? this.#answer(cursor, watermarks, batches)
+            ? this.#answer(cursor, watermarks, withoutAborted(aborted, batches, crc32c))
             : undefined;
         },
         (thrown: unknown) => {

@@ -27,7 +27,7 @@ export async function describeProducers(
       return {
         partitionIndex: partition,
         ...errorFields(unknown ? { ...error, code: unknownOrBad(topic) } : error),
-        activeProducers: producers.map((producer) => ({ ...producer, coordinatorEpoch: NONE })),
+        activeProducers: producers,
       };
     }),
   );

@@ -255,7 +255,6 @@ function wireCode(code: ErrorCode, version: number): ErrorCode {
   return version < KNOWS_STORAGE_ERROR ? "NOT_LEADER_OR_FOLLOWER" : "KAFKA_STORAGE_ERROR";
 }
 
-/** Without transactions, the list of aborted ones is always empty. */
 function partitionResponse(
   partitionIndex: number,
   result: PartitionFetchResult,
@@ -274,7 +273,7 @@ function partitionResponse(
     ...(leader === undefined
       ? {}
       : { currentLeader: { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch } }),
-    abortedTransactions: committed ? [] : null,
+    abortedTransactions: committed ? (result.abortedTransactions ?? []) : null,
     preferredReadReplica,
     // Never null, which old clients treat differently from empty.
     records: batches.length === 0 ? EMPTY_BYTES : batches.map(({ bytes }) => bytes),

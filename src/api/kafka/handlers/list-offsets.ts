@@ -7,6 +7,7 @@ import { duplicatesOf, inTurns } from "./shared/admin-requests.ts";
 
 type OffsetResponse = ResponseInputs["ListOffsets"]["topics"][number]["partitions"][number];
 
+const READ_COMMITTED = 1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
@@ -24,7 +25,7 @@ const SINCE: ReadonlyMap<number, number> = new Map([
 const KNOWS_UNSETTLED = 5;
 
 export const listOffsets: Handler<"ListOffsets"> = async (
-  { topics },
+  { topics, isolationLevel },
   { broker, ports, version },
 ) => {
   const asked: ListOffsetOne[] = [];
@@ -47,7 +48,9 @@ export const listOffsets: Handler<"ListOffsets"> = async (
       // Without tiered storage, no offset is uploaded or waiting for upload.
       if (local < MAX_TIMESTAMP) return { partitionIndex, errorCode: 0 };
       const one = { topic: name, partition: partitionIndex, timestamp: local, currentLeaderEpoch };
-      asked.push(one);
+      asked.push(
+        isolationLevel === READ_COMMITTED ? { ...one, isolationLevel: "read_committed" } : one,
+      );
       return partitionIndex;
     });
     return [{ name, partitions: answers }];

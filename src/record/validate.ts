@@ -11,6 +11,7 @@ import {
   compressionOf,
   hasValidCrc,
   isControl,
+  isTransactional,
   MAGIC_V2,
   readBatchHeader,
   splitBatches,
@@ -21,6 +22,8 @@ export interface ProduceRules extends RecordRules {
   /** `max.message.bytes` of the topic: the largest batch. */
   readonly maxMessageBytes: number;
   readonly crc32c: (bytes: Uint8Array) => number;
+  /** Whether a transactional id came with the batch. Default false. */
+  readonly allowsTransaction?: boolean;
 }
 
 /** Length, attributes, two deltas, key, value and header count take one byte each at least. */
@@ -51,7 +54,7 @@ export function validateBatchHeader(section: Uint8Array, rules: ProduceRules): B
       { field: "max.message.bytes" },
     );
   }
-  checkHead(section);
+  checkHead(section, rules);
   const batch = onlyBatch(section);
   const { header } = batch;
   if (!hasValidCrc(batch, rules.crc32c)) {
@@ -108,7 +111,7 @@ function onlyBatch(section: Uint8Array): Batch {
 }
 
 /** Checks the fields that have the same position in every message format. */
-function checkHead(section: Uint8Array): void {
+function checkHead(section: Uint8Array, rules: ProduceRules): void {
   const magic = section[MAGIC_AT] ?? MAGIC_V2;
   // Messages of formats 0 and 1 may be shorter than the header of a batch.
   if (magic < MAGIC_V2) {
@@ -117,7 +120,7 @@ function checkHead(section: Uint8Array): void {
   if (section.subarray(0, BASE_OFFSET_BYTES).some((byte) => byte !== 0)) {
     throw new OttlaError("INVALID_RECORD", "the base offset of a produced batch must be 0");
   }
-  if (claimsTransaction(section)) {
+  if (rules.allowsTransaction !== true && claimsTransaction(section)) {
     throw new OttlaError(
       "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
       "the batch belongs to a transaction, and no transactional id came with it",
@@ -128,6 +131,12 @@ function checkHead(section: Uint8Array): void {
 /** As on Kafka, any negative id means no producer, and -1 is a valid first epoch. */
 function checkProducerFields({ header }: Batch): void {
   const { producerId, producerEpoch, baseSequence } = header;
+  if (isTransactional(header) && (producerId < 0 || producerEpoch < 0)) {
+    throw new OttlaError(
+      "INVALID_RECORD",
+      `a transactional batch has producer ${producerId} and epoch ${producerEpoch}; expected at least 0`,
+    );
+  }
   if (producerId < 0 || (producerEpoch >= -1 && baseSequence >= 0)) return;
   throw new OttlaError(
     "INVALID_RECORD",

@@ -9,6 +9,7 @@ import type { Ports } from "../../ports/ports.ts";
 import {
   BATCH_HEADER_BYTES,
   type Batch,
+  isTransactional,
   readBatchHeader,
   stampLogAppendTime,
 } from "../../record/batch.ts";
@@ -20,12 +21,15 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import type { Traffic } from "../metrics/traffic.ts";
 import { itemError, type Partitions } from "../partitions.ts";
+import type { AppendPermits } from "../transactions/append-permits.ts";
 import { BatchValidator } from "./batch-validator.ts";
-import type { ProduceOne, ProduceResult } from "./produce-api.ts";
+import type { ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
   readonly traffic: Traffic;
+  /** Without it, transactional batches are refused. */
+  readonly permits?: AppendPermits;
 }
 
 const PRODUCE_LABELS = { request: "Produce" };
@@ -81,6 +85,7 @@ export class ProduceService {
   readonly #ports: Ports;
   readonly #partitions: Partitions;
   readonly #traffic: Traffic;
+  readonly #permits: AppendPermits | undefined;
   readonly #validator: BatchValidator;
   /**
    * The last batch of each partition that waits for validation or for the disk. Batches are validated
@@ -98,6 +103,7 @@ export class ProduceService {
     this.#ports = ports;
     this.#partitions = options.partitions;
     this.#traffic = options.traffic;
+    this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
   }
 
@@ -163,6 +169,45 @@ export class ProduceService {
       if (duplicate === undefined) throw this.#tooMuchInFlight();
       return this.#repeated(leader, one, batch, duplicate, startedMs);
     }
+    if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
+      return this.#submitWhenPermitted(leader, one, batch, rules, startedMs);
+    }
+    return this.#submit(leader, one, batch, rules, startedMs);
+  }
+
+  /** A transaction's first batch in a partition waits for the transaction's coordinator. */
+  #submitWhenPermitted(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    batch: Batch,
+    rules: ProduceRules,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    this.#inFlightBytes += one.batch.length;
+    const submit = async (refusal: OttlaError | undefined): Promise<ProduceResult> => {
+      this.#inFlightBytes -= one.batch.length;
+      try {
+        if (leader.closed) throw leadershipChanged();
+        if (refusal !== undefined) throw refusal;
+        return await this.#submit(leader, one, batch, rules, startedMs);
+      } catch (thrown) {
+        return this.#failed(leader, one, thrown);
+      }
+    };
+    return new Promise((resolve) => {
+      this.#permits?.obtain(leader, batch.header, transactionOf(one), (refusal) =>
+        submit(refusal).then(resolve),
+      );
+    });
+  }
+
+  #submit(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    batch: Batch,
+    rules: ProduceRules,
+    startedMs: number,
+  ): Promise<ProduceResult> {
     const mustWait = isFull(leader, one) || this.#opening.has(leader);
     const verdict = this.#validate(leader, batch, rules);
     if (!mustWait && !(verdict instanceof Promise)) {
@@ -183,6 +228,7 @@ export class ProduceService {
       config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
     return {
       crc32c: this.#ports.codecs.crc32c,
+      allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
       keysRequired: config.cleanupPolicy.includes("compact"),
       maxMessageBytes: Math.min(allowedBytes, LIMITS.batchBytes),
       minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
@@ -226,10 +272,7 @@ export class ProduceService {
         // The append counts the batch again. Counted twice, it could exceed the limit.
         this.#inFlightBytes -= held.batch.length;
       }
-      if (leader.closed) {
-        const message = "leadership changed before the batch was appended";
-        throw new OttlaError("NOT_LEADER_OR_FOLLOWER", message);
-      }
+      if (leader.closed) throw leadershipChanged();
       return { placed: this.#settleVerdict(leader, held, sent, valid, startedMs) };
     });
   }
@@ -287,14 +330,13 @@ export class ProduceService {
     batch: Batch,
     startedMs: number,
   ): Promise<ProduceResult> {
-    const { config, log } = leader;
+    const { config } = leader;
     const { acks, topic } = one;
     const short = acks === -1 && leader.underMinIsr;
-    const duplicate = short
-      ? repeatedBatch(leader, batch)
-      : log.producers.check(batch.header, one.refuseForgotten);
+    const duplicate = short ? repeatedBatch(leader, one, batch) : checkSequence(leader, one, batch);
     if (duplicate !== undefined) return this.#repeated(leader, one, batch, duplicate, startedMs);
     if (short) throw notEnoughReplicas(leader, one);
+    if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
     this.#checkInFlight(one);
     let stamped = batch;
     let logAppendTimeMs = NONE;
@@ -421,16 +463,38 @@ function writtenBytes({ log, config }: LeaderReplica, { batch: bytes }: ProduceO
   return log.producers.findDuplicate(readBatchHeader(bytes)) === undefined ? 0 : bytes.length;
 }
 
+/** `validateBatchHeader` has refused a transactional batch that came without its transaction. */
+function transactionOf({ transaction }: ProduceOne): ProduceTransaction {
+  return transaction as ProduceTransaction;
+}
+
+/** Returns the earlier batch that this one repeats, if any. */
+function checkSequence(
+  { log }: LeaderReplica,
+  one: ProduceOne,
+  batch: Batch,
+): DuplicateBatch | undefined {
+  return isTransactional(batch.header)
+    ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
+    : log.producers.check(batch.header, one.refuseForgotten);
+}
+
+function leadershipChanged(): OttlaError {
+  const message = "leadership changed before the batch was appended";
+  return new OttlaError("NOT_LEADER_OR_FOLLOWER", message);
+}
+
 /**
  * While the ISR is too small, every new batch gets NOT_ENOUGH_REPLICAS whatever its sequence.
  * OUT_OF_ORDER for a second in-flight batch would make the producer give up instead of retrying.
  */
 function repeatedBatch(
-  { log }: LeaderReplica,
+  leader: LeaderReplica,
+  one: ProduceOne,
   batch: Batch,
-): ReturnType<typeof log.producers.check> {
+): DuplicateBatch | undefined {
   try {
-    return log.producers.check(batch.header);
+    return checkSequence(leader, { ...one, refuseForgotten: false }, batch);
   } catch (thrown) {
     const { code } = toOttlaError(thrown);
     if (code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID") return undefined;

@@ -51,6 +51,11 @@ export function batchOf(
   return { header: readBatchHeader(whole), bytes: whole };
 }
 
+/** The delete horizon of the tombstones and markers that a cleaning sees for the first time. */
+export function newHorizonMs(rules: Pick<CompactionRules, "nowMs" | "deleteRetentionMs">): number {
+  return Math.min(rules.nowMs + rules.deleteRetentionMs, Number.MAX_SAFE_INTEGER);
+}
+
 /** The most that a record can grow when its timestamp delta and length are re-encoded. */
 const GROWTH_BYTES = 10;
 
@@ -110,8 +115,7 @@ export class BatchCompaction {
   }
 
   get #newHorizonMs(): number {
-    const { nowMs, deleteRetentionMs } = this.#rules;
-    return Math.min(nowMs + deleteRetentionMs, Number.MAX_SAFE_INTEGER);
+    return newHorizonMs(this.#rules);
   }
 
   #asTheyWere(): Uint8Array {

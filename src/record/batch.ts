@@ -246,6 +246,14 @@ function stamp(
   return { bytes, header: { ...header, attributes, maxTimestamp: Number(maxTimestamp), crc } };
 }
 
+/** A copy of the batch without the transactional attribute. Its other fields keep their bytes. */
+export function asNonTransactional(batch: Batch, crc32c: (bytes: Uint8Array) => number): Batch {
+  const bytes = new Uint8Array(batch.bytes);
+  writeInt16(bytes, 21, batch.header.attributes & ~ATTRIBUTE_TRANSACTIONAL);
+  writeInt32(bytes, CRC_AT, crc32c(bytes.subarray(CRC_FROM)) >>> 0);
+  return { bytes, header: readBatchHeader(bytes) };
+}
+
 /** A copy of the batch with another records section. The other header fields keep their bytes. */
 export function withRecordsSection(
   batch: Batch,

@@ -10,8 +10,8 @@
  * - A batch that an idempotent producer's state refers to, because its sequence numbers follow from
  *   its offsets. It stays as an empty batch.
  *
- * Control batches and transactional batches are not extended either. As a result, the leader epochs
- * and producer states that are rebuilt from the log are the same before and after compaction.
+ * Markers and transactional batches are not extended either. As a result, the leader epochs and
+ * producer states that are rebuilt from the log are the same before and after compaction.
  */
 import type { Offset } from "../model/ids.ts";
 import {
@@ -23,6 +23,7 @@ import {
   isTransactional,
   lastOffset,
   readBatchHeader,
+  withTransactional,
   writeBatchHeader,
 } from "./batch.ts";
 
@@ -59,9 +60,15 @@ export class DenseBatches {
     return done;
   }
 
-  /** Removes the log's next batch entirely. Returns the previous batch if that is now final. */
+  /**
+   * Removes the log's next batch entirely. Returns the previous batch if that is now final. The caller
+   * must keep a marker that a producer's state refers to, because its record is part of that state.
+   */
   remove(header: BatchHeader): Batch | undefined {
-    if (this.#options.isReferenced(header)) return this.keep(this.#emptied(header));
+    if (!isControl(header) && this.#options.isReferenced(header)) {
+      // A transactional batch would open a transaction on a replica that rebuilds its state.
+      return this.keep(this.#emptied(withTransactional(header, false)));
+    }
     const { header: before } = this.#pending ?? {};
     const end = lastOffset(header) + 1;
     if (

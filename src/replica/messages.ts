@@ -40,6 +40,8 @@ export interface FetchProgress {
    */
   readonly durableEnd: Offset;
   readonly logStartOffset: Offset;
+  /** See `CleanedOffsets`. Absent means 0. */
+  readonly cleanedOffset?: Offset | undefined;
 }
 
 export type ReplicationUp =
@@ -64,6 +66,8 @@ export interface FetchedPartition {
   readonly logStartOffset: Offset;
   /** Whole batches, contiguous with what was sent before; may be empty. */
   readonly batches: Uint8Array;
+  /** The smallest cleaned offset of all replicas. Absent means 0. */
+  readonly allCleanedOffset?: Offset | undefined;
 }
 
 /** Ends the handle. The follower adjusts its log if needed and starts a new fetch. */

@@ -20,6 +20,7 @@ import type {
   TopicPartition,
 } from "../model/ids.ts";
 import type { Batch } from "../record/batch.ts";
+import type { CleanedOffsets } from "../replica/cleaned-offsets.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
 import type { AbortedIndex } from "../replica/transaction-index.ts";
@@ -123,6 +124,7 @@ export interface PartitionLog {
    * read: retention and compaction replace it with a shorter one.
    */
   readonly aborted: AbortedIndex;
+  readonly compaction: CleanedOffsets;
   /** Bytes that are queued for writing. */
   readonly queuedBytes: number;
   /** The error that took the replica offline. Undefined while it is online. */

@@ -1,6 +1,7 @@
 /**
  * Decides which segments of a log may be cleaned (Kafka: LogCleanerManager). Only sealed segments
- * entirely below the high watermark qualify, so nothing that may still be truncated is cleaned.
+ * entirely below the last stable offset qualify, so nothing is cleaned that may still be truncated or
+ * aborted.
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
@@ -11,7 +12,8 @@ export interface CleanableView {
   readonly config: TopicConfig;
   readonly segments: readonly Segment[];
   readonly logStartOffset: Offset;
-  readonly highWatermark: Offset;
+  /** At most the high watermark. */
+  readonly lastStableOffset: Offset;
   /** Where the last cleaning ended. Undefined if the log was never cleaned. */
   readonly cleanedOffset: Offset | undefined;
 }
@@ -19,7 +21,7 @@ export interface CleanableView {
 export interface Cleanable {
   /** Everything below this offset has been cleaned. */
   readonly firstDirtyOffset: Offset;
-  /** The clean and dirty segments that are sealed, committed and old enough, oldest first. */
+  /** The clean and dirty segments that are sealed, stable and old enough, oldest first. */
   readonly segments: readonly Segment[];
   readonly dirty: readonly Segment[];
   /** The dirty fraction of the bytes in `segments`, or 0 if they are empty. */
@@ -27,14 +29,14 @@ export interface Cleanable {
 }
 
 export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
-  const { config, logStartOffset, highWatermark, cleanedOffset } = view;
+  const { config, logStartOffset, lastStableOffset, cleanedOffset } = view;
   const firstDirtyOffset = Math.max(cleanedOffset ?? logStartOffset, logStartOffset);
   const segments: Segment[] = [];
   const dirty: Segment[] = [];
   let bytes = 0;
   let dirtyBytes = 0;
   for (const segment of view.segments) {
-    if (!segment.sealed || segment.endOffset > highWatermark) break;
+    if (!segment.sealed || segment.endOffset > lastStableOffset) break;
     if (segment.endOffset > firstDirtyOffset) {
       const { minCompactionLagMs } = config;
       if (minCompactionLagMs > 0 && segment.maxTimestamp > nowMs - minCompactionLagMs) break;

@@ -3,6 +3,9 @@
  * each key, as far as memory allows. It then copies the surviving records below that point into new
  * segments, group by group, and swaps each one in. A crash between two groups loses only work,
  * because every removed record still has its successor in the log.
+ *
+ * A transaction's first cleaning removes its records if it was aborted, and otherwise makes them
+ * plain records. Its marker then decides nothing here, and goes later (`marker-compaction.ts`).
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
@@ -11,17 +14,22 @@ import type { Offset } from "../../model/ids.ts";
 import type { BackgroundCleaner } from "../../ports/batch-cleaners.ts";
 import type { WriteOperation } from "../../ports/key-value-store.ts";
 import {
+  asNonTransactional,
   BATCH_HEADER_BYTES,
   type Batch,
   type BatchHeader,
   compressionOf,
+  hasDeleteHorizon,
   isControl,
+  isTransactional,
   lastOffset,
 } from "../../record/batch.ts";
 import type { CleanedBatch, CleaningRules, OpenBatch } from "../../record/batch-cleaner.ts";
-import { batchOf } from "../../record/batch-compaction.ts";
+import { batchOf, newHorizonMs } from "../../record/batch-compaction.ts";
 import { DenseBatches } from "../../record/dense-batches.ts";
+import { isMarkerExpired, withMarkerHorizon } from "../../record/marker-compaction.ts";
 import { ProducerStates } from "../../replica/producer-states.ts";
+import type { AbortedIndex } from "../../replica/transaction-index.ts";
 import type { CleanedState } from "../directory/replica-states.ts";
 import { emptySegmentSummary } from "../log/checkpoint.ts";
 import type { LogContext } from "../log/log-context.ts";
@@ -37,6 +45,10 @@ export interface CompactableLog {
   readonly context: LogContext;
   readonly config: TopicConfig;
   readonly producers: ProducerStates;
+  /** Every replica of the partition had cleaned up to this offset when the cleaning began. */
+  readonly allCleanedOffset: Offset;
+  aborted(): AbortedIndex;
+  logStartOffset(): Offset;
   /** The next stored batches of a segment, verified, about `maxBytes` of them; empty at its end. */
   storedBatches(segment: Segment, from: Offset, maxBytes: number): Promise<readonly Batch[]>;
   /** As `SegmentLayout.swap`. */
@@ -88,6 +100,8 @@ const SEGMENTS_AT_ONCE_COUNT = 32;
 interface ReadBatch {
   readonly batch: Batch;
   readonly section: Uint8Array | undefined;
+  /** An aborted batch is never opened, so its keys supersede nothing. */
+  readonly isAborted: boolean;
 }
 
 export class CompactionPass {
@@ -186,9 +200,9 @@ export class CompactionPass {
     for (const segment of segments) {
       if (segment.baseOffset >= firstDirtyOffset) return;
       for await (const batches of this.#batches(segment, segment.baseOffset, 0)) {
-        for (const { header } of batches.map(({ batch }) => batch)) {
-          if (lastOffset(header) >= firstDirtyOffset) return;
-          this.#producers.update(header);
+        for (const { batch } of batches) {
+          if (lastOffset(batch.header) >= firstDirtyOffset) return;
+          this.#producers.apply(batch);
         }
       }
     }
@@ -201,7 +215,8 @@ export class CompactionPass {
     const { count, keysCount, utilization } = await this.#cleaner.map(open, firstDirtyOffset);
     this.#bufferUtilization = utilization;
     const full = open[count]?.header;
-    for (const { header } of batches.map(({ batch }) => batch)) {
+    for (const { batch } of batches) {
+      const { header } = batch;
       if (header === full) {
         if (this.#mappedEnd > firstDirtyOffset) return false;
         throw new OttlaError(
@@ -210,23 +225,29 @@ export class CompactionPass {
           { field: "log.cleaner.dedupe.buffer.size" },
         );
       }
-      this.#producers.update(header);
+      this.#producers.apply(batch);
       this.#mappedEnd = lastOffset(header) + 1;
     }
     return true;
   }
 
   /**
-   * Whether a large segment loses no record and need not be rewritten, so that keys that are never
+   * Whether a large segment stays as it is and need not be rewritten, so that keys that are never
    * updated cost only a read. Small segments are always rewritten, so that they merge.
    */
   async #keepsAll(segment: Segment, rules: CleaningRules): Promise<boolean> {
     if (segment.sizeBytes * 2 < this.#log.config.segmentBytes) return false;
     for await (const read of this.#batches(segment, segment.baseOffset, rules.mappedEnd)) {
+      if (read.some(({ batch }) => this.#hasTransactionWork(batch.header, rules))) return false;
       const { batches } = await this.#cleaner.clean(openOf(read), rules);
       if (batches.some((cleaned) => cleaned !== "unchanged")) return false;
     }
     return !this.#isOver;
+  }
+
+  #hasTransactionWork(header: BatchHeader, rules: CleaningRules): boolean {
+    if (!isTransactional(header) || header.baseOffset >= rules.mappedEnd) return false;
+    return !isControl(header) || !hasDeleteHorizon(header) || this.#removesMarker(header, rules);
   }
 
   /**
@@ -292,11 +313,32 @@ export class CompactionPass {
     this.#recordsWithoutKeyCount += recordsWithoutKeyCount;
     const left: (Batch | undefined)[] = [];
     let next = 0;
-    for (const { batch, section } of batches) {
-      if (section !== undefined) left.push(await this.#leftOf(batch, cleaned[next++]));
-      else left.push(isEmptied(batch.header, rules) ? undefined : batch);
+    for (const read of batches) {
+      if (read.section === undefined) left.push(this.#leftOfUnopened(read, rules));
+      else left.push(this.#asPlain(await this.#leftOf(read.batch, cleaned[next++])));
     }
     return left;
+  }
+
+  #leftOfUnopened({ batch, isAborted }: ReadBatch, rules: CleaningRules): Batch | undefined {
+    const { header } = batch;
+    if (header.baseOffset >= rules.mappedEnd) return batch;
+    // An empty batch may be merged into the previous one.
+    if (isAborted || header.recordsCount === 0) return undefined;
+    if (this.#removesMarker(header, rules)) return undefined;
+    if (hasDeleteHorizon(header)) return batch;
+    return withMarkerHorizon(batch, newHorizonMs(rules), this.#log.context.ports.codecs.crc32c);
+  }
+
+  #removesMarker(header: BatchHeader, { nowMs }: CleaningRules): boolean {
+    if (this.#isReferenced(header)) return false;
+    return isMarkerExpired(header, nowMs, this.#log.allCleanedOffset);
+  }
+
+  /** Committed records must not depend on their marker, which will be removed. */
+  #asPlain(batch: Batch | undefined): Batch | undefined {
+    if (batch === undefined || !isTransactional(batch.header)) return batch;
+    return asNonTransactional(batch, this.#log.context.ports.codecs.crc32c);
   }
 
   async #leftOf(batch: Batch, cleaned: CleanedBatch | undefined): Promise<Batch | undefined> {
@@ -316,7 +358,8 @@ export class CompactionPass {
    */
   #isReferenced({ producerId, baseOffset }: BatchHeader): boolean {
     if (producerId < 0 || this.#log.producers.get(producerId) === undefined) return false;
-    const batches = this.#producers.get(producerId)?.batches ?? [];
+    const { batches = [], lastMarker } = this.#producers.get(producerId) ?? {};
+    if (lastMarker?.offset === baseOffset) return true;
     return batches.some((batch) => batch.baseOffset === baseOffset);
   }
 
@@ -333,14 +376,16 @@ export class CompactionPass {
     const { codecs } = this.#log.context.ports;
     for (let at = from; at < segment.endOffset; ) {
       const stored = await this.#log.storedBatches(segment, at, READ_BYTES);
+      const aborted = this.#abortedOf(stored);
       let read: ReadBatch[] = [];
       let openBytes = 0;
       for (const batch of stored) {
         const { header } = batch;
-        const isOpened = hasRecords(header) && header.baseOffset < openEnd;
+        const isAborted = aborted.has(header);
+        const isOpened = hasRecords(header) && !isAborted && header.baseOffset < openEnd;
         const section = isOpened ? await openBatch(batch, codecs) : undefined;
         if (signal.aborted) return;
-        read.push({ batch, section });
+        read.push({ batch, section, isAborted });
         openBytes += section?.length ?? 0;
         at = lastOffset(header) + 1;
         this.#bytesRead += batch.bytes.length;
@@ -360,6 +405,19 @@ export class CompactionPass {
     }
   }
 
+  /**
+   * The index forgets transactions that ended below the log start. Their batches are deleted in any
+   * case, so they count as aborted: an aborted record must never become a plain one.
+   */
+  #abortedOf(stored: readonly Batch[]): ReadonlySet<BatchHeader> {
+    const headers = stored
+      .map(({ header }) => header)
+      .filter((header) => isTransactional(header) && !isControl(header));
+    const logStartOffset = this.#log.logStartOffset();
+    const deleted = headers.filter((header) => lastOffset(header) < logStartOffset);
+    return new Set([...deleted, ...this.#log.aborted().match(headers).keys()]);
+  }
+
   /** Throws NoSpaceToClean. */
   async #write(writer: CleanedWriter): Promise<void> {
     const { directory, key } = this.#log.context;
@@ -373,11 +431,6 @@ export class CompactionPass {
 
 function hasRecords(header: BatchHeader): boolean {
   return !isControl(header) && header.recordsCount > 0;
-}
-
-/** An empty batch may be merged into the previous one, unless it is above the cleaned range. */
-function isEmptied(header: BatchHeader, { mappedEnd }: CleaningRules): boolean {
-  return !isControl(header) && header.recordsCount === 0 && header.baseOffset < mappedEnd;
 }
 
 function openOf(batches: readonly ReadBatch[]): readonly OpenBatch[] {

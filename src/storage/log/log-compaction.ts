@@ -4,13 +4,16 @@
  * closing abort it.
  */
 import { OttlaError } from "../../model/errors.ts";
+import type { Offset } from "../../model/ids.ts";
+import type { CleanedOffsets } from "../../replica/cleaned-offsets.ts";
 import { type Cleanable, cleanableOf } from "../cleaner/cleanable.ts";
 import type { CompactableLog } from "../cleaner/compaction-pass.ts";
 import type { LogParts, LogWriter } from "./log-writer.ts";
 
 export type CleaningWork<Result> = (log: CompactableLog, signal: AbortSignal) => Promise<Result>;
 
-export class LogCompaction {
+export class LogCompaction implements CleanedOffsets {
+  othersCleanedOffset: Offset = 0;
   readonly #parts: LogParts;
   readonly #writer: LogWriter;
   readonly #isTruncating: () => boolean;
@@ -20,6 +23,11 @@ export class LogCompaction {
     this.#parts = parts;
     this.#writer = writer;
     this.#isTruncating = isTruncating;
+  }
+
+  get cleanedOffset(): Offset {
+    const { directory, key } = this.#parts.context;
+    return directory.states.get(key).cleanedOffset ?? 0;
   }
 
   /** Returns the segments that may be cleaned, after rolling an active segment that is old enough. */
@@ -32,7 +40,7 @@ export class LogCompaction {
         config: state.config,
         segments: state.layout.segments,
         logStartOffset: state.logStartOffset,
-        highWatermark: state.savedHighWatermark,
+        lastStableOffset: state.lastStableOffset(state.savedHighWatermark),
         cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
       },
       nowMs,
@@ -76,6 +84,9 @@ export class LogCompaction {
       context,
       config: state.config,
       producers: state.producers,
+      allCleanedOffset: Math.min(this.cleanedOffset, this.othersCleanedOffset),
+      aborted: () => state.transactions.aborted,
+      logStartOffset: () => state.logStartOffset,
       storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),
       swapIn: async (replaced, cleaned, signal) => {
         const { baseOffset, endOffset } = cleaned;

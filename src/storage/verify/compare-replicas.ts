@@ -3,13 +3,24 @@
  * broker compacts on its own schedule, so either replica may hold records that the other has
  * dropped. A missing record must be superseded by a later record with its key, or be a tombstone.
  * Records that both hold must be equal.
+ *
+ * An aborted record may be missing too, and must be missing once its batch is no longer transactional.
+ * A marker may be missing if neither replica has transactional batches that it ends.
  */
 import { assert } from "../../base/assert.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
 import type { Entry, EntryIterator, KeyValueStore } from "../../ports/key-value-store.ts";
-import { type Batch, hasDeleteHorizon, isCompacted, lastOffset } from "../../record/batch.ts";
+import {
+  type Batch,
+  type BatchHeader,
+  hasDeleteHorizon,
+  isCompacted,
+  isControl,
+  isTransactional,
+  lastOffset,
+} from "../../record/batch.ts";
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap } from "../../record/offset-map.ts";
 import { RecordCursor } from "../../record/record-cursor.ts";
 import { decodeRecords, type StoredRecord } from "../../record/records.ts";
@@ -22,6 +33,7 @@ import {
   type ReplicaOnDisk,
   type VerifyPorts,
 } from "./replica-on-disk.ts";
+import { TransactionOutcomes } from "./transaction-outcomes.ts";
 
 export interface ReplicaComparison {
   readonly topic: string;
@@ -61,6 +73,9 @@ class Comparison {
   readonly #from: Offset;
   /** The last offset of each key in both replicas. It is built only when needed. */
   #lastOffsets: OffsetMap | undefined;
+  /** This and `#neededMarkers` are filled together with `#lastOffsets`. */
+  readonly #outcomes = new TransactionOutcomes();
+  readonly #neededMarkers = new Set<Offset>();
   #batchesCount = 0;
   #upTo: Offset;
 
@@ -119,7 +134,7 @@ class Comparison {
     if (left.length === 1 && right.length === 1) {
       const message = describeDifference(one, other);
       if (message === undefined) return undefined;
-      if (![one, other].some(isCleaned)) return { offset, message };
+      if (![one, other].some(isCleaned) && !isOneMadePlain(one, other)) return { offset, message };
     } else if (![...left, ...right].some(isCleaned)) {
       return { offset, message: describeDifference(one, other) ?? "one has more batches" };
     }
@@ -135,7 +150,7 @@ class Comparison {
       const one = left[a];
       const other = right[b];
       if (one !== undefined && one.offset === other?.offset) {
-        const message = describeRecordDifference(one, other);
+        const message = describeRecordDifference(one, other) ?? this.#revived(one, other);
         if (message !== undefined) return { offset: one.offset, message };
         a++;
         b++;
@@ -147,17 +162,29 @@ class Comparison {
       else b++;
       if (alone.offset < this.#from) continue;
       if (!this.#mayBeGone(alone)) {
-        const message = `only one has the record at offset ${alone.offset}, the last of its key`;
+        const message = isControl(alone.batch)
+          ? `only one has the marker at offset ${alone.offset}, whose transaction is not compacted`
+          : `only one has the record at offset ${alone.offset}, the last of its key`;
         return { offset: alone.offset, message };
       }
     }
     return undefined;
   }
 
-  /** Compaction removes tombstones eventually, and records without a key at once. */
-  #mayBeGone({ key, value, offset }: StoredRecord): boolean {
+  #revived(one: PlacedRecord, other: PlacedRecord): string | undefined {
+    if (isTransactional(one.batch) === isTransactional(other.batch)) return undefined;
+    if (this.#lastOffsets === undefined) throw new LastOffsetsNeeded();
+    const outcome = this.#outcomes.of(one.batch) ?? this.#outcomes.of(other.batch);
+    if (outcome?.committed !== false) return undefined;
+    return `the record at offset ${one.offset} is aborted in one and committed in the other`;
+  }
+
+  /** Compaction removes tombstones and markers eventually, and keyless and aborted records at once. */
+  #mayBeGone({ batch, key, value, offset }: PlacedRecord): boolean {
     if (key === null || value === null) return true;
     if (this.#lastOffsets === undefined) throw new LastOffsetsNeeded();
+    if (isControl(batch)) return !this.#neededMarkers.has(offset);
+    if (this.#outcomes.of(batch)?.committed === false) return true;
     return this.#lastOffsets.get(key, 0, key.length) > offset;
   }
 
@@ -165,8 +192,12 @@ class Comparison {
     const replicas = [this.#left, this.#right];
     let recordsCount = 0;
     for (const replica of replicas) {
-      for await (const { header } of this.#batches(replica)) recordsCount += header.recordsCount;
+      for await (const batch of this.#batches(replica)) {
+        recordsCount += batch.header.recordsCount;
+        this.#outcomes.add(batch);
+      }
     }
+    this.#outcomes.finish();
     const bytes = Math.min(
       (recordsCount / LOAD_FACTOR + 3) * OFFSET_MAP_ENTRY_BYTES,
       MAP_BYTES_MAX,
@@ -175,6 +206,10 @@ class Comparison {
     const map = new OffsetMap({ ...options, hashKey: HASH_KEY });
     for (const replica of replicas) {
       for await (const batch of this.#batches(replica)) {
+        const outcome = this.#outcomes.of(batch.header);
+        if (outcome !== undefined) this.#neededMarkers.add(outcome.markerOffset);
+        // Markers, and the records of aborted and open transactions, supersede nothing.
+        if (isTransactional(batch.header) && outcome?.committed !== true) continue;
         if (batch.header.recordsCount === 0) continue;
         const cursor = new RecordCursor(batch.header, await openBatch(batch, this.#ports.codecs));
         while (cursor.next()) {
@@ -206,7 +241,7 @@ class Comparison {
       if (header.recordsCount === 0) continue;
       const section = await openBatch(batch, this.#ports.codecs);
       for (const record of decodeRecords(header, section)) {
-        out.push({ ...record, leaderEpoch: header.leaderEpoch });
+        out.push({ ...record, batch: header });
       }
     }
     return out;
@@ -221,12 +256,17 @@ class LastOffsetsNeeded extends Error {
 }
 
 interface PlacedRecord extends StoredRecord {
-  readonly leaderEpoch: number;
+  readonly batch: BatchHeader;
 }
 
 /** The cleaner changes a batch by removing records or setting a delete horizon. */
 function isCleaned({ header }: Batch): boolean {
   return isCompacted(header) || hasDeleteHorizon(header);
+}
+
+/** The cleaner also clears the transactional attribute of committed batches. */
+function isOneMadePlain({ header: one }: Batch, { header: other }: Batch): boolean {
+  return isTransactional(one) !== isTransactional(other) && one.producerId === other.producerId;
 }
 
 /**
@@ -258,9 +298,10 @@ async function nextStretch(
 
 function describeRecordDifference(one: PlacedRecord, other: PlacedRecord): string | undefined {
   const what = `records at offset ${one.offset}`;
-  if (one.leaderEpoch !== other.leaderEpoch) {
-    return `${what}: leader epoch ${one.leaderEpoch} against ${other.leaderEpoch}`;
+  if (one.batch.leaderEpoch !== other.batch.leaderEpoch) {
+    return `${what}: leader epoch ${one.batch.leaderEpoch} against ${other.batch.leaderEpoch}`;
   }
+  if (isControl(one.batch) !== isControl(other.batch)) return `${what}: only one is a marker`;
   if (one.timestamp !== other.timestamp) {
     return `${what}: timestamp ${one.timestamp} against ${other.timestamp}`;
   }

@@ -61,7 +61,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   {
     name: "cleaned-above-the-high-watermark",
     file: "src/storage/cleaner/cleanable.ts",
-    find: "if (!segment.sealed || segment.endOffset > highWatermark) break;",
+    find: "if (!segment.sealed || segment.endOffset > lastStableOffset) break;",
     replace: "if (!segment.sealed) break;",
     scenario: "cleaning-below-the-high-watermark",
     seeds: "cluster",

@@ -1,0 +1,55 @@
+/**
+ * How far the replicas of a compacted partition have cleaned their logs. Below its cleaned offset a
+ * replica has no transactional batches, so it needs no markers there. A marker may go only below the
+ * cleaned offsets of all replicas, in sync or not.
+ */
+import type { BrokerId, Offset } from "../model/ids.ts";
+
+export interface CleanedOffsets {
+  /** 0 if the log was never cleaned. */
+  readonly cleanedOffset: Offset;
+  /**
+   * An offset that all other replicas have cleaned up to. The replica's leader or follower role sets
+   * it. It is not stored, so it is 0 until they have reported.
+   */
+  othersCleanedOffset: Offset;
+}
+
+/** The leader's record of what its followers have reported in this leader epoch. */
+export class FollowersCleaned {
+  readonly #self: BrokerId;
+  readonly #log: CleanedOffsets;
+  #offsets = new Map<BrokerId, Offset>();
+
+  constructor(self: BrokerId, replicas: readonly BrokerId[], log: CleanedOffsets) {
+    this.#self = self;
+    this.#log = log;
+    this.onReplicas(replicas);
+  }
+
+  /** The minimum over all replicas, which the leader sends to its followers. */
+  get allCleanedOffset(): Offset {
+    return Math.min(this.#log.cleanedOffset, this.#log.othersCleanedOffset);
+  }
+
+  onReplicas(replicas: readonly BrokerId[]): void {
+    const followers = replicas.filter((id) => id !== this.#self);
+    this.#offsets = new Map(followers.map((id) => [id, this.#offsets.get(id) ?? 0]));
+    this.#publish();
+  }
+
+  onReport(id: BrokerId, cleanedOffset: Offset): void {
+    if ((this.#offsets.get(id) ?? cleanedOffset) === cleanedOffset) return;
+    this.#offsets.set(id, cleanedOffset);
+    this.#publish();
+  }
+
+  /** The next leader may have other followers. */
+  close(): void {
+    this.#log.othersCleanedOffset = 0;
+  }
+
+  #publish(): void {
+    this.#log.othersCleanedOffset = Math.min(...this.#offsets.values());
+  }
+}

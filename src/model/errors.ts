@@ -229,7 +229,7 @@ export const ERRORS = {
     44,
     false,
     "FAILED_PRECONDITION",
-    "Records of a compacted topic are deleted with tombstones; to delete by offset, add delete to its cleanup.policy.",
+    "Stay within the limit that the message names. To delete a compacted topic's records by offset, add delete to its cleanup.policy.",
   ),
   OUT_OF_ORDER_SEQUENCE_NUMBER: row(
     45,

@@ -135,6 +135,12 @@ export const LIMITS = {
   groupPendingBytes: 16 * 1024 * 1024,
   /** In-flight group requests on one client stream, and groups that the stream watches. */
   groupCallsPerStreamCount: 4_096,
+  transactionalIdCharacters: 1_024,
+  /** Transactional ids, and transactions that are open or completing, on one coordinating broker. */
+  transactionalIdsCount: 100_000,
+  openTransactionsCount: 20_000,
+  /** Partitions in one transaction. They are all in one record. */
+  transactionPartitionsCount: 10_000,
   /** Offsets that one call may commit, fetch or delete by name. */
   offsetsPerRequestCount: 10_000,
   /**

@@ -102,6 +102,11 @@ export const COUNTERS = {
     help: "Completed rebalances.",
     labels: [],
   },
+  ottla_transaction_commits_total: { help: "Transactions committed.", labels: [] },
+  ottla_transaction_aborts_total: {
+    help: "Transactions aborted, by cause: producer, timeout, fencing (by a new producer) or operator.",
+    labels: ["cause"],
+  },
   kafka_network_requestmetrics_requests_total: {
     help: "Completed requests, successful or not.",
     labels: ["request"],
@@ -383,6 +388,19 @@ export const GAUGES = {
   kafka_server_group_coordinator_metrics_consumer_group_count: {
     help: "Groups that this broker coordinates, by state.",
     labels: ["state"],
+  },
+  ottla_transactional_ids: { help: "Transactional ids that this broker coordinates.", labels: [] },
+  ottla_transactions_open: {
+    help: "Transactions that are ongoing, or decided and waiting for their markers.",
+    labels: [],
+  },
+  ottla_transaction_oldest_open_seconds: {
+    help: "Age of the oldest open transaction that this broker coordinates; 0 if there is none.",
+    labels: [],
+  },
+  ottla_transaction_markers_pending: {
+    help: "Markers of decided transactions that are not written yet.",
+    labels: [],
   },
   kafka_consumergroup_members: { help: "Members of the group.", labels: ["consumergroup"] },
   kafka_consumergroup_current_offset: {

@@ -12,11 +12,11 @@ function layer(kind: "pure" | "types" | "host" | "edge", modules: string, outsid
 }
 
 const COMMON = "base model config";
-const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group`;
+const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction`;
 const DATA = `${PURE} ports scheduling storage`;
 const BROKER = `${DATA} quorum replication controller coordinator broker`;
 const PROCESS = `${BROKER} adapters api/kafka gateway api/grpc api/http`;
-const API = `${COMMON} record metadata group ports broker`;
+const API = `${COMMON} record metadata group transaction ports broker`;
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
 
@@ -32,6 +32,7 @@ const LAYERS = {
   "kafka-wire": layer("pure", `${COMMON} gen`),
   "coordinator-core": layer("pure", `${COMMON} record`),
   group: layer("pure", `${COMMON} record kafka-wire coordinator-core`),
+  transaction: layer("pure", `${COMMON} kafka-wire coordinator-core`),
   ports: layer("types", `${COMMON} record raft metadata replica`),
   scheduling: layer("host", "ports"),
   storage: layer("host", `${COMMON} record raft replica ports`),
@@ -47,7 +48,7 @@ const LAYERS = {
     `${GRPC} ${CODECS} level pino prom-client re2js`,
   ),
   "api/kafka": layer("host", `${API} kafka-wire`),
-  client: layer("edge", `${COMMON} record kafka-wire group ports adapters gen`, "@grpc/grpc-js"),
+  client: layer("edge", `${COMMON} record kafka-wire group transaction ports adapters gen`, "@grpc/grpc-js"),
   inspect: layer("edge", `${COMMON} client`),
   gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
   "api/grpc": layer(

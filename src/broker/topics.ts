@@ -7,7 +7,7 @@ import type {
 } from "../metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../metadata/image.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
-import { type InternalTopicName, internalTopic } from "../model/internal-topics.ts";
+import { internalTopic, OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../model/internal-topics.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { Ports } from "../ports/ports.ts";
 import { itemError, missingTopic } from "./partitions.ts";
@@ -19,7 +19,7 @@ export interface TopicsOptions {
   /** This broker's `default.replication.factor`; -1 or absent leaves it to the controller. */
   readonly replicationFactor?: number;
   /** Returns the settings with which an internal topic is created. */
-  readonly newInternalTopic: (name: InternalTopicName) => NewTopic;
+  readonly newInternalTopic: (name: typeof OFFSETS_TOPIC) => NewTopic;
   readonly timeoutMs: number;
   readonly createTopics: (request: CreateTopics) => Promise<CreateTopicsReply>;
 }
@@ -44,16 +44,20 @@ export class Topics {
 
   async find(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
     const { autoCreate, image } = this.#options;
-    const mayCreate = allowAutoCreate && autoCreate;
-    if (mayCreate) {
+    // Only its coordinator creates the transaction log: below metadata.version 2 it blocks the upgrade.
+    const mayCreate = (name: string): boolean =>
+      allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
+    if (allowAutoCreate && autoCreate) {
       // What is too long to be a name could make the request too large; it is refused by itself.
       const missing = names.filter(
         (name) =>
-          name.length <= LIMITS.topicNameCharacters && topicByName(image(), name) === undefined,
+          mayCreate(name) &&
+          name.length <= LIMITS.topicNameCharacters &&
+          topicByName(image(), name) === undefined,
       );
       this.#create([...new Set(missing)].map((name) => this.#newTopic(name)));
     }
-    return await Promise.all(names.map((name) => this.#find(name, mayCreate)));
+    return await Promise.all(names.map((name) => this.#find(name, mayCreate(name))));
   }
 
   onMetadata(): void {
@@ -76,8 +80,7 @@ export class Topics {
   }
 
   #newTopic(name: string): NewTopic {
-    const internal = internalTopic(name);
-    if (internal !== undefined) return this.#options.newInternalTopic(internal.name);
+    if (name === OFFSETS_TOPIC) return this.#options.newInternalTopic(name);
     const { replicationFactor = -1 } = this.#options;
     const replicas = { partitionsCount: -1, replicationFactor, assignment: [] };
     return { name, ...replicas, configs: {} };

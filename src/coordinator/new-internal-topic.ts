@@ -1,18 +1,13 @@
 /** The settings with which each internal topic is created on first use. */
 import type { GroupsConfig } from "../config/groups-config.ts";
+import type { TransactionsConfig } from "../config/transactions-config.ts";
 import type { NewTopic } from "../metadata/commands.ts";
-import { type InternalTopicName, OFFSETS_TOPIC } from "../model/internal-topics.ts";
+import { type OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../model/internal-topics.ts";
 
-export function newInternalTopic(name: InternalTopicName, config: GroupsConfig): NewTopic {
-  switch (name) {
-    case OFFSETS_TOPIC:
-      return offsetsTopic(config);
-  }
-}
-
-function offsetsTopic(config: GroupsConfig): NewTopic {
+/** For the internal topics that a client's metadata request may create too. */
+export function newInternalTopic(name: typeof OFFSETS_TOPIC, config: GroupsConfig): NewTopic {
   return {
-    name: OFFSETS_TOPIC,
+    name,
     partitionsCount: config.offsetsTopicPartitions,
     replicationFactor: config.offsetsTopicReplicationFactor,
     clampReplicationFactor: config.offsetsTopicReplicationFactorIsSet !== true,
@@ -21,6 +16,25 @@ function offsetsTopic(config: GroupsConfig): NewTopic {
       "cleanup.policy": "compact",
       "compression.type": "producer",
       "segment.bytes": String(config.offsetsTopicSegmentBytes),
+    },
+  };
+}
+
+/** A lost decision would tear a transaction, so the topic ignores the cluster's relaxed defaults. */
+export function newTransactionStateTopic(config: TransactionsConfig): NewTopic {
+  return {
+    name: TRANSACTION_STATE_TOPIC,
+    partitionsCount: config.topicPartitions,
+    replicationFactor: config.topicReplicationFactor,
+    clampReplicationFactor: !config.topicReplicationFactorIsSet,
+    assignment: [],
+    configs: {
+      "cleanup.policy": "compact",
+      "compression.type": "producer",
+      "flush.messages": "1",
+      "min.insync.replicas": String(config.topicMinIsr),
+      "segment.bytes": String(config.topicSegmentBytes),
+      "unclean.leader.election.enable": "false",
     },
   };
 }

@@ -7,7 +7,7 @@
 export const OFFSETS_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 
-export type InternalTopicName = typeof OFFSETS_TOPIC;
+export type InternalTopicName = typeof OFFSETS_TOPIC | typeof TRANSACTION_STATE_TOPIC;
 
 export interface InternalTopic {
   readonly name: InternalTopicName;
@@ -22,6 +22,11 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     name: OFFSETS_TOPIC,
     owner: "the group coordinator",
     replicationFactorKey: "offsets.topic.replication.factor",
+  },
+  {
+    name: TRANSACTION_STATE_TOPIC,
+    owner: "the transaction coordinator",
+    replicationFactorKey: "transaction.state.log.replication.factor",
   },
 ];
 

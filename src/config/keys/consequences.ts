@@ -32,8 +32,20 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "There is no tiered storage: all records stay on local disks until retention.ms or retention.bytes deletes them.",
   ],
   [
-    "transaction.* transactional.* add.partitions.to.txn.*",
-    "There are no transactions: a producer with a transactional.id fails.",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+    "A transaction is aborted as soon as its timeout has passed.",
+  ],
+  [
+    "transaction.partition.verification.enable",
+    "A partition always verifies a transaction with its coordinator.",
+  ],
+  [
+    "transaction.two.phase.commit.enable",
+    "There is no two-phase commit: a producer that asks for it fails.",
+  ],
+  [
+    "add.partitions.to.txn.*",
+    "The coordinator holds a request until the previous transaction has completed, so brokers do not back off.",
   ],
   [
     "group.consumer.* group.coordinator.rebalance.protocols",

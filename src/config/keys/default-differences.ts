@@ -24,6 +24,11 @@ export const DEFAULT_DIFFERENCES: Readonly<
     reason:
       "acks=all waits for every ISR member, so a hung follower blocks producers for this long.",
   },
+  "transaction.state.log.segment.bytes": {
+    value: "4194304",
+    reason:
+      "a new coordinator reads the whole active segment, so small segments keep a failover short.",
+  },
   "socket.listen.backlog.size": {
     value: "1024",
     reason: "a large backlog absorbs connection storms at almost no cost.",

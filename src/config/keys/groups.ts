@@ -62,6 +62,7 @@ group.streams.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Lo
 group.streams.min.session.timeout.ms | int | 45000 | 1.. | read-only | no | Lower bound for the group-level streams.session.timeout.ms.
 group.streams.num.standby.replicas | int | 0 | 0.. | read-only | no | Standby replicas of each task of a streams group.
 group.streams.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a streams group is removed after this long without a heartbeat.
+internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 offset.metadata.max.bytes | int | 4096 | * | read-only | yes | Maximum size of the metadata stored with a committed offset.
 offsets.commit.timeout.ms | int | 5000 | 1.. | read-only | yes | Timeout for replicating an offset commit.
 offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Bytes read at a time while offsets are loaded.
@@ -86,14 +87,14 @@ share.coordinator.threads | int | 1 | 1.. | read-only | no | Threads of the shar
 share.coordinator.write.timeout.ms | int | 5000 | 1.. | read-only | no | Timeout for replicating share state.
 share.fetch.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed share fetches between purges.
 transaction.abort.timed.out.transaction.cleanup.interval.ms | int | 10000 | 1.. | read-only | no | Interval between checks for transactions past their timeout.
-transaction.max.timeout.ms | int | 900000 | 1.. | read-only | no | Maximum timeout that a transaction may request.
+transaction.max.timeout.ms | int | 900000 | 1.. | read-only | yes | Maximum timeout that a transaction may request.
 transaction.partition.verification.enable | boolean | true | * | cluster-wide | no | Whether a partition verifies a transaction with the coordinator before accepting its first batch.
-transaction.remove.expired.transaction.cleanup.interval.ms | int | 3600000 | 1.. | read-only | no | Interval between checks for expired transactional ids.
-transaction.state.log.load.buffer.size | int | 5242880 | 1.. | read-only | no | Bytes read at a time while transaction state is loaded.
-transaction.state.log.min.isr | int | 2 | 1.. | read-only | no | The min.insync.replicas of the transaction topic.
-transaction.state.log.num.partitions | int | 50 | 1.. | read-only | no | Partitions of the transaction topic.
-transaction.state.log.replication.factor | short | 3 | 1.. | read-only | no | Replication factor of the transaction topic.
-transaction.state.log.segment.bytes | int | 104857600 | 1.. | read-only | no | Segment size of the transaction topic.
+transaction.remove.expired.transaction.cleanup.interval.ms | int | 3600000 | 1.. | read-only | yes | Interval between checks for expired transactional ids.
+transaction.state.log.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Bytes read at a time while transaction state is loaded.
+transaction.state.log.min.isr | int | 2 | 1.. | read-only | yes | The min.insync.replicas of the transaction topic.
+transaction.state.log.num.partitions | int | 50 | 1.. | read-only | yes | Partitions of the transaction topic.
+transaction.state.log.replication.factor | short | 3 | 1.. | read-only | yes | Replication factor of the transaction topic.
+transaction.state.log.segment.bytes | int | 104857600 | 1.. | read-only | yes | Segment size of the transaction topic.
 transaction.two.phase.commit.enable | boolean | false | * | read-only | no | Whether a client may prepare transactions for an outside coordinator.
-transactional.id.expiration.ms | int | 604800000 | 1.. | read-only | no | A transactional id expires after being unused for this long.
+transactional.id.expiration.ms | int | 604800000 | 1.. | read-only | yes | A transactional id expires after being unused for this long.
 `;

@@ -1,0 +1,101 @@
+/** Decides what a producer's request means in the current state of its transactional id. */
+import { NONE } from "../model/ids.ts";
+import type {
+  EndTransaction,
+  InitTransactions,
+  TransactionalProducer,
+  TransactionError,
+} from "./calls.ts";
+import { isCompleting, isSameProducer, type Transaction } from "./transaction.ts";
+
+/**
+ * `wait`: decide again when the markers are written. `abort`: abort the open transaction, then decide
+ * again. `raise`: hand out a new epoch. `repeat`: the epoch has been raised already.
+ */
+export function initStep(
+  transaction: Transaction,
+  request: InitTransactions,
+): "wait" | "abort" | "raise" | "repeat" | TransactionError {
+  const isRepeat = isSameProducer(request, transaction.previous);
+  const isNew = request.producerId === NONE;
+  if (!isNew && !isRepeat && !isSameProducer(request, transaction.producer)) {
+    return fenced(transaction, request);
+  }
+  if (isCompleting(transaction)) return "wait";
+  if (transaction.state === "Ongoing") return "abort";
+  return isRepeat ? "repeat" : "raise";
+}
+
+/**
+ * `decide`: end the transaction. `repeat`: it has this outcome already. With transaction version 2, the
+ * previous epoch marks a repeated request, and the current epoch means the next transaction:
+ *
+ *                    abort, previous  abort, current  commit, previous  commit, current
+ *   Empty            fenced           decide          fenced            invalid
+ *   CompleteAbort    repeat           decide          invalid           invalid
+ *   CompleteCommit   invalid          decide          repeat            invalid
+ */
+export function endStep(
+  transaction: Transaction,
+  request: EndTransaction,
+): "wait" | "decide" | "repeat" | TransactionError {
+  const { previous, state } = transaction;
+  const raisesEpoch = request.transactionVersion === 2;
+  if (raisesEpoch && state !== "Empty" && isSameProducer(request, previous)) {
+    return repeatStep(transaction, request);
+  }
+  const error = producerError(transaction, request);
+  if (error !== undefined) return error;
+  if (state === "Ongoing") return "decide";
+  if (!raisesEpoch) {
+    return state === "Empty" ? nothingOpen(request) : repeatStep(transaction, request);
+  }
+  if (isCompleting(transaction)) return "wait";
+  // A write of the producer may still be in flight, and the new epoch fences it.
+  return request.commit ? nothingOpen(request) : "decide";
+}
+
+/** Returns an error unless the request comes from the current producer. */
+export function producerError(
+  transaction: Transaction,
+  request: TransactionalProducer,
+): TransactionError | undefined {
+  const { previous, producer } = transaction;
+  if (isSameProducer(request, producer)) return undefined;
+  const { producerId } = request;
+  const isKnown = producerId === producer.producerId || producerId === previous?.producerId;
+  return isKnown ? fenced(transaction, request) : unknownProducer(request);
+}
+
+export function unknownProducer(request: TransactionalProducer): TransactionError {
+  return {
+    code: "INVALID_PRODUCER_ID_MAPPING",
+    message: `transactional id ${request.transactionalId} has expired, or does not belong to producer id ${request.producerId}`,
+  };
+}
+
+function repeatStep(
+  { state }: Transaction,
+  { commit, transactionalId }: EndTransaction,
+): "repeat" | TransactionError {
+  const isCommitted = state === "PrepareCommit" || state === "CompleteCommit";
+  if (isCommitted === commit) return "repeat";
+  const problem = commit
+    ? "cannot commit: it was aborted by its producer, its timeout or an operator"
+    : "cannot be aborted: it has committed";
+  return { code: "INVALID_TXN_STATE", message: `the transaction of ${transactionalId} ${problem}` };
+}
+
+function nothingOpen({ commit, transactionalId }: EndTransaction): TransactionError {
+  return {
+    code: "INVALID_TXN_STATE",
+    message: `transactional id ${transactionalId} has no open transaction to ${commit ? "commit" : "abort"}`,
+  };
+}
+
+function fenced({ producer }: Transaction, request: TransactionalProducer): TransactionError {
+  return {
+    code: "PRODUCER_FENCED",
+    message: `transactional id ${request.transactionalId} has producer id ${producer.producerId} and epoch ${producer.producerEpoch}; the request has ${request.producerId} and ${request.producerEpoch}`,
+  };
+}

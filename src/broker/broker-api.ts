@@ -4,6 +4,7 @@
  */
 
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
+import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import type {
   ControllerRequests,
   ItemError,
@@ -13,6 +14,7 @@ import type {
 } from "../metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../metadata/image.ts";
 import type { BrokerId, PartitionIndex } from "../model/ids.ts";
+import type { MarkerResult } from "../replica/transaction-messages.ts";
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,
@@ -36,6 +38,7 @@ import type {
   ListOffsetResult,
 } from "./fetch/offsets-api.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import type { AbortPartitionTransaction } from "./transactions/marker-writer.ts";
 
 export interface BrokerHealth {
   /** The event loop is running and no fatal error has occurred. */
@@ -46,7 +49,7 @@ export interface BrokerHealth {
 }
 
 /** All operations for listeners, which reach them through a `CallerApi`. */
-export type ListenerApi = BrokerApi & GroupApi;
+export type ListenerApi = BrokerApi & GroupApi & TransactionApi;
 
 export interface BrokerApi {
   readonly brokerId: BrokerId;
@@ -88,6 +91,8 @@ export interface BrokerApi {
   /** The contents of each directory in `log.dirs`. */
   describeLogDirectories(): Promise<readonly DescribedLogDirectory[]>;
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }>;
+  /** An operator's abort of a transaction that hangs in one partition (KIP-664). */
+  abortPartitionTransaction(request: AbortPartitionTransaction): Promise<MarkerResult>;
   describeQuorum(): Promise<QuorumDescription>;
   /**
    * Forwards to the active controller, waiting out an election within `timeoutMs`; may reject.

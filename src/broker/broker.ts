@@ -3,11 +3,14 @@
 import { utf8 } from "../base/bytes.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { groupsConfig } from "../config/groups-config.ts";
+import { transactionsConfig } from "../config/transactions-config.ts";
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
 import { GroupCoordinator } from "../coordinator/groups/group-coordinator.ts";
 import { GroupMetrics } from "../coordinator/groups/group-metrics.ts";
 import { LogEnds } from "../coordinator/groups/log-ends.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
+import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
+import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
 import type {
   ControllerRequests,
   QuorumDescription,
@@ -68,6 +71,7 @@ import { ProduceService } from "./produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import { ProducerIds } from "./produce/producer-ids.ts";
 import { type FoundTopic, Topics } from "./topics.ts";
+import { PartitionTransactions } from "./transactions/partition-transactions.ts";
 
 export interface ShutdownOptions {
   /** Moves leaders away first, up to `controlled.shutdown.max.ms`. Default true. */
@@ -86,6 +90,8 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #topics: Topics;
   readonly #producerIds: ProducerIds;
   readonly #groups: GroupCoordinator;
+  readonly #transactions: TransactionCoordinator;
+  readonly #partitionTransactions: PartitionTransactions;
   readonly #fetches = new Set<StreamingFetch>();
   readonly #onceFetches = new Set<DelayedFetch>();
   readonly #caughtUp = new CaughtUp(this);
@@ -108,7 +114,15 @@ export class Broker implements ListenerApi, BrokerAccess {
       ? new RackAwareSelector({ self, image })
       : LEADER_SELECTOR;
     this.#traffic = new Traffic(ports, { isTopic: (name) => image().topicIds.has(name) });
+    this.#partitionTransactions = new PartitionTransactions(ports, {
+      lifecycle,
+      partitions: this.#partitions,
+      coordinator: () => this.#transactions,
+      writeOffsetsMarker: (leader, marker) => this.#groups.writeMarker(leader, marker),
+    });
+    const { links, permissions, permits } = this.#partitionTransactions;
     this.#produceService = new ProduceService(ports, {
+      permits,
       partitions: this.#partitions,
       traffic: this.#traffic,
     });
@@ -134,18 +148,32 @@ export class Broker implements ListenerApi, BrokerAccess {
       image,
       config: groups,
       topics: this.#topics,
+      askPermission: (question) => permissions.ask(question),
+    });
+    this.#transactions = new TransactionCoordinator(ports, {
+      self,
+      image,
+      config: transactionsConfig(config.properties),
+      groups,
+      topics: this.#topics,
+      producerIds: this.#producerIds,
+      markers: links,
     });
     const { interBrokerListenerName } = config;
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
-    lifecycle.onLeaderStarted = (leader) => this.#groups.onLeaderStarted(leader);
+    lifecycle.onLeaderStarted = (leader) => {
+      this.#groups.onLeaderStarted(leader);
+      this.#transactions.onLeaderStarted(leader);
+    };
     for (const { leader } of replicas.hosts()) {
-      if (leader !== undefined) this.#groups.onLeaderStarted(leader);
+      if (leader !== undefined) lifecycle.onLeaderStarted(leader);
     }
     loader.subscribe((delta) => {
       this.#topics.onMetadata();
       this.#groups.onMetadata(delta);
+      this.#transactions.onMetadata();
     });
     registerBrokerMetrics(ports, {
       self,
@@ -186,6 +214,8 @@ export class Broker implements ListenerApi, BrokerAccess {
     await stopped;
     this.#stopped = true;
     this.#groups.close();
+    this.#transactions.close();
+    this.#partitionTransactions.links.close();
     for (const fetch of [...this.#fetches]) fetch.close();
     for (const fetch of [...this.#onceFetches]) fetch.cancel();
   }
@@ -379,6 +409,60 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   watchGroup(...call: Parameters<GroupApi["watchGroup"]>): ReturnType<GroupApi["watchGroup"]> {
     return this.#groups.watchGroup(...call);
+  }
+
+  findTransactionCoordinator(
+    ...call: Parameters<TransactionApi["findTransactionCoordinator"]>
+  ): ReturnType<TransactionApi["findTransactionCoordinator"]> {
+    return this.#transactions.findTransactionCoordinator(...call);
+  }
+
+  initTransactions(
+    ...call: Parameters<TransactionApi["initTransactions"]>
+  ): ReturnType<TransactionApi["initTransactions"]> {
+    return this.#transactions.initTransactions(...call);
+  }
+
+  addPartitions(
+    ...call: Parameters<TransactionApi["addPartitions"]>
+  ): ReturnType<TransactionApi["addPartitions"]> {
+    return this.#transactions.addPartitions(...call);
+  }
+
+  addOffsets(
+    ...call: Parameters<TransactionApi["addOffsets"]>
+  ): ReturnType<TransactionApi["addOffsets"]> {
+    return this.#transactions.addOffsets(...call);
+  }
+
+  endTransaction(
+    ...call: Parameters<TransactionApi["endTransaction"]>
+  ): ReturnType<TransactionApi["endTransaction"]> {
+    return this.#transactions.endTransaction(...call);
+  }
+
+  describeTransactions(
+    ...call: Parameters<TransactionApi["describeTransactions"]>
+  ): ReturnType<TransactionApi["describeTransactions"]> {
+    return this.#transactions.describeTransactions(...call);
+  }
+
+  listTransactions(
+    ...call: Parameters<TransactionApi["listTransactions"]>
+  ): ReturnType<TransactionApi["listTransactions"]> {
+    return this.#transactions.listTransactions(...call);
+  }
+
+  abortTransaction(
+    ...call: Parameters<TransactionApi["abortTransaction"]>
+  ): ReturnType<TransactionApi["abortTransaction"]> {
+    return this.#transactions.abortTransaction(...call);
+  }
+
+  abortPartitionTransaction(
+    ...call: Parameters<BrokerApi["abortPartitionTransaction"]>
+  ): ReturnType<BrokerApi["abortPartitionTransaction"]> {
+    return this.#partitionTransactions.markers.abort(...call);
   }
 
   /** Ready once the replicas of this broker have rejoined their ISRs after its start. */

@@ -19,7 +19,7 @@ type Operations = Omit<ListenerApi, "brokerId" | "health">;
 type Args<Name extends keyof Operations> = Parameters<Operations[Name]>;
 type Result<Name extends keyof Operations> = ReturnType<Operations[Name]>;
 
-/** The broker's operations for one caller. `BrokerApi` and `GroupApi` document them. */
+/** The broker's operations for one caller. The parts of `ListenerApi` document them. */
 export class CallerApi implements Operations {
   readonly caller: Caller;
   readonly #broker: ListenerApi;
@@ -159,5 +159,45 @@ export class CallerApi implements Operations {
 
   watchGroup(...args: Args<"watchGroup">): Result<"watchGroup"> {
     return this.#broker.watchGroup(...args);
+  }
+
+  findTransactionCoordinator(
+    ...args: Args<"findTransactionCoordinator">
+  ): Result<"findTransactionCoordinator"> {
+    return this.#broker.findTransactionCoordinator(...args);
+  }
+
+  initTransactions(...args: Args<"initTransactions">): Result<"initTransactions"> {
+    return this.#broker.initTransactions(...args);
+  }
+
+  addPartitions(...args: Args<"addPartitions">): Result<"addPartitions"> {
+    return this.#broker.addPartitions(...args);
+  }
+
+  addOffsets(...args: Args<"addOffsets">): Result<"addOffsets"> {
+    return this.#broker.addOffsets(...args);
+  }
+
+  endTransaction(...args: Args<"endTransaction">): Result<"endTransaction"> {
+    return this.#broker.endTransaction(...args);
+  }
+
+  describeTransactions(...args: Args<"describeTransactions">): Result<"describeTransactions"> {
+    return this.#broker.describeTransactions(...args);
+  }
+
+  listTransactions(...args: Args<"listTransactions">): Result<"listTransactions"> {
+    return this.#broker.listTransactions(...args);
+  }
+
+  abortTransaction(...args: Args<"abortTransaction">): Result<"abortTransaction"> {
+    return this.#broker.abortTransaction(...args);
+  }
+
+  abortPartitionTransaction(
+    ...args: Args<"abortPartitionTransaction">
+  ): Result<"abortPartitionTransaction"> {
+    return this.#broker.abortPartitionTransaction(...args);
   }
 }

@@ -52,6 +52,16 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
   };
   return {
     ...observedGroups(api, incarnation, told),
+    findTransactionCoordinator: (transactionalId) =>
+      api.findTransactionCoordinator(transactionalId),
+    initTransactions: (request) => api.initTransactions(request),
+    addPartitions: (request) => api.addPartitions(request),
+    addOffsets: (request) => api.addOffsets(request),
+    endTransaction: (request) => api.endTransaction(request),
+    describeTransactions: (transactionalIds) => api.describeTransactions(transactionalIds),
+    listTransactions: (request) => api.listTransactions(request),
+    abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
+    abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
     brokerId: api.brokerId,
     image: () => api.image(),
     controllerId: () => api.controllerId(),

@@ -4,6 +4,8 @@
  * - Only committed records are cleaned.
  * - A tombstone is removed only with its predecessors, and after its delete horizon.
  * - Every offset stays covered by a batch.
+ * - Markers and the records of aborted or open transactions are no values, and supersede nothing.
+ *   `p20-transactions.ts` checks what becomes of them.
  * Replicas that were cleaned at different times therefore agree on the last values. Sources: Kafka's
  * documentation of log compaction, KIP-534 (delete horizons); `src/record/dense-batches.ts`.
  *
@@ -26,6 +28,7 @@ import {
   BATCH_HEADER_BYTES,
   compressionOf,
   deleteHorizonOf,
+  isControl,
   readBatchHeader,
 } from "../../../src/record/batch.ts";
 import { decodeRecords } from "../../../src/record/records.ts";
@@ -34,6 +37,7 @@ import { CLEANED_SUFFIX } from "../../../src/storage/segments/swap.ts";
 import type { CompactedBatch, ObservedBatch } from "../cluster/observed-batch.ts";
 import { saysItsProducer, swapOf } from "../cluster/observed-compaction.ts";
 import type { CompactedWrite, ObservedLog } from "../cluster/observed-logs.ts";
+import { kindOf, ObservedOutcomes } from "../cluster/observed-outcomes.ts";
 import {
   type Invariant,
   logEnd,
@@ -54,7 +58,7 @@ const OPENED_BYTES_MAX = 64 * 1024 * 1024;
 
 interface Opened {
   readonly offset: Offset;
-  /** Undefined: it has none. */
+  /** Undefined if it has none, or is a marker. */
   readonly key: string | undefined;
   readonly isTombstone: boolean;
   /** All that must not change, in one string. */
@@ -64,7 +68,7 @@ interface Opened {
 /** Where a key was written, in the order in which it was seen. */
 interface Place {
   readonly offset: Offset;
-  readonly leaderEpoch: number;
+  readonly batch: ObservedBatch;
 }
 
 /** What cleaners leave is looked at again when it is cleaned again. */
@@ -87,7 +91,7 @@ function openAnew(bytes: Uint8Array): readonly Opened[] {
   );
   return decodeRecords(header, section).map(({ offset, key, value, headers, timestamp }) => ({
     offset,
-    key: key === null ? undefined : Buffer.from(key).toString("latin1"),
+    key: key === null || isControl(header) ? undefined : Buffer.from(key).toString("latin1"),
     isTombstone: key !== null && value === null,
     content: JSON.stringify([
       timestamp,
@@ -114,7 +118,7 @@ class Written {
         if (key === undefined) continue;
         const places = this.#places.get(key) ?? [];
         this.#places.set(key, places);
-        places.push({ offset, leaderEpoch: batch.leaderEpoch });
+        places.push({ offset, batch });
       }
     }
   }
@@ -143,6 +147,7 @@ function placeOf(key: string, { baseOffset, leaderEpoch }: ObservedBatch): strin
 
 export function compaction(context: RunContext): Invariant {
   const written = new Map<string, Written>();
+  const outcomes = new ObservedOutcomes();
   /** Tombstones, by machine and partition, that were gone when the replica came by. */
   const missed = new Set<string>();
   /** Records that a cleaner was right to take for a later one. A copy may arrive when no disk has that. */
@@ -191,8 +196,9 @@ export function compaction(context: RunContext): Invariant {
     const logs = own ? [log] : [...context.logs.replicas(log.key)];
     // From the newest back: all but the last few are committed.
     for (let at = places.length - 1; at >= 0; at--) {
-      const { offset, leaderEpoch } = places[at] as Place;
-      if (offset <= record.offset) continue;
+      const { offset, batch } = places[at] as Place;
+      if (offset <= record.offset || !outcomes.counts(log, batch)) continue;
+      const { leaderEpoch } = batch;
       const isThere = logs.some(
         (each) => each.batches[each.indexOf(offset)]?.leaderEpoch === leaderEpoch,
       );
@@ -206,7 +212,12 @@ export function compaction(context: RunContext): Invariant {
   }
 
   function mayGo(log: ObservedLog, write: CompactedWrite, batch: ObservedBatch, record: Opened) {
-    if (record.key === undefined) return true;
+    if (record.key === undefined || !outcomes.counts(log, batch)) return true;
+    // The aborted index ends at the log start, so the cleaner keeps no transaction below it.
+    const isDeleted = (each: ObservedLog): boolean =>
+      batch.endOffset <= logStart(context, each.node, each.key);
+    if (kindOf(batch) === "transactional" && context.logs.replicas(log.key).some(isDeleted))
+      return true;
     // It went before, and that was judged then.
     const own = write.before.has(batch.baseOffset);
     const before = write.before.get(batch.baseOffset);
@@ -331,12 +342,20 @@ export function compaction(context: RunContext): Invariant {
     checkProducers(log);
     const history = writtenOf(log);
     const start = logStart(context, log.node, log.key);
+    const hidden = new Set(
+      log.batches
+        .filter((batch) => !outcomes.counts(log, batch))
+        .map(({ baseOffset }) => baseOffset),
+    );
+    const isValue = ({ baseOffset }: { baseOffset: Offset }): boolean => !hidden.has(baseOffset);
     const wanted = lastOfKeys(
-      log.batches.flatMap((batch) => history.records(log.originals?.find(batch) ?? batch)),
+      log.batches
+        .filter(isValue)
+        .flatMap((batch) => history.records(log.originals?.find(batch) ?? batch)),
       start,
     );
     const found = lastOfKeys(
-      batches.flatMap(({ bytes }) => open(bytes)),
+      batches.filter(isValue).flatMap(({ bytes }) => open(bytes)),
       start,
     );
     for (const [key, { offset, isTombstone, content }] of wanted) {
@@ -356,15 +375,28 @@ export function compaction(context: RunContext): Invariant {
   function checkProducers(log: ObservedLog): void {
     const start = logStart(context, log.node, log.key);
     const seen = new Map<number, { readonly epoch: number; count: number }>();
+    const withMarker = new Set<number>();
     for (const batch of [...log.batches].reverse()) {
       const { baseOffset, producerId, producerEpoch } = batch;
       if (batch.endOffset <= start) break;
       const known = seen.get(producerId) ?? { epoch: producerEpoch, count: 0 };
       const { count } = known;
-      // With a new epoch a producer begins anew.
-      if (producerId < 0 || known.epoch !== producerEpoch || count === REMEMBERED_COUNT) continue;
-      known.count++;
+      if (producerId < 0) continue;
       seen.set(producerId, known);
+      if (kindOf(batch) === "marker") {
+        const isLast = !withMarker.has(producerId);
+        withMarker.add(producerId);
+        if (!isLast || (saysItsProducer(batch) && batch.compacted?.recordsCount !== 0)) continue;
+        context.fail(
+          STATEMENT,
+          `${log.node} has removed the last marker of producer ${producerId}, at ${log.key}:${baseOffset}`,
+        );
+        return;
+      }
+      // Sequences restart in each epoch, and a group's transactional offsets have none.
+      if (batch.baseSequence < 0 || known.epoch !== producerEpoch || count === REMEMBERED_COUNT)
+        continue;
+      known.count++;
       if (saysItsProducer(batch)) continue;
       context.fail(
         STATEMENT,

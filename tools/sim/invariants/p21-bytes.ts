@@ -5,8 +5,9 @@
  * P20 judges compacted batches. Sources: KIP-98 (the checksum's range); LevelDB does not verify what
  * it reads.
  */
-import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
+import { isInternalTopic } from "../../../src/model/internal-topics.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
+import { kindOf } from "../cluster/observed-outcomes.ts";
 import { PlaceMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
@@ -30,9 +31,9 @@ export function storedBytes(context: RunContext): Invariant {
     if (!isSound(batch)) {
       context.fail("P21 stored batches are sound", `${who} stores ${key}${describeBatch(batch)}`);
     }
-    // What the coordinators of groups write themselves nobody sends.
+    // Brokers write markers and the records of internal topics themselves.
     const topic = topicOfKey(context.newestImage(), key);
-    if (topic === OFFSETS_TOPIC) return;
+    if (isInternalTopic(topic ?? "") || kindOf(batch) === "marker") return;
     const stamped = ((batch.bytes[ATTRIBUTES_AT] ?? 0) & LOG_APPEND_TIME) !== 0;
     if (stamped || sent.get(key)?.has(batch.crc) === true) return;
     context.fail(

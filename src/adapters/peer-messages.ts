@@ -211,7 +211,11 @@ function decodeOffsetsQuestion(bytes: Buffer): OffsetsQuestion {
 }
 
 function encodeOffsetsAnswer({ id, partitions }: OffsetsAnswer): Buffer {
-  const answered = partitions.map((each) => ({ ...each, timestamps: [...each.timestamps] }));
+  const answered = partitions.map((each) => ({
+    ...each,
+    timestamps: [...each.timestamps],
+    skippedCounts: [...(each.skippedCounts ?? [])],
+  }));
   return encodeMessage(v1.OffsetsAnswer, new v1.OffsetsAnswer({ id, partitions: answered }));
 }
 
@@ -225,6 +229,8 @@ function decodeOffsetsAnswer(bytes: Buffer): OffsetsAnswer {
       logStartOffset: each.logStartOffset ?? 0,
       highWatermark: each.highWatermark ?? 0,
       timestamps: each.timestamps ?? [],
+      ...(each.skippedCounts?.length ? { skippedCounts: each.skippedCounts } : {}),
+      ...(each.unstableCount ? { unstableCount: each.unstableCount } : {}),
     })),
   };
 }

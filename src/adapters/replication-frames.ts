@@ -39,7 +39,12 @@ export function encodeReplicationDown(message: ReplicationDown): OutgoingMessage
     ...each,
     error: each.error ?? null,
     diverging: each.diverging ?? null,
-    producers: each.producers.map((state) => ({ ...state, batches: [...state.batches] })),
+    producers: each.producers.map((state) => ({
+      ...state,
+      batches: [...state.batches],
+      transactionStart: state.transactionStart ?? null,
+      lastMarker: state.lastMarker ?? null,
+    })),
   }));
   return encodeMessage(v1.ReplicationDown, new v1.ReplicationDown({ refuse: { partitions } }));
 }
@@ -139,6 +144,7 @@ function refusal(message: ottla.internal.v1.FetchRefusal.$Properties): FetchRefu
 }
 
 function producerState(message: ottla.internal.v1.ProducerState.$Properties): ProducerState {
+  const { transactionStart, lastMarker } = message;
   return {
     producerId: message.producerId ?? 0,
     epoch: message.epoch ?? 0,
@@ -149,6 +155,14 @@ function producerState(message: ottla.internal.v1.ProducerState.$Properties): Pr
       lastOffset: batch.lastOffset ?? 0,
       timestamp: batch.timestamp ?? 0,
     })),
+    ...(typeof transactionStart === "number" && { transactionStart }),
+    ...(lastMarker && {
+      lastMarker: {
+        offset: lastMarker.offset ?? 0,
+        timestamp: lastMarker.timestamp ?? 0,
+        coordinatorEpoch: lastMarker.coordinatorEpoch ?? 0,
+      },
+    }),
   };
 }
 

@@ -28,6 +28,13 @@ export interface AnsweredPartition {
    * record has no timestamp.
    */
   readonly timestamps: readonly number[];
+  /**
+   * For each requested offset, how many markers and aborted records follow it directly. Its
+   * timestamp is that of the record after them. Default: none.
+   */
+  readonly skippedCounts?: readonly number[];
+  /** The high watermark minus the last stable offset. Default: 0. */
+  readonly unstableCount?: number;
 }
 
 export interface OffsetsAnswer {

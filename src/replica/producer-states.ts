@@ -102,6 +102,10 @@ function isIdleSince(
   return Math.max(last, transactionStart ?? -1) < offset;
 }
 
+function isOfTransactions({ transactionStart, lastMarker }: ProducerState): boolean {
+  return transactionStart !== undefined || lastMarker !== undefined;
+}
+
 /** Omits the fields that are not set, so that a state without transactions is stored without them. */
 function withTransaction(
   { producerId, epoch, batches }: ProducerState,
@@ -137,6 +141,7 @@ export class ProducerStates {
   #open = new Map<ProducerId, OpenTransaction>();
   #lostIds: readonly ProducerIdRange[] | undefined = [];
   #inheritedBelow: ProducerId | undefined;
+  #hasTransactions = false;
 
   get size(): number {
     return this.#states.size;
@@ -148,6 +153,11 @@ export class ProducerStates {
 
   get openTransactionsCount(): number {
     return this.#open.size;
+  }
+
+  /** Whether any state since the log was opened has had a transaction or a marker. */
+  get hasTransactions(): boolean {
+    return this.#hasTransactions;
   }
 
   /** The first offset of the oldest transaction without a marker. It may be below the log start. */
@@ -433,6 +443,7 @@ export class ProducerStates {
     if (nowMs !== undefined) this.#lastAppendMs.set(producerId, nowMs);
     this.#states.delete(producerId);
     this.#states.set(producerId, state);
+    this.#hasTransactions ||= isOfTransactions(state);
     if (this.#states.size <= LIMITS.producersPerPartitionCount) return;
     for (const id of this.#states.keys()) {
       if (this.#open.has(id)) continue;
@@ -514,6 +525,7 @@ export class ProducerStates {
     this.#states.clear();
     this.#lastAppendMs.clear();
     for (const state of states) this.#states.set(state.producerId, state);
+    this.#hasTransactions ||= states.some(isOfTransactions);
     const open = states.flatMap(({ producerId, transactionStart: firstOffset }) => {
       if (firstOffset === undefined) return [];
       const known = this.#open.get(producerId);

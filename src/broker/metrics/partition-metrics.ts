@@ -27,6 +27,8 @@ const LOG_SERIES_COUNT = 4;
 /** The number of series for a partition that this broker leads, and for each follower. */
 const LED_SERIES_COUNT = 10;
 const FOLLOWER_SERIES_COUNT = 2;
+/** Additional series for a led partition that has transactions. */
+const TRANSACTION_SERIES_COUNT = 3;
 
 export async function showPartitions(
   set: SetGauge,
@@ -34,7 +36,7 @@ export async function showPartitions(
   { logs, replicas }: PartitionMetricsOptions,
 ): Promise<void> {
   const slices = new TimeSlices(ports);
-  const shown = new Shown(set, ports.clock.monotonicMs());
+  const shown = new Shown(set, ports.clock);
   const offlineDirectories = new Set<string>();
   for (const host of replicas.hosts()) {
     shown.add(host);
@@ -51,7 +53,9 @@ export async function showPartitions(
 class Shown {
   readonly #set: SetGauge;
   readonly #nowMs: number;
+  readonly #clock: Ports["clock"];
   #seriesCount = 0;
+  #maxTransactionAgeSeconds = 0;
   #droppedCount = 0;
   #partitions = 0;
   #leaders = 0;
@@ -65,9 +69,10 @@ class Shown {
   #producesWaiting = 0;
   #deletesWaiting = 0;
 
-  constructor(set: SetGauge, nowMs: number) {
+  constructor(set: SetGauge, clock: Ports["clock"]) {
     this.#set = set;
-    this.#nowMs = nowMs;
+    this.#nowMs = clock.monotonicMs();
+    this.#clock = clock;
   }
 
   add(host: ShownReplica): void {
@@ -80,6 +85,7 @@ class Shown {
     }
     if (follower !== undefined) this.#maxLag = Math.max(this.#maxLag, follower.lagRecords);
     if (leader !== undefined) this.#leader(host, leader);
+    if (leader?.log.producers.hasTransactions) this.#transactions(host, leader);
   }
 
   sums(): void {
@@ -96,6 +102,7 @@ class Shown {
     set(waiting, { delayedOperation: "Produce" }, this.#producesWaiting);
     set(waiting, { delayedOperation: "DeleteRecords" }, this.#deletesWaiting);
     set("ottla_storage_queued_bytes", {}, this.#queuedBytes);
+    set("ottla_partition_open_transaction_max_age_seconds", {}, this.#maxTransactionAgeSeconds);
     set("ottla_partition_series_dropped", {}, this.#droppedCount);
   }
 
@@ -112,6 +119,20 @@ class Shown {
     this.#set("kafka_log_log_logstartoffset", labels, log.logStartOffset);
     this.#set("kafka_log_log_size", labels, log.sizeBytes);
     this.#set("kafka_log_log_numlogsegments", labels, log.segmentsCount);
+  }
+
+  #transactions(
+    { name: { topic, partition } }: ShownReplica,
+    { log, highWatermark }: LeaderReplica,
+  ): void {
+    const ageSeconds = log.producers.oldestTransactionAgeMs(this.#clock.wallMs()) / 1_000;
+    this.#maxTransactionAgeSeconds = Math.max(this.#maxTransactionAgeSeconds, ageSeconds);
+    if (!this.#takes(TRANSACTION_SERIES_COUNT)) return;
+    const labels = { topic, partition };
+    const stableOffset = log.lastStableOffset(highWatermark);
+    this.#set("ottla_partition_last_stable_offset", labels, stableOffset);
+    this.#set("kafka_cluster_partition_laststableoffsetlag", labels, highWatermark - stableOffset);
+    this.#set("ottla_partition_open_transaction_age_seconds", labels, ageSeconds);
   }
 
   #leader({ assignment, name: { topic, partition } }: ShownReplica, leader: LeaderReplica): void {

@@ -14,6 +14,7 @@ import type {
   OffsetsQuestion,
 } from "../../replica/offsets-messages.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import { nextRecord } from "../../replication/next-record.ts";
 
 export type LeaderLookup = (
   topicId: TopicId,
@@ -36,16 +37,29 @@ export async function answerOffsets(
   for (const { offsets, partition, topicId } of asked) {
     const leader = lookup(topicId, partition);
     if (leader === undefined) continue;
+    // Read first: a record that is stable now cannot be aborted while the offsets are looked up.
+    const stableOffset = leader.log.lastStableOffset(leader.highWatermark);
     const timestamps: number[] = [];
+    const skippedCounts: number[] = [];
     for (const offset of offsets) {
-      timestamps.push(await timestampAt(ports, leader, offset));
+      const { timestamp, skippedCount } = await waitingAt(ports, leader, offset);
+      timestamps.push(timestamp);
+      skippedCounts.push(skippedCount);
       if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
       await timers.yield();
       sliceMs = clock.monotonicMs();
     }
     const { highWatermark, log } = leader;
     const { logStartOffset } = log;
-    answers.push({ topicId, partition, logStartOffset, highWatermark, timestamps });
+    answers.push({
+      topicId,
+      partition,
+      logStartOffset,
+      highWatermark,
+      timestamps,
+      ...(skippedCounts.some((count) => count > 0) && { skippedCounts }),
+      ...(log.producers.hasTransactions && { unstableCount: highWatermark - stableOffset }),
+    });
   }
   return answers;
 }
@@ -87,23 +101,34 @@ export function sizeOf({ partitions }: Pick<OffsetsQuestion, "partitions">): num
   return size;
 }
 
-/** Returns -1 if there is no record at the offset, or its timestamp is unknown. */
-async function timestampAt(
+/** The first record that waits for a consumer at some offset. */
+interface Waiting {
+  /** -1 if there is no such record, or its timestamp is unknown. */
+  readonly timestamp: number;
+  /** The markers and aborted records before it. */
+  readonly skippedCount: number;
+}
+
+const NOTHING_WAITS: Waiting = { timestamp: NONE, skippedCount: 0 };
+
+async function waitingAt(
   { logger }: Ports,
   leader: LeaderReplica,
   offset: Offset,
-): Promise<number> {
+): Promise<Waiting> {
   const { highWatermark, log } = leader;
   const from = Math.max(offset, log.logStartOffset);
-  if (from >= highWatermark) return NONE;
+  if (from >= highWatermark) return NOTHING_WAITS;
   try {
-    const [batch] = await log.read(from, { maxBytes: 1, upTo: highWatermark });
-    return batch === undefined ? NONE : timestampWithin(batch.header, from);
+    const next = await nextRecord(leader, from);
+    const timestamp = next.header === undefined ? NONE : timestampWithin(next.header, next.offset);
+    // Offsets that retention removed count as lag, unless no record is left at all.
+    return { timestamp, skippedCount: next.offset - (next.header === undefined ? offset : from) };
   } catch (thrown) {
     const error = toOttlaError(thrown);
     if (!(thrown instanceof OttlaError)) throw thrown;
     // The log changed or went offline. Report no timestamp rather than a wrong one.
     logger.debug("the time of an offset is not known", { code: error.code, offset });
-    return NONE;
+    return NOTHING_WAITS;
   }
 }

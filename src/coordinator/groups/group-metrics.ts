@@ -19,7 +19,7 @@ export interface GroupMetricsOptions {
   readonly image: () => MetadataImage;
   /** Groups of the partitions that this broker coordinates now. */
   readonly shards: () => Iterable<MeasuredShard>;
-  readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp">;
+  readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp" | "skippedCount">;
 }
 
 type MeasuredShard = Pick<GroupShard, "groupsCount" | "groupIds" | "measure">;
@@ -180,7 +180,7 @@ export class GroupMetrics {
     const { ends } = this.#options;
     const end = ends.highWatermark(topicId, partition);
     if (end === undefined) return { records: undefined, seconds: undefined };
-    const records = lagRecords(offset, end);
+    const records = lagRecords(offset + ends.skippedCount(topicId, partition, offset), end);
     if (records === 0) return { records, seconds: 0 };
     return { records, seconds: lagSeconds(ends.timestamp(topicId, partition, offset), nowMs) };
   }

@@ -34,8 +34,18 @@ export interface WantedPartition {
 
 interface KnownPartition {
   readonly highWatermark: Offset;
-  /** By offset; they do not change. */
-  readonly timestamps: ReadonlyMap<Offset, number>;
+  /** By committed offset. */
+  readonly waiting: ReadonlyMap<Offset, WaitingRecord>;
+}
+
+/** The first record that a consumer at a committed offset has not received. */
+interface WaitingRecord {
+  /** -1 if there is no such record, or it has no timestamp. */
+  readonly timestamp: number;
+  /** The markers and aborted records before it. */
+  readonly skippedCount: number;
+  /** The record exists and can no longer be aborted, so the leader need not be asked again. */
+  readonly isFinal: boolean;
 }
 
 /** The longest that a scrape waits for an unresponsive leader. */
@@ -57,9 +67,17 @@ export class LogEnds {
     return this.#known.get(partitionKey(topicId, partition))?.highWatermark;
   }
 
-  /** The timestamp of the record at the offset, in ms since 1970. */
+  /** The timestamp of the first record at or after the offset, in ms since 1970. */
   timestamp(topicId: TopicId, partition: PartitionIndex, offset: Offset): number | undefined {
-    return this.#known.get(partitionKey(topicId, partition))?.timestamps.get(offset);
+    const waiting = this.#known.get(partitionKey(topicId, partition))?.waiting.get(offset);
+    return waiting?.timestamp === NONE ? undefined : waiting?.timestamp;
+  }
+
+  /** How many markers and aborted records follow the offset directly. They are not lag. */
+  skippedCount(topicId: TopicId, partition: PartitionIndex, offset: Offset): number {
+    return (
+      this.#known.get(partitionKey(topicId, partition))?.waiting.get(offset)?.skippedCount ?? 0
+    );
   }
 
   /** Asks for all that is wanted and forgets the rest. Settles within a second or so. */
@@ -71,15 +89,15 @@ export class LogEnds {
     for (const { offsets, partition, topicId } of wanted) {
       const key = partitionKey(topicId, partition);
       const known = before.get(key);
-      const timestamps = new Map<Offset, number>();
+      const waiting = new Map<Offset, WaitingRecord>();
       const unknown: Offset[] = [];
       for (const offset of offsets) {
-        const timestamp = known?.timestamps.get(offset);
-        if (timestamp === undefined) unknown.push(offset);
-        else timestamps.set(offset, timestamp);
+        const record = known?.waiting.get(offset);
+        if (record !== undefined) waiting.set(offset, record);
+        if (!record?.isFinal) unknown.push(offset);
       }
       if (known !== undefined) {
-        this.#known.set(key, { highWatermark: known.highWatermark, timestamps });
+        this.#known.set(key, { highWatermark: known.highWatermark, waiting });
       }
       const leader = topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
@@ -132,14 +150,17 @@ export class LogEnds {
     const offsetsOf = new Map(
       asked.map(({ offsets, partition, topicId }) => [partitionKey(topicId, partition), offsets]),
     );
-    for (const { highWatermark, partition, timestamps: given, topicId } of answered) {
+    for (const { highWatermark, partition, topicId, ...given } of answered) {
       const key = partitionKey(topicId, partition);
-      const timestamps = new Map(this.#known.get(key)?.timestamps);
+      const waiting = new Map(this.#known.get(key)?.waiting);
+      const stableOffset = highWatermark - (given.unstableCount ?? 0);
       offsetsOf.get(key)?.forEach((offset, index) => {
-        const timestamp = given[index] ?? NONE;
-        if (timestamp !== NONE) timestamps.set(offset, timestamp);
+        const timestamp = given.timestamps[index] ?? NONE;
+        const skippedCount = given.skippedCounts?.[index] ?? 0;
+        const isFinal = timestamp !== NONE && offset + skippedCount < stableOffset;
+        waiting.set(offset, { timestamp, skippedCount, isFinal });
       });
-      this.#known.set(key, { highWatermark, timestamps });
+      this.#known.set(key, { highWatermark, waiting });
     }
   }
 }

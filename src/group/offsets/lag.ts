@@ -2,7 +2,8 @@
  * Consumer lag. Lag in records is the distance from the committed offset to the high watermark, as
  * in kafka_exporter. Lag in seconds is the age of the first unprocessed record, or 0 if there is
  * none, as in kafka-lag-exporter. That tool interpolates between its own samples of the log end;
- * this module interpolates between the timestamps in a batch header.
+ * this module interpolates between the timestamps in a batch header. Both skip the markers and
+ * aborted records that directly follow the committed offset.
  */
 import { NONE, type Offset } from "../../model/ids.ts";
 import { type BatchHeader, lastOffset } from "../../record/batch.ts";

@@ -697,7 +697,14 @@ describe("the cluster", () => {
             ? {
                 error: undefined,
                 producers: [
-                  { producerId: 7, producerEpoch: 1, lastSequence: 3, lastTimestamp: 99 },
+                  {
+                    producerId: 7,
+                    producerEpoch: 1,
+                    lastSequence: 3,
+                    lastTimestamp: 99,
+                    coordinatorEpoch: 4,
+                    currentTxnStartOffset: 12,
+                  },
                 ],
               }
             : { error: refusal("NOT_LEADER_OR_FOLLOWER"), producers: [] },
@@ -716,8 +723,8 @@ describe("the cluster", () => {
             producerEpoch: 1,
             lastSequence: 3,
             lastTimestamp: 99,
-            coordinatorEpoch: -1,
-            currentTxnStartOffset: -1,
+            coordinatorEpoch: 4,
+            currentTxnStartOffset: 12,
           },
         ],
       },

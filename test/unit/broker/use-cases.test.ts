@@ -22,7 +22,16 @@ describe("descriptions", () => {
     await fixture.produce(fixture.batch("a", given));
     expect(describeProducersOf(fixture.partitions, TOPIC, 0)).toEqual({
       error: undefined,
-      producers: [{ producerId: 7, producerEpoch: 2, lastSequence: 2, lastTimestamp: 90 }],
+      producers: [
+        {
+          producerId: 7,
+          producerEpoch: 2,
+          lastSequence: 2,
+          lastTimestamp: 90,
+          coordinatorEpoch: -1,
+          currentTxnStartOffset: -1,
+        },
+      ],
     });
     expect(describeProducersOf(fixture.partitions, TOPIC, 1)).toMatchObject({
       error: { code: "UNKNOWN_TOPIC_OR_PARTITION" },

@@ -94,6 +94,7 @@ describe("series about groups", () => {
   const ends = {
     refresh: () => Promise.resolve(),
     highWatermark: () => 8,
+    skippedCount: () => 0,
     timestamp: () => undefined,
   };
   const ofGroups = (groupsCount: number, prefix = "g") => {

@@ -149,8 +149,13 @@ export class MemoryLog implements PartitionLog {
     this.epochs.raiseStart(offset);
   }
 
-  async offsetForTimestamp(timestamp: number): Promise<TimestampedOffset | undefined> {
-    const found = this.batches.find(({ header }) => header.maxTimestamp >= timestamp);
+  async offsetForTimestamp(
+    timestamp: number,
+    upTo: Offset,
+  ): Promise<TimestampedOffset | undefined> {
+    const found = this.batches.find(
+      ({ header }) => header.maxTimestamp >= timestamp && header.baseOffset < upTo,
+    );
     return found === undefined
       ? undefined
       : {

@@ -14,8 +14,8 @@ export const KAFKA_LISTENER_MUTANTS: readonly Mutant[] = [
   {
     name: "kafka-fetch-above-the-high-watermark",
     file: "src/broker/fetch/delayed-fetch.ts",
-    find: "{ maxBytes, upTo: endOffset }",
-    replace: "{ maxBytes, upTo: log.logEndOffset }",
+    find: "{ maxBytes, upTo: endOffset,",
+    replace: "{ maxBytes, upTo: log.logEndOffset,",
     scenario: "read-bound",
     seeds: "cluster",
   },

@@ -1,5 +1,6 @@
 /** The APIs that the broker serves, ordered by key. ApiVersions advertises exactly these. */
 import type { Handlers } from "../handler.ts";
+import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-txn.ts";
 import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.ts";
 import { apiVersions } from "./api-versions.ts";
 import { createPartitions } from "./create-partitions.ts";
@@ -15,6 +16,7 @@ import { describeProducers } from "./describe-producers.ts";
 import { describeQuorum } from "./describe-quorum.ts";
 import { describeTopicPartitions } from "./describe-topic-partitions.ts";
 import { electLeaders } from "./elect-leaders.ts";
+import { endTxn } from "./end-txn.ts";
 import { fetch } from "./fetch.ts";
 import { findCoordinator } from "./find-coordinator.ts";
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./group-membership.ts";
@@ -32,6 +34,8 @@ import {
   listPartitionReassignments,
 } from "./partition-reassignments.ts";
 import { produce } from "./produce.ts";
+import { describeTransactions, listTransactions, writeTxnMarkers } from "./transaction-admin.ts";
+import { txnOffsetCommit } from "./txn-offset-commit.ts";
 import { unregisterBroker } from "./unregister-broker.ts";
 import { updateFeatures } from "./update-features.ts";
 
@@ -55,6 +59,11 @@ export const HANDLERS: Handlers = {
   DeleteRecords: deleteRecords,
   InitProducerId: initProducerId,
   OffsetForLeaderEpoch: offsetForLeaderEpoch,
+  AddPartitionsToTxn: addPartitionsToTxn,
+  AddOffsetsToTxn: addOffsetsToTxn,
+  EndTxn: endTxn,
+  WriteTxnMarkers: writeTxnMarkers,
+  TxnOffsetCommit: txnOffsetCommit,
   DescribeConfigs: describeConfigs,
   AlterConfigs: alterConfigs,
   DescribeLogDirs: describeLogDirs,
@@ -70,6 +79,8 @@ export const HANDLERS: Handlers = {
   DescribeCluster: describeCluster,
   DescribeProducers: describeProducers,
   UnregisterBroker: unregisterBroker,
+  DescribeTransactions: describeTransactions,
+  ListTransactions: listTransactions,
   ListConfigResources: listConfigResources,
   DescribeTopicPartitions: describeTopicPartitions,
 };

@@ -6,8 +6,9 @@ import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { inTurns } from "./shared/admin-requests.ts";
 
-/** The `FindCoordinator.keyType` of groups. */
+/** The values of `FindCoordinator.keyType`. */
 const GROUP_KEY = 0;
+const TRANSACTION_KEY = 1;
 /** The first version that takes several keys. */
 const MANY_KEYS = 4;
 type Coordinator = ResponseInputs["FindCoordinator"]["coordinators"][number];
@@ -30,18 +31,26 @@ async function coordinatorOf(
   keyType: number,
   { broker }: RequestContext,
 ): Promise<Coordinator> {
-  if (keyType !== GROUP_KEY) return noCoordinator(key, unknownType(keyType));
-  const { coordinator, error } = await broker.findCoordinator(key);
+  const isGroup = keyType === GROUP_KEY;
+  if (!isGroup && keyType !== TRANSACTION_KEY) return noCoordinator(key, unknownType(keyType));
+  const what = `${isGroup ? "group" : "transactional id"} ${key}`;
+  const { coordinator, error } = await (isGroup
+    ? broker.findCoordinator(key)
+    : broker.findTransactionCoordinator(key));
+  // Transactional clients fail at once on this error, instead of retrying until they time out.
+  if (error?.code === "UNSUPPORTED_VERSION") {
+    return noCoordinator(key, { ...error, code: "INVALID_REQUEST" });
+  }
   if (error !== undefined || coordinator === undefined) {
     const code = "COORDINATOR_NOT_AVAILABLE";
-    return noCoordinator(key, error ?? { code, message: `group ${key} has no coordinator` });
+    return noCoordinator(key, error ?? { code, message: `${what} has no coordinator` });
   }
   const { brokerId } = coordinator;
   const { listenerName } = broker.caller;
   const registration = broker.image().brokers.get(brokerId);
   const endpoint = registration?.endpoints.find(({ name }) => name === listenerName);
   if (endpoint === undefined) {
-    const message = `broker ${brokerId}, which coordinates group ${key}, has no listener ${listenerName}`;
+    const message = `broker ${brokerId}, which coordinates ${what}, has no listener ${listenerName}`;
     return noCoordinator(key, { code: "COORDINATOR_NOT_AVAILABLE", message });
   }
   const { host, port } = endpoint;
@@ -53,8 +62,7 @@ function noCoordinator(key: string, error: GroupError): Coordinator {
   return { key, nodeId: NONE, host: "", port: NONE, errorCode, errorMessage: error.message };
 }
 
-/** Transactional clients fail at once on this error, instead of retrying until they time out. */
 function unknownType(keyType: number): GroupError {
-  const message = `key_type is ${keyType}; only 0 (group) is supported, because there are no transaction coordinators`;
+  const message = `key_type is ${keyType}; expected 0 (group) or 1 (transaction)`;
   return { code: "INVALID_REQUEST", message, field: "key_type" };
 }

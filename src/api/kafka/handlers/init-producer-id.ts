@@ -1,24 +1,23 @@
-/** InitProducerId, for idempotent producers. */
+/** InitProducerId, for idempotent and transactional producers. */
 import type { Requests } from "../../../kafka-wire/messages.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { NONE } from "../../../model/ids.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
+import { numberInVersion } from "./shared/transaction-errors.ts";
 
 /** Whether the request has only one of producer id and epoch, which is invalid. */
 function isHalf({ producerId, producerEpoch }: Requests["InitProducerId"]): boolean {
   return (producerId === NONE) !== (producerEpoch === NONE);
 }
 
-/** Refuses a transactional id. Without one, the producer id in the request is ignored. */
-export const initProducerId: Handler<"InitProducerId"> = async (request, { broker }) => {
+/** Without a transactional id, the producer id in the request is ignored. */
+export const initProducerId: Handler<"InitProducerId"> = async (request, { broker, version }) => {
   const { transactionalId } = request;
   if (isHalf(request)) return { errorCode: errorNumber("INVALID_REQUEST"), producerEpoch: NONE };
   if (transactionalId !== null) {
-    const errorCode = errorNumber(
-      transactionalId === "" ? "INVALID_REQUEST" : "UNSUPPORTED_VERSION",
-    );
-    return { errorCode, producerEpoch: NONE };
+    const { error, ...producer } = await broker.initTransactions({ ...request, transactionalId });
+    return { errorCode: numberInVersion("InitProducerId", version, error), ...producer };
   }
   try {
     return { errorCode: 0, ...(await broker.initProducerId()) };

@@ -1,5 +1,5 @@
 /** Produce: one record batch for each partition of the request. */
-import type { ProduceResult } from "../../../broker/produce/produce-api.ts";
+import type { ProduceResult, ProduceTransaction } from "../../../broker/produce/produce-api.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { topicByName } from "../../../metadata/image.ts";
 import type { ErrorCode } from "../../../model/errors.ts";
@@ -10,6 +10,7 @@ import { hintedEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
 import { Disconnect } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
+import { codeInVersion } from "./shared/transaction-errors.ts";
 
 type Topic = Requests["Produce"]["topicData"][number];
 type PartitionData = Topic["partitionData"][number];
@@ -22,6 +23,8 @@ const KNOWS_ZSTD = 7;
 const TOPIC_IDS = 13;
 /** KIP-951 */
 const KNOWS_HINTS = 10;
+/** The first version that adds the partition to its transaction (KIP-890). */
+const ADDS_PARTITION = 12;
 /** How long the leader's own write may take, whatever a client says. */
 const OWN_WRITE_MS = 30_000;
 const ATTRIBUTES_LOW_BYTE_AT = 22;
@@ -31,14 +34,17 @@ const ZSTD = 4;
 export const produce: Handler<"Produce"> = (request, context) => {
   const { broker, version } = context;
   const acks = request.acks as -1 | 0 | 1;
-  // Without a transactional id: as in Kafka, nothing of the request is written.
-  const transactional = request.topicData.some((topic) =>
-    topic.partitionData.some(({ records }) => records !== null && claimsTransaction(records)),
-  );
-  // As in Kafka, a transactional id means nothing unless a batch belongs to a transaction.
-  if (transactional && request.transactionalId !== null) {
-    throw new Disconnect("transactional writes are not supported");
-  }
+  const { transactionalId } = request;
+  const transaction: ProduceTransaction | undefined =
+    transactionalId === null
+      ? undefined
+      : { transactionalId, version: version >= ADDS_PARTITION ? 2 : 1 };
+  // As in Kafka, nothing of the request is written then.
+  const lacksId =
+    transaction === undefined &&
+    request.topicData.some((topic) =>
+      topic.partitionData.some(({ records }) => records !== null && claimsTransaction(records)),
+    );
   const pending: (ProduceResult | Promise<ProduceResult>)[] = [];
   for (const topic of request.topicData) {
     const name = version >= TOPIC_IDS ? nameOf(context, topic) : topic.name;
@@ -48,7 +54,7 @@ export const produce: Handler<"Produce"> = (request, context) => {
         pending.push(TOO_MANY);
         continue;
       }
-      const refused = transactional
+      const refused = lacksId
         ? "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
         : refusalOf(name, data, version);
       if (refused !== undefined || name === undefined || data.records === null) {
@@ -57,7 +63,8 @@ export const produce: Handler<"Produce"> = (request, context) => {
       }
       const { index: partition, records: batch } = data;
       const timeoutMs = timeoutFor(request, context, name, partition);
-      pending.push(broker.produce({ topic: name, partition, batch, acks, timeoutMs }));
+      const one = { topic: name, partition, batch, acks, timeoutMs };
+      pending.push(broker.produce(transaction === undefined ? one : { ...one, transaction }));
     }
   }
   return Promise.all(pending).then((results) => {
@@ -125,7 +132,8 @@ function respond(
   const asked = request.topicData.filter(({ partitionData }) => partitionData.length > 0);
   const responses = asked.map(({ name, topicId, partitionData }): TopicResponse => {
     const partitionResponses = partitionData.map(({ index }) => {
-      const response = partitionResponse(index, results[next++] as ProduceResult, recordErrorsLeft);
+      const result = results[next++] as ProduceResult;
+      const response = partitionResponse(index, result, recordErrorsLeft, version);
       recordErrorsLeft -= response.recordErrors?.length ?? 0;
       return response;
     });
@@ -142,6 +150,7 @@ function partitionResponse(
   index: number,
   result: ProduceResult,
   maxRecordErrors: number,
+  version: number,
 ): PartitionResponse {
   const { error, baseOffset, logAppendTimeMs, logStartOffset, leader } = result;
   if (error === undefined) {
@@ -149,7 +158,7 @@ function partitionResponse(
   }
   return {
     index,
-    errorCode: errorNumber(wireCode(error.code)),
+    errorCode: errorNumber(wireCode(codeInVersion("Produce", version, error.code))),
     baseOffset,
     logAppendTimeMs,
     logStartOffset,

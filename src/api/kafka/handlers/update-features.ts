@@ -8,6 +8,9 @@ export async function updateFeatures(
   { broker }: RequestContext,
 ): Promise<ResponseInputs["UpdateFeatures"]> {
   const unknown = featureUpdates.find(({ feature }) => feature !== "metadata.version");
+  if (unknown?.feature === "transaction.version") {
+    return refused("transaction.version cannot be set: it is 2 from metadata.version 2 on");
+  }
   if (unknown !== undefined) {
     const name = JSON.stringify(unknown.feature.slice(0, 100));
     return refused(`the feature ${name} is unknown; the only feature is metadata.version`);

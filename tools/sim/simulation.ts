@@ -5,12 +5,14 @@
  */
 import { Prng } from "../../src/base/prng.ts";
 import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
+import { FIRST_TRANSACTION_SEED } from "./clients/transaction-plan.ts";
 import { Workload } from "./clients/workload.ts";
 import {
   drawWorkload,
   EXPIRY_CHECK_MS,
   RECORDS_PER_SECOND,
   type WorkloadPlan,
+  withTransactions,
 } from "./clients/workload-plan.ts";
 import { Cluster, type StartBroker } from "./cluster/cluster.ts";
 import { type ClusterShape, drawProperties } from "./cluster/cluster-config.ts";
@@ -27,6 +29,7 @@ import { outliveRecords, passHours, returnLate } from "./idle-producer.ts";
 import { allInvariants } from "./invariants/all.ts";
 import { requestsEnd } from "./invariants/l4-requests-end.ts";
 import { stalledJudge } from "./invariants/l11-stalled-judge.ts";
+import { hangingIn } from "./invariants/t8-stable-offset.ts";
 import { watchForLateCommit } from "./late-commit.ts";
 import type { LateStep } from "./late-step.ts";
 import { Liveness } from "./liveness.ts";
@@ -83,10 +86,12 @@ interface Drawn {
   readonly workload: WorkloadPlan;
 }
 
-function draw(prng: Prng): Drawn {
+function draw(seed: number, prng: Prng): Drawn {
   const brokersCount = prng.chance(1, 8) ? 5 : 3;
   const minIsr = prng.chance(1, 6) ? 1 : 2;
-  const workload = drawWorkload(prng.fork("workload"), minIsr);
+  const plain = drawWorkload(prng.fork("workload"), minIsr);
+  const hasTransactions = seed >= FIRST_TRANSACTION_SEED;
+  const workload = hasTransactions ? withTransactions(plain, prng.fork("transactions")) : plain;
   const extreme = prng.fork("properties");
   return {
     shape: {
@@ -113,6 +118,8 @@ export const FEATURES = {
   kafka: ({ kafkaListener }) => kafkaListener,
   admin: ({ admin }) => admin !== undefined,
   reassignments: ({ moveMs }) => moveMs > 0,
+  transactions: ({ transactions }) => transactions !== undefined,
+  transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
   /** As many faults as any, at half the cost. */
   light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
 } as const satisfies Record<string, (workload: WorkloadPlan) => boolean>;
@@ -128,7 +135,7 @@ export function hasFeatures(
   features: readonly Feature[],
   without: readonly Feature[] = [],
 ): boolean {
-  const { workload } = draw(new Prng(seed).fork("shape"));
+  const { workload } = draw(seed, new Prng(seed).fork("shape"));
   const has = (feature: Feature): boolean => FEATURES[feature](workload);
   return features.every(has) && !without.some(has);
 }
@@ -160,7 +167,7 @@ class Run implements Play {
   constructor(world: World, options: SimulationOptions) {
     this.#world = world;
     this.#options = options;
-    const drawn = draw(world.prng.fork("shape"));
+    const drawn = draw(options.seed, world.prng.fork("shape"));
     this.#drawn = drawn;
     const { startBroker } = options;
     const cluster = new Cluster({ world, shape: drawn.shape, startBroker });
@@ -203,6 +210,7 @@ class Run implements Play {
     await this.#loseLeader();
     this.#workload.endWriters();
     await this.#come("every producer is answered", () => this.#workload.writersEnded);
+    await this.#come("T10 every transaction ends", () => hangingIn(this.#cluster) === undefined);
     await this.#come("the cluster comes to rest", () => this.#cluster.atRest);
     await this.#come("deleted replicas leave the disks", () => this.#cluster.strays.length === 0);
     const drained = this.#workload.drainGroups();
@@ -300,7 +308,7 @@ class Run implements Play {
     if (came) return;
     this.#cluster.fail(
       `liveness: ${what}`,
-      `not within ${maxMs} ms: ${this.#cluster.describe()}; ${this.#workload.describe()}`,
+      `not within ${maxMs} ms: ${this.#cluster.describe()}; ${this.#workload.describe()}; ${hangingIn(this.#cluster) ?? "no open transaction"}`,
     );
     throw this.#world.failure;
   }

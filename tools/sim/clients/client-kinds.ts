@@ -9,6 +9,7 @@ import type { ClientShared } from "./client-shared.ts";
 import type { AdminClient, ClientProtocol, HistoryReaderOptions } from "./client-types.ts";
 import { KafkaAdmin } from "./kafka/kafka-admin.ts";
 import { KafkaConsumer } from "./kafka/kafka-consumer.ts";
+import type { KafkaClientOptions } from "./kafka/kafka-link.ts";
 import { KafkaMember } from "./kafka/kafka-member.ts";
 import { KafkaProducer } from "./kafka/kafka-producer.ts";
 import type { GroupPlan, ProducerPlan } from "./workload-plan.ts";
@@ -48,10 +49,15 @@ const LOOKUP_MS = 10_000;
 const PRODUCE_VERSIONS = [7, 8, 9, 12, 13] as const;
 const FETCH_VERSIONS = [10, 11, 12, 13, 16, 18] as const;
 
-function kafkaOptions(shared: ClientShared, life: ClientLife, requestTimeoutMs: number) {
+export function kafkaOptions(
+  shared: ClientShared,
+  life: ClientLife,
+  requestTimeoutMs: number,
+): KafkaClientOptions {
   const { kafkaServers: bootstrapServers } = shared;
   const { connect, environment, process: clientId } = life;
-  return { bootstrapServers, environment, connect, clientId, requestTimeoutMs };
+  const readsCommitted = shared.hasTransactions === true;
+  return { bootstrapServers, environment, connect, clientId, requestTimeoutMs, readsCommitted };
 }
 
 export function makeProducer(
@@ -89,13 +95,20 @@ export function makeProducer(
 export function makeReader(
   shared: ClientShared,
   life: ClientLife,
-  { autoOffsetReset, besideBroker = 0, protocol, prefetchBytes }: HistoryReaderOptions,
+  {
+    autoOffsetReset,
+    besideBroker = 0,
+    protocol,
+    prefetchBytes,
+    readsUncommitted,
+  }: HistoryReaderOptions,
 ): ReaderClient {
   const { bootstrapServers } = shared;
   const { environment } = life;
   if (protocol === "kafka") {
     return new KafkaConsumer({
       ...kafkaOptions(shared, life, LOOKUP_MS),
+      ...(readsUncommitted === true ? { readsCommitted: false } : {}),
       autoOffsetReset,
       version: life.prng.pick(FETCH_VERSIONS),
       maxBytes: prefetchBytes,

@@ -30,6 +30,8 @@ export interface ClientShared {
   readonly kafkaServers: readonly string[];
   readonly topics: readonly LastingTopic[];
   readonly counts: ClientCounts;
+  /** The run has transactions, so Kafka clients read committed too unless their plan says otherwise. */
+  readonly hasTransactions?: boolean;
 }
 
 export interface ClientCounts {

@@ -46,4 +46,6 @@ export interface HistoryReaderOptions {
   readonly protocol: ClientProtocol;
   /** As a plan's. Default: 0. */
   readonly besideBroker?: number;
+  /** Default: false. */
+  readonly readsUncommitted?: boolean;
 }

@@ -16,9 +16,7 @@ export async function consume(
   plan: ConsumerPlan,
   life: ClientLife,
 ): Promise<void> {
-  const { autoOffsetReset, besideBroker, protocol, prefetchBytes } = plan;
-  const options = { autoOffsetReset, besideBroker, protocol, prefetchBytes };
-  const reader = new HistoryReader(shared, life, options);
+  const reader = new HistoryReader(shared, life, plan);
   if (plan.habit === "tail") await tail(shared, plan, life, reader);
   else await wander(shared, plan, life, reader);
   await reader.consumer.close();

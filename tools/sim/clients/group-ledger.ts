@@ -8,12 +8,16 @@
  */
 import type { Offset } from "../../../src/model/ids.ts";
 import type { Invariant, RunContext } from "../cluster/run-context.ts";
+import { TRANSFORM_GROUP } from "./transaction-plan.ts";
 
 interface Receiver {
   readonly generationId: number;
   /** A static member's instance id: its next process takes its place within the generation. */
   readonly member: string;
 }
+
+/** Passes over the markers and aborted records at an offset, which no member is given. */
+type NextReadable = (place: { topic: string; partition: number }, offset: Offset) => Offset;
 
 /** From the log's beginning on: how far everything was handed out, and what lies beyond. */
 class Coverage {
@@ -51,7 +55,14 @@ export class GroupLedger implements Invariant {
   /** By group, partition and generation. */
   readonly #receivers = new Map<string, string>();
 
-  constructor(context: Pick<RunContext, "fail">, wholeTopics: readonly string[]) {
+  readonly #nextReadable: NextReadable;
+
+  constructor(
+    context: Pick<RunContext, "fail">,
+    wholeTopics: readonly string[],
+    nextReadable: NextReadable = (_, offset) => offset,
+  ) {
+    this.#nextReadable = nextReadable;
     this.#context = context;
     this.#whole = new Set(wholeTopics);
   }
@@ -89,14 +100,21 @@ export class GroupLedger implements Invariant {
 
   /** How far the group has been given everything. */
   end(groupId: string, place: { readonly topic: string; readonly partition: number }): Offset {
-    return this.#coverage(groupId, place).end;
+    const coverage = this.#coverage(groupId, place);
+    for (let end = -1; end !== coverage.end; ) {
+      end = coverage.end;
+      coverage.add(end, this.#nextReadable(place, end));
+    }
+    return coverage.end;
   }
 
   onGroupAnswer({ name, request, result }: Parameters<NonNullable<Invariant["onGroupAnswer"]>>[0]) {
     if (name !== "commit" || result.error !== undefined || request.generationId < 0) return;
+    // The history checks what transformers commit.
+    if (request.groupId === TRANSFORM_GROUP) return;
     for (const one of request.offsets) {
       if (!this.#whole.has(one.topic)) continue;
-      const { end } = this.#coverage(request.groupId, one);
+      const end = this.end(request.groupId, one);
       if (one.offset <= end) continue;
       this.#context.fail(
         "O5 a group skips nothing",

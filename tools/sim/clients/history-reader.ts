@@ -2,7 +2,7 @@
  * A consumer of the SDK that writes what it does into the history: assignments and seeks with their
  * places, polls with what was delivered. It keeps its own account of where it is in each partition.
  */
-import type { StartOffset, TopicPartition } from "../../../src/client/index.ts";
+import type { MessageBatch, StartOffset, TopicPartition } from "../../../src/client/index.ts";
 import type { PolledRecord, Seek } from "../../history/format.ts";
 import { makeReader, type ReaderClient } from "./client-kinds.ts";
 import type { ClientLife } from "./client-process.ts";
@@ -24,6 +24,7 @@ export class HistoryReader {
   readonly consumer: ReaderClient;
   readonly #shared: ClientShared;
   readonly #life: ClientLife;
+  readonly #isolation: { readonly isolation?: "read_uncommitted" };
   #keys: readonly string[] = [];
   /** Next offset of each key that is assigned. */
   readonly #positions = new Map<string, number>();
@@ -31,6 +32,7 @@ export class HistoryReader {
   constructor(shared: ClientShared, life: ClientLife, options: HistoryReaderOptions) {
     this.#shared = shared;
     this.#life = life;
+    this.#isolation = options.readsUncommitted === true ? { isolation: "read_uncommitted" } : {};
     this.consumer = makeReader(shared, life, options);
   }
 
@@ -60,7 +62,10 @@ export class HistoryReader {
   }
 
   /** Gathers what comes within `pollMs`; returns the code of an error that ended it. */
-  async poll(pollMs: number): Promise<string | undefined> {
+  async poll(
+    pollMs: number,
+    onBatch?: (batch: MessageBatch<unknown, unknown>) => void,
+  ): Promise<string | undefined> {
     const { counts, history } = this.#shared;
     const p = this.#life.process;
     // What lies ready was fetched before.
@@ -82,6 +87,7 @@ export class HistoryReader {
           this.#positions.set(key, message.offset + 1);
         }
         counts.polled += batch.messages.length;
+        onBatch?.(batch);
       }
     } catch (thrown) {
       error = errorCode(thrown);
@@ -141,7 +147,8 @@ export class HistoryReader {
 
   #invokeAssign(seek: Seek): number {
     const { process: p } = this.#life;
-    return this.#shared.history.write({ p, type: "invoke", f: "assign", keys: this.#keys, seek });
+    const assignment = { keys: this.#keys, seek, ...this.#isolation };
+    return this.#shared.history.write({ p, type: "invoke", f: "assign", ...assignment });
   }
 
   /** What offset lookups may reject with; anything else ends the run. */

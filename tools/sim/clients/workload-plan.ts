@@ -6,6 +6,7 @@ import type { Prng } from "../../../src/base/prng.ts";
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
 import type { Acks } from "../../history/format.ts";
 import type { ClientProtocol } from "./client-types.ts";
+import { drawTransactions, type TransactionsPlan } from "./transaction-plan.ts";
 
 export interface ProducerPlan {
   readonly protocol: ClientProtocol;
@@ -33,6 +34,7 @@ export interface ConsumerPlan {
   readonly autoOffsetReset: "earliest" | "latest" | "none";
   /** It is beside this broker, and reads its replicas, leading or not (KIP-392); 0: leaders alone. */
   readonly besideBroker: number;
+  readonly readsUncommitted?: boolean;
 }
 
 export interface GroupPlan {
@@ -100,6 +102,7 @@ export interface WorkloadPlan {
   readonly relaxed: boolean;
   /** Hours pass at the end, while the groups' members have nothing to read. */
   readonly groupsAge: boolean;
+  readonly transactions?: TransactionsPlan;
 }
 
 type Unplaced = Omit<WorkloadPlan, "consumers" | "relaxed" | "groupsAge"> & {
@@ -190,6 +193,25 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
   const groupsAge = prng.fork("age").chance(1, 3) && groups.length > 0 && !isCompacted;
   const properties = { ...plan.properties, ...(groupsAge ? EXPIRING : {}) };
   return { ...plan, consumers, groupsAge, properties, relaxed };
+}
+
+/** Adds transactional clients to a plan, and the listener and the coordinators that they need. */
+export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
+  const transactions = drawTransactions(prng);
+  const consumers = plan.consumers.map((each, index) => ({
+    ...each,
+    protocol: prng.pick(["kafka", "grpc"] as const),
+    readsUncommitted: index > 0 && prng.chance(1, 3),
+  }));
+  const properties = {
+    ...drawCleaner(prng),
+    ...drawCoordinator(prng),
+    ...plan.properties,
+    ...transactions.properties,
+  };
+  const compactsOffsets =
+    transactions.transformers.length > 0 ? prng.chance(1, 2) : plan.compactsOffsets;
+  return { ...plan, consumers, transactions, properties, compactsOffsets, kafkaListener: true };
 }
 
 function drawProducer(

@@ -3,24 +3,27 @@
  * everything once more and has the history judged.
  */
 import type { Prng } from "../../../src/base/prng.ts";
-import { Admin } from "../../../src/client/index.ts";
+import { Admin, type TopicPartition } from "../../../src/client/index.ts";
 import { decodeGroupValue } from "../../../src/group/offsets-topic/records.ts";
-import { partitionKey } from "../../../src/model/ids.ts";
+import { type Offset, partitionKey } from "../../../src/model/ids.ts";
 import { checkHistory, type Verdict } from "../../history/check.ts";
 import { type HistoryLine, HistoryWriter } from "../../history/format.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { bootstrapServers, kafkaServers } from "../cluster/cluster-config.ts";
 import { coordinatorLogs, offsetsRecords } from "../cluster/offsets-log.ts";
+import { keyByName, partitionByKey } from "../cluster/run-context.ts";
 import { administer, HistoryAdmin } from "./admin-life.ts";
 import { churn } from "./churn-life.ts";
 import { type ClientLife, ClientMachine } from "./client-process.ts";
-import { type ClientShared, historyKey } from "./client-shared.ts";
+import { type ClientShared, historyKey, type LastingTopic } from "./client-shared.ts";
 import { consume } from "./consume-life.ts";
 import { readAll } from "./final-read.ts";
 import { GroupLedger } from "./group-ledger.ts";
 import { consumeInGroup, tuneOffsetsTopic } from "./group-life.ts";
 import { movePartition } from "./move-partition.ts";
 import { produce } from "./produce-life.ts";
+import { OUTPUT_PARTITIONS, OUTPUT_TOPIC } from "./transaction-plan.ts";
+import { fetchFinalOffsets, transactionalPrograms } from "./transactional-programs.ts";
 import type { GroupPlan, WorkloadPlan } from "./workload-plan.ts";
 
 export interface WorkloadOptions {
@@ -42,6 +45,7 @@ const BREAK_MS = [1, 600] as const;
 export class Workload {
   readonly history: HistoryWriter;
   readonly #writers: readonly ClientMachine[];
+  readonly #transactors: readonly ClientMachine[];
   readonly #readers: readonly ClientMachine[];
   readonly #members: readonly { readonly plan: GroupPlan; readonly machine: ClientMachine }[];
   readonly #ledger: GroupLedger;
@@ -73,10 +77,15 @@ export class Workload {
         keysCount,
       })),
       counts: { sent: 0, acknowledged: 0, polled: 0, unsettled: new Map() },
+      hasTransactions: plan.transactions !== undefined,
     };
     const shared = this.#shared;
     const { admin } = plan;
+    this.#transactors = transactionalPrograms(shared, plan.transactions).map(({ name, live }) =>
+      this.#machine(name, live),
+    );
     this.#writers = [
+      ...this.#transactors,
       ...plan.producers.map((each, index) =>
         this.#machine(`producer-${index + 1}`, (life) => produce(shared, each, life)),
       ),
@@ -87,7 +96,9 @@ export class Workload {
     ];
     const keepsAll = plan.topics.filter(({ keysCount }) => keysCount === undefined);
     const wholeTopics = admin?.deletes === true ? [] : keepsAll.map(({ name }) => name);
-    this.#ledger = new GroupLedger(cluster, wholeTopics);
+    this.#ledger = new GroupLedger(cluster, wholeTopics, (place, offset) =>
+      this.#nextReadable(place, offset),
+    );
     cluster.watch([this.#ledger]);
     const ledger = this.#ledger;
     this.#members = plan.groups.flatMap((each) =>
@@ -175,12 +186,15 @@ export class Workload {
     if (moveMs > 0) this.#moveLater(moveMs, this.#prng.fork("moves"));
     for (const group of this.#plan.groups) if (group.freezeMs > 0) this.#freezeLater(group);
     if (this.#plan.compactsOffsets) this.#tune();
+    const { freezeMs = 0 } = this.#plan.transactions ?? {};
+    if (freezeMs > 0) this.#freezeTransactorLater(freezeMs);
   }
 
   /** No client crashes any more, and none is cut off. */
   heal(): void {
     this.#disturbing = false;
     for (const { machine } of this.#members) machine.thaw();
+    for (const machine of this.#transactors) machine.thaw();
   }
 
   /** Every group has been given everything that the logs hold, of those that keep all. */
@@ -229,7 +243,9 @@ export class Workload {
   /** Reads everything; `finallyRead` once that was done. */
   readFinally(): void {
     const machine = this.#machine("final", async (life) => {
-      if (!(await readAll(this.#shared, life))) return;
+      const shared = { ...this.#shared, topics: [...this.#shared.topics, ...this.#outputs] };
+      if (!(await readAll(shared, life))) return;
+      if (this.#outputs.length > 0 && !(await fetchFinalOffsets(shared, life))) return;
       this.#finallyRead = true;
       machine.end();
     });
@@ -269,6 +285,36 @@ export class Workload {
     return undefined;
   }
 
+  /** The topic that only transformers write to, if there are any. */
+  get #outputs(): readonly (LastingTopic & { readonly configs: Record<string, string> })[] {
+    if ((this.#plan.transactions?.transformers.length ?? 0) === 0) return [];
+    const configs = { "min.insync.replicas": "2" };
+    return [
+      { name: OUTPUT_TOPIC, partitionsCount: OUTPUT_PARTITIONS, keysCount: undefined, configs },
+    ];
+  }
+
+  #nextReadable({ topic, partition }: TopicPartition, offset: Offset): Offset {
+    const { logs, transactions } = this.#cluster;
+    const image = this.#cluster.newestImage();
+    const key = keyByName(image, topic, partition) ?? "";
+    if (!transactions.has(key)) return offset;
+    // Without a leader any replica's word must do.
+    const leader = this.#cluster.nodeOf(partitionByKey(image, key)?.leader ?? -1);
+    const leading = logs.replicas(key).filter(({ node }) => node === leader);
+    const asked = leading.length > 0 ? leading : logs.replicas(key);
+    return Math.max(offset, ...asked.map((log) => transactions.nextReadable(log, offset)));
+  }
+
+  #freezeTransactorLater(meanMs: number): void {
+    const afterMs = (meanMs * this.#faults.between(10, 190)) / 100;
+    this.#cluster.world.schedule(afterMs, "a transactional client freezes", () => {
+      if (!this.#disturbing) return;
+      this.#faults.pick(this.#transactors).freeze(this.#faults.between(10, 4_000));
+      this.#freezeTransactorLater(meanMs);
+    });
+  }
+
   #tune(): void {
     const tuner = this.#machine("tuner", async (life) => {
       await tuneOffsetsTopic(this.#shared, life);
@@ -300,6 +346,7 @@ export class Workload {
     const { relaxed, topics } = this.#plan;
     for (const { name, partitionsCount: partitions, configs } of [
       ...topics,
+      ...this.#outputs,
       ...(relaxed ? [RELAXED] : []),
     ]) {
       const args = { topic: name, partitions, configs };

@@ -29,6 +29,7 @@ import { observedApi } from "./observed-api.ts";
 import { ObservedLogs } from "./observed-logs.ts";
 import { ObservedQuorum } from "./observed-quorum.ts";
 import { ObservedStates } from "./observed-states.ts";
+import { ObservedTransactions } from "./observed-transactions.ts";
 import { PlaceMap } from "./place-map.ts";
 import { type Invariant, isCompacted, partitionsOf, type RunContext } from "./run-context.ts";
 import type { RunningBroker } from "./running-broker.ts";
@@ -63,6 +64,7 @@ export class Cluster implements RunContext {
   readonly logs = new ObservedLogs();
   readonly quorum = new ObservedQuorum();
   readonly states = new ObservedStates();
+  readonly transactions = new ObservedTransactions();
   readonly brokers: readonly SimBroker[];
   readonly shape: ClusterShape;
   readonly invariants: Invariant[] = [];

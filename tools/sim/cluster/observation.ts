@@ -82,7 +82,7 @@ export class Observation {
     network.onSend.push((sent) => this.#onSent(sent));
     network.onDeliver.push((delivered) => this.#onDelivered(delivered));
     network.onStreamEnd.push((ended) => told.tell("onStreamEnd", ended));
-    logs.observers.push({
+    logs.observers.push(context.transactions, {
       onWritten: (...written) => told.tell("onWritten", ...written),
       onRemoved: (...removed) => told.tell("onRemoved", ...removed),
       onCompacted: (...written) => told.tell("onCompacted", ...written),

@@ -86,7 +86,10 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
       return observedSession(session, (start) => started.set(start.handle, startedOf(start)));
     },
     fetchOnce: (ones, options) => {
-      const started = new Map(ones.map((one, handle) => [handle, startedOf({ handle, ...one })]));
+      const { isolationLevel } = options;
+      const started = new Map(
+        ones.map((one, handle) => [handle, startedOf({ handle, isolationLevel, ...one })]),
+      );
       const fetch = api.fetchOnce(ones, options);
       return heardOnce(fetch, incarnation, (one) => tellFetched(told, started, one));
     },

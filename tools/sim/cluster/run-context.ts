@@ -30,6 +30,7 @@ import type { ObservedBatch } from "./observed-batch.ts";
 import type { LogObserver, ObservedLogs } from "./observed-logs.ts";
 import type { CommittedEntry, ObservedQuorum, QuorumObserver } from "./observed-quorum.ts";
 import type { ObservedStates, StateObserver } from "./observed-states.ts";
+import type { ObservedTransactions } from "./observed-transactions.ts";
 import { keyOfPlace, placeOfKey } from "./partition-keys.ts";
 
 /** A produce request was answered with success, as the answer left the broker. */
@@ -220,6 +221,7 @@ export interface RunContext {
   readonly logs: ObservedLogs;
   readonly quorum: ObservedQuorum;
   readonly states: ObservedStates;
+  readonly transactions: ObservedTransactions;
   /** The newest metadata that any broker has applied. */
   newestImage(): MetadataImage;
   /** What the broker on the machine has applied by now; undefined while it is down or starts. */

@@ -33,6 +33,7 @@ import { ackTruth } from "./p16-ack-truth.ts";
 import { refusedNotAppended } from "./p18-refused-not-appended.ts";
 import { cleanedIsCommitted } from "./p19-cleaned-committed.ts";
 import { compaction } from "./p20-compaction.ts";
+import { compactedTransactions } from "./p20-transactions.ts";
 import { storedBytes } from "./p21-bytes.ts";
 import { timestamps } from "./p22-timestamps.ts";
 import { oneFetcher } from "./p23-one-fetcher.ts";
@@ -43,6 +44,9 @@ import { uniqueIds } from "./r21-unique-ids.ts";
 import { recovery } from "./s1-recovery.ts";
 import { durableReports } from "./s2-durable-reports.ts";
 import { lostTail } from "./s3-lost-tail.ts";
+import { coordinatorLog } from "./t2-coordinator-log.ts";
+import { markers } from "./t4-markers.ts";
+import { stableOffset } from "./t8-stable-offset.ts";
 
 export function allInvariants(context: RunContext): readonly Invariant[] {
   return [
@@ -71,6 +75,7 @@ export function allInvariants(context: RunContext): readonly Invariant[] {
     ackTruth(context),
     refusedNotAppended(context),
     compaction(context),
+    compactedTransactions(context),
     cleanedIsCommitted(context),
     storedBytes(context),
     timestamps(context),
@@ -85,6 +90,9 @@ export function allInvariants(context: RunContext): readonly Invariant[] {
     retries(context),
     producerState(context),
     producerIds(context),
+    coordinatorLog(context),
+    markers(context),
+    stableOffset(context),
     recovery(context),
     durableReports(context),
     lostTail(context),

@@ -2,7 +2,8 @@
  * I1 and I2 of the idempotent producer: in each log the sequences of one producer epoch follow one
  * another without gap, begin at 0, and none occurs twice, whatever was retried, across failover and
  * restart; I4: along a log the epochs of one producer id never fall. A producer that wrote to an
- * earlier topic of the same name continues at any sequence. Source: KIP-98, KIP-360.
+ * earlier topic of the same name continues at any sequence. So does a producer whose batches have all
+ * been deleted, because sequences run on across classic transactions. Source: KIP-98, KIP-360.
  */
 
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
@@ -65,6 +66,8 @@ export function noDuplicates(context: RunContext): Invariant {
     onWritten(log, batch, index, restored) {
       if (batch.producerId < 0) return;
       if (!restored) checkEpoch(log, batch, index);
+      // Markers and transactional offsets have no sequence.
+      if (batch.baseSequence < 0) return;
       const batches = writtenOf(log, batch);
       let at = batches.length;
       while (at > 0 && (batches[at - 1] as ObservedBatch).baseOffset > batch.baseOffset) at--;

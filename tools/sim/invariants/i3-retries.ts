@@ -3,12 +3,14 @@
  * leader's log has it. It may be acknowledged without an offset if it is older than its producer's
  * last five batches (KIP-98), or if it has been deleted, because a rebuilt replica never saw it.
  * I6: a leader knows every producer that has an unexpired batch in its log.
+ * I9: a transactional batch is never acknowledged without an offset, and never refused with
+ * UNKNOWN_PRODUCER_ID, after which Java's producer reuses its sequences. An old retry is refused.
  * Sources: KIP-98, KIP-360, KIP-854.
  */
 import { readInt64 } from "../../../src/base/bytes.ts";
 import type { ErrorCode } from "../../../src/model/errors.ts";
 import { NONE, type Offset } from "../../../src/model/ids.ts";
-import type { BatchHeader } from "../../../src/record/batch.ts";
+import { type BatchHeader, isTransactional } from "../../../src/record/batch.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import { saysItsProducer } from "../cluster/observed-compaction.ts";
 import { type Invariant, logStart, type RunContext } from "../cluster/run-context.ts";
@@ -70,6 +72,14 @@ export function retries(context: RunContext): Invariant {
       const { node } = where;
       const { producerId, producerEpoch, baseSequence } = header;
       const what = `${node} answers sequence ${baseSequence} of producer ${producerId}/${producerEpoch} in ${key}`;
+      const isGuess =
+        error === undefined ? baseOffset === NONE : error.code === "UNKNOWN_PRODUCER_ID";
+      if (isTransactional(header) && isGuess) {
+        context.fail(
+          "I9 a transactional batch is appended, found or refused",
+          `${what} with ${error?.code ?? "no offset"}`,
+        );
+      }
       if (error === undefined) {
         if (one.acks === 0) return;
         const id = `${producerOf(key, header)} ${baseSequence} ${header.crc}`;
@@ -93,7 +103,7 @@ export function retries(context: RunContext): Invariant {
       }
       if (!REFUSALS.has(error.code as ErrorCode)) return;
       const since = batchesSince(node, key, header);
-      if (since !== undefined) {
+      if (since !== undefined && !(isTransactional(header) && since >= REMEMBERED)) {
         context.fail(
           "I3 a retry is known",
           `${what} with ${error.code}, its log has the batch and ${since} later ones`,

@@ -60,6 +60,13 @@ export function producerState(context: RunContext): Invariant {
         if (batch.baseOffset !== end) return;
         end = batch.endOffset;
         if (batch.producerId < 0) continue;
+        if (batch.baseSequence < 0) {
+          // A marker that raises the epoch leaves a state without batches.
+          if (batch.producerEpoch !== last.get(batch.producerId)?.producerEpoch) {
+            last.delete(batch.producerId);
+          }
+          continue;
+        }
         last.set(batch.producerId, batch);
         if (saysItsProducer(batch)) left.set(batch.producerId, batch);
       }

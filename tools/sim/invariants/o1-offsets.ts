@@ -153,6 +153,8 @@ export function offsets(context: RunContext): Invariant {
         for (const { topic, partition, error } of result.partitions) {
           const write = made?.get(`${topic}-${partition}`);
           if (write === undefined || error !== undefined) continue;
+          // A transactional commit takes effect later, or never. The history checks which.
+          if (name === "commit" && request.transaction !== undefined) continue;
           write.endedAt = step;
           registerOf(request.groupId, topic, partition).forget(oldestRead());
         }

@@ -11,6 +11,7 @@
 import { minIsrOf } from "../../../src/metadata/image-configs.ts";
 import type { ErrorCode } from "../../../src/model/errors.ts";
 import type { Offset, PartitionEpoch } from "../../../src/model/ids.ts";
+import { isTransactional } from "../../../src/record/batch.ts";
 import { entryOf, newMap } from "../cluster/place-map.ts";
 import {
   type Invariant,
@@ -124,7 +125,9 @@ export function refusedNotAppended(context: RunContext): Invariant {
         return;
       }
       const state = partitionByKey(image, key);
-      if (error.code === "NOT_ENOUGH_REPLICAS" && !isShort(call) && !shrankMeanwhile(call)) {
+      // A transactional batch gets the same error when its coordinator cannot be reached.
+      const blamesIsr = error.code === "NOT_ENOUGH_REPLICAS" && !isTransactional(header);
+      if (blamesIsr && !isShort(call) && !shrankMeanwhile(call)) {
         context.fail(
           "P18 a small ISR takes nothing",
           `${where.node} refused a batch of ${key} with ISR ${state?.isr.join(",") ?? "?"}: ${error.message}`,

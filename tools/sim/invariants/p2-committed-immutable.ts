@@ -157,6 +157,7 @@ export function committedImmutable(context: RunContext): Invariant {
         }
         const committed = shadow.byBase.get(header.baseOffset);
         if (committed?.crc === header.crc && committed.leaderEpoch === header.leaderEpoch) continue;
+        if (context.transactions.isEmptiedAbort(key, header)) continue;
         // Deleted by the leader before it was shown, and not yet by this replica.
         const { baseOffset } = header;
         if (shadow.gaps.some(({ from, to }) => from <= baseOffset && baseOffset < to)) continue;

@@ -112,6 +112,9 @@ export function timestamps(context: RunContext): Invariant {
       // Deleted since it was found.
       if (wanted === undefined || (offset !== -1 && offset < start)) return;
       if (offset === -1 ? wanted >= least : offset === wanted) return;
+      // The record may have been above the last stable offset.
+      const isBounded = item.isolationLevel === "read_committed" && context.transactions.has(key);
+      if (offset === -1 && isBounded) return;
       if (first <= offset && offset < wanted) return;
       context.fail(
         "P22 the first offset of a timestamp",

@@ -33,6 +33,9 @@ export function servedHighWatermark(context: RunContext): Invariant {
     },
     onListCall(call) {
       if (call.key === undefined || call.item.timestamp !== LATEST) return;
+      // The answer is then the last stable offset.
+      if (call.item.isolationLevel === "read_committed" && context.transactions.has(call.key))
+        return;
       asked.set(call, new Map(served.get(call.key)));
     },
     onListed(call, { error, offset, leaderEpoch }) {

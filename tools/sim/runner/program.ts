@@ -1,6 +1,7 @@
 /** `npm run sim`: parses the options and runs the simulations. */
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
+import { FIRST_TRANSACTION_SEED } from "../clients/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
 import { FEATURES, type Feature, hasFeatures } from "../simulation.ts";
@@ -235,6 +236,10 @@ function jobsOf(options: Options): Jobs {
   if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
   const isPicked = features.length + without.length > 0;
   let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
+  const needsTransactions = features.includes("transactions") || features.includes("transforms");
+  if (needsTransactions && seed < FIRST_TRANSACTION_SEED) {
+    seed = FIRST_TRANSACTION_SEED + (seed % (SEED_MAX - FIRST_TRANSACTION_SEED));
+  }
   const nextJob = (): Job | undefined => {
     while (seed <= SEED_MAX && isPicked && !hasFeatures(seed, features, without)) seed++;
     if (seed > SEED_MAX) return undefined;

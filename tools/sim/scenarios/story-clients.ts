@@ -1,6 +1,6 @@
 /**
  * The clients of a story: a producer that sends one record a batch and says nothing twice unless it
- * is told to, and a consumer that reads up to the high watermark. Every record has a producer id of
+ * is told to, and a consumer that reads up to the last stable offset. Every record has a producer id of
  * its own unless it is made by a `StoryProducer`, so that each may be sent again by itself.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
@@ -12,7 +12,12 @@ import {
   type Offset,
   partitionKey,
 } from "../../../src/model/ids.ts";
-import { lastOffset, readBatchHeader, recordsSection } from "../../../src/record/batch.ts";
+import {
+  isControl,
+  lastOffset,
+  readBatchHeader,
+  recordsSection,
+} from "../../../src/record/batch.ts";
 import { BatchBuilder, decodeRecords } from "../../../src/record/records.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { partitionByKey } from "../cluster/run-context.ts";
@@ -234,13 +239,13 @@ export class StoryClients {
           read.highWatermark = one.highWatermark;
           for (const batch of one.batches) {
             for (const record of decodeRecords(batch.header, recordsSection(batch))) {
-              if (record.offset < position) continue;
+              if (record.offset < position || isControl(batch.header)) continue;
               read.values.push(new TextDecoder().decode(record.value ?? new Uint8Array(0)));
             }
             position = lastOffset(batch.header) + 1;
             session.credit(batch.bytes.length);
           }
-          if (!stays && position >= one.highWatermark) end(session);
+          if (!stays && position >= one.lastStableOffset) end(session);
         }
       });
       session.credit(CREDIT_BYTES);
@@ -251,6 +256,7 @@ export class StoryClients {
         partition: 0,
         offset,
         currentLeaderEpoch: epoch,
+        isolationLevel: "read_committed",
         maxBytes,
       });
     }).onSettled = ({ error }) => {

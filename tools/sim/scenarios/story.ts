@@ -39,6 +39,8 @@ export interface StoryShape {
   readonly snapshotBytes?: number;
   /** What the brokers are to do otherwise than by default, e.g. a retention check each second. */
   readonly overrides?: Partial<BrokerConfig>;
+  /** Broker properties by Kafka's keys, for what `overrides` has no field for. */
+  readonly properties?: Readonly<Record<string, string>>;
   readonly seed?: number;
   /** Brokers also serve Kafka's protocol, at port `KAFKA_PORT`. Default false. */
   readonly kafkaListener?: boolean;
@@ -84,7 +86,7 @@ export class Story {
       shape: {
         brokersCount: brokers,
         votersCount: voters,
-        properties: new Map(),
+        properties: new Map(Object.entries(shape.properties ?? {})),
         snapshotBytes,
         kafkaListener,
       },

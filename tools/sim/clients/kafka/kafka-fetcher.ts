@@ -74,6 +74,7 @@ export class KafkaFetcher {
         maxWaitMs,
         minBytes: 1,
         maxBytes,
+        isolationLevel: link.options.readsCommitted === true ? 1 : 0,
         sessionId: id,
         sessionEpoch: epoch,
         topics: byTopic(changed, maxBytes),

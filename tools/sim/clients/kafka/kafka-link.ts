@@ -20,6 +20,8 @@ export interface KafkaClientOptions {
   readonly clientId: string;
   /** How long one request may take. */
   readonly requestTimeoutMs: number;
+  /** For Fetch and ListOffsets. Default false. */
+  readonly readsCommitted?: boolean;
 }
 
 export interface KafkaPartition {
@@ -107,6 +109,26 @@ export class KafkaLink {
       const { message } = thrown as Error;
       throw new OttlaError("NETWORK_EXCEPTION", `${api} to ${broker ?? "anybody"}: ${message}`);
     }
+  }
+
+  /**
+   * Rejects at once, as if the connection had failed. The request still reaches the broker after
+   * `delayMs`, on a connection of its own.
+   */
+  async askLate(
+    broker: number,
+    delayMs: number,
+    send: (connection: KafkaConnection) => Promise<unknown>,
+  ): Promise<never> {
+    const { clientId, connect, environment } = this.options;
+    const address = this.#brokers.get(broker);
+    environment.timers.after(delayMs, () => {
+      if (address === undefined) return;
+      const connection = new KafkaConnection(connect(address), environment.timers, clientId);
+      const close = (): void => connection.close();
+      send(connection).then(close, close);
+    });
+    throw new OttlaError("NETWORK_EXCEPTION", `a request to broker ${broker} is delayed`);
   }
 
   connection(broker: number | undefined): KafkaConnection {

@@ -51,7 +51,7 @@ async function listOne(link: KafkaLink, query: OffsetQuery, anew: boolean): Prom
   const leader = await link.leader(name, partitionIndex, anew);
   const { topics } = await link.ask(leader, "ListOffsets", LIST_OFFSETS_VERSION, {
     replicaId: -1,
-    isolationLevel: 0,
+    isolationLevel: link.options.readsCommitted === true ? 1 : 0,
     topics: [
       {
         name,

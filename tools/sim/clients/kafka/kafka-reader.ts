@@ -11,6 +11,7 @@ import {
   recordsSection,
   splitBatches,
 } from "../../../../src/record/batch.ts";
+import { hiddenBatches } from "./aborted-batches.ts";
 import { type Fetched, KafkaFetcher } from "./kafka-fetcher.ts";
 import { codeOf, type KafkaClientOptions, KafkaLink, RETRY_MS } from "./kafka-link.ts";
 import { EARLIEST, LATEST, listOffsets } from "./kafka-offsets.ts";
@@ -245,8 +246,11 @@ export class KafkaReader {
     const from = reading.fetchOffset;
     const batches: BytesBatch[] = [];
     let next = from;
+    const isHidden = hiddenBatches(answer.abortedTransactions ?? []);
     for (const batch of splitBatches(answer.records ?? new Uint8Array(0))) {
       const { header } = batch;
+      next = Math.max(next, lastOffset(header) + 1);
+      if (isHidden(batch)) continue;
       const compression = compressionOf(header) ?? "none";
       const stored = recordsSection(batch);
       const { buffer, byteOffset, length } =
@@ -260,7 +264,6 @@ export class KafkaReader {
       );
       const { highWatermark } = answer;
       if (messages.length > 0) batches.push({ topic, partition, messages, highWatermark });
-      next = Math.max(next, lastOffset(header) + 1);
     }
     // Placed anew while a batch was decompressed.
     if (this.reading(reading) !== reading) return;

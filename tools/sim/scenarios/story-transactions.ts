@@ -1,0 +1,176 @@
+/**
+ * Scripted transactional producers for stories. They speak the Kafka protocol over the simulated
+ * network, so the story's shape needs `kafkaListener: true`; `TRANSACTIONAL` has all that is needed.
+ */
+import type { TopicPartition } from "../../../src/client/index.ts";
+import { type BrokerId, NONE } from "../../../src/model/ids.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../src/model/internal-topics.ts";
+import { KafkaCoordinator } from "../clients/kafka/kafka-coordinator.ts";
+import type { KafkaClientOptions } from "../clients/kafka/kafka-link.ts";
+import { KafkaReader } from "../clients/kafka/kafka-reader.ts";
+import {
+  KafkaTransactor,
+  type KafkaTransactorOptions,
+  type StepResult,
+} from "../clients/kafka/kafka-transactor.ts";
+import { SimByteStreams } from "../clients/sim-byte-streams.ts";
+import { kafkaServers } from "../cluster/cluster-config.ts";
+import { hangingIn } from "../invariants/t8-stable-offset.ts";
+import { SimNode } from "../world/sim-node.ts";
+import { createIncarnation } from "../world/sim-ports.ts";
+import { CONTROLLER_ASIDE, type Story, TOPIC } from "./story.ts";
+
+/** Brokers 2, 3 and 4 hold the partition, and each coordinator's topic has one partition. */
+export const TRANSACTIONAL = {
+  ...CONTROLLER_ASIDE,
+  kafkaListener: true,
+  properties: {
+    "transaction.state.log.num.partitions": "1",
+    "offsets.topic.num.partitions": "1",
+  },
+} as const;
+
+export const PARTITION: TopicPartition = { topic: TOPIC, partition: 0 };
+
+const STEP_MS = 30_000;
+
+/** Runs the world until the promise has settled. */
+export async function settle<Value>(
+  story: Story,
+  what: string,
+  promise: Promise<Value>,
+): Promise<Value> {
+  let isSettled = false;
+  const done = (): void => {
+    isSettled = true;
+  };
+  promise.then(done, done);
+  await story.until(what, () => isSettled, 2 * STEP_MS);
+  return await promise;
+}
+
+/** The options of a Kafka client on a new machine. */
+export function clientOn(story: Story, name: string): KafkaClientOptions {
+  const { cluster, world } = story;
+  const node = new SimNode({ world, name, prng: world.prng.fork(name) });
+  cluster.network.attach(node);
+  const { ports } = createIncarnation(node, cluster.network);
+  const streams = new SimByteStreams(ports.network);
+  return {
+    bootstrapServers: kafkaServers(cluster.shape),
+    environment: ports,
+    connect: (to) => streams.connect(to),
+    clientId: name,
+    requestTimeoutMs: 3_000,
+    readsCommitted: true,
+  };
+}
+
+/** The leader of the one partition of `__transaction_state`. */
+export function coordinatorOf({ image }: Story): BrokerId {
+  const topicId = image.topicIds.get(TRANSACTION_STATE_TOPIC) ?? "";
+  return image.topics.get(topicId)?.partitions[0]?.leader ?? NONE;
+}
+
+/** Until no leader's log has an open transaction, and the last markers are replicated. */
+export async function untilMarked(story: Story): Promise<void> {
+  await story.until(
+    "every transaction has its markers",
+    () => hangingIn(story.cluster) === undefined,
+    STEP_MS,
+  );
+  await story.wait(200);
+}
+
+/** What a read_committed consumer of the Kafka protocol gets from `offset` on, within a second. */
+export async function readWithKafka(story: Story, offset = 0): Promise<readonly string[]> {
+  const options = clientOn(story, `reader-${story.world.eventsCount}`);
+  const reader = new KafkaReader({
+    ...options,
+    autoOffsetReset: "none",
+    version: 12,
+    maxBytes: 1 << 20,
+  });
+  reader.assign([{ ...PARTITION, offset }]);
+  await story.wait(1_000);
+  const batches = reader.reading(PARTITION)?.ready ?? [];
+  reader.close();
+  return batches.flatMap(({ messages }) => messages.map(({ value }) => String(value)));
+}
+
+/** A group's stable offset of the partition: -1 for none, or the error's code. */
+export async function stableOffsetOf(story: Story, groupId: string): Promise<number | string> {
+  const options = clientOn(story, `offsets-${story.world.eventsCount}`);
+  const coordinator = new KafkaCoordinator({ ...options, groupId, groupInstanceId: null });
+  const asked = coordinator.committed([PARTITION]).then(
+    ([found]) => found?.offset ?? -1,
+    (thrown: { readonly code: string }) => thrown.code,
+  );
+  const answer = await settle(story, "the group's offset is fetched", asked);
+  coordinator.close();
+  return answer;
+}
+
+/** Each step waits for its answer, and fails the story if that is an error. */
+export class StoryTransactor {
+  /** For steps that may fail or that the story does not wait for; see `outcome`. */
+  readonly raw: KafkaTransactor;
+  readonly #story: Story;
+
+  private constructor(story: Story, raw: KafkaTransactor) {
+    this.#story = story;
+    this.raw = raw;
+  }
+
+  /** A producer on its own machine `name`, after InitProducerId. Its id is `name` by default. */
+  static async start(
+    story: Story,
+    name: string,
+    options: Pick<KafkaTransactorOptions, "flow"> & Partial<KafkaTransactorOptions>,
+  ): Promise<StoryTransactor> {
+    const raw = new KafkaTransactor({
+      ...clientOn(story, name),
+      transactionalId: name,
+      transactionTimeoutMs: 60_000,
+      patienceMs: STEP_MS,
+      ...options,
+    });
+    const transactor = new StoryTransactor(story, raw);
+    await transactor.must("InitProducerId", raw.init());
+    return transactor;
+  }
+
+  /** Sends one batch. A value is its own key, unless it is written as `key=value`. */
+  async send(...values: readonly string[]): Promise<void> {
+    await this.must("AddPartitionsToTxn", this.raw.add(PARTITION));
+    await this.must(`the send of ${values.join(", ")}`, this.produce(values));
+  }
+
+  /** Only the Produce request, without waiting. */
+  async produce(values: readonly string[], sequence?: number): Promise<StepResult> {
+    const records = values.map((value) => ({ key: value.split("=")[0] ?? value, value }));
+    return await this.raw.produce(await this.raw.seal(PARTITION, records, sequence));
+  }
+
+  sendOffset(groupId: string, offset: number): Promise<void> {
+    return this.must("TxnOffsetCommit", this.raw.sendOffsets(groupId, [{ ...PARTITION, offset }]));
+  }
+
+  /** Returns with the answer; the markers may still be on their way. See `untilMarked`. */
+  commit(): Promise<void> {
+    return this.must("the commit", this.raw.end(true));
+  }
+
+  abort(): Promise<void> {
+    return this.must("the abort", this.raw.end(false));
+  }
+
+  /** The step's error code, or "ok". */
+  async outcome(what: string, step: Promise<StepResult>): Promise<string> {
+    return (await settle(this.#story, `${what} is answered`, step)).error ?? "ok";
+  }
+
+  async must(what: string, step: Promise<StepResult>): Promise<void> {
+    this.#story.expectEqual(`${what} succeeds`, await this.outcome(what, step), "ok");
+  }
+}

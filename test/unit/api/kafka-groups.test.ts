@@ -27,6 +27,10 @@ class Client {
     const broker = fakeBroker({
       image: () => groupCluster.imageOf(id),
       findCoordinator: (groupId) => coordinator.findCoordinator(groupId),
+      findTransactionCoordinator: async () => ({
+        error: { code: "UNSUPPORTED_VERSION", message: "transactions need metadata.version 2" },
+        coordinator: undefined,
+      }),
       joinGroup: (request) => coordinator.joinGroup(request),
       syncGroup: (request) => coordinator.syncGroup(request),
       heartbeat: (request) => coordinator.heartbeat(request),
@@ -125,7 +129,7 @@ describe("FindCoordinator", () => {
     expect(found.errorMessage).toContain("has no listener PLAINTEXT");
   });
 
-  test("has no coordinator of transactions", async () => {
+  test("refuses a transactional id for good while the cluster cannot run transactions", async () => {
     const asker = await client();
     const body = { key: "t", keyType: 1, coordinatorKeys: ["t"] };
     const found = await asker.ask("FindCoordinator", 4, body);

@@ -121,7 +121,7 @@ describe("ApiVersions", () => {
     expect(ranges.get(APIS.Fetch.key)).toEqual([4, 18]);
     expect([...ranges.keys()]).toEqual([...ranges.keys()].sort((left, right) => left - right));
     // Kafka's that nobody answers here.
-    for (const key of [4, 24, 71]) expect(ranges.has(key)).toBe(false);
+    for (const key of [4, 29, 71]) expect(ranges.has(key)).toBe(false);
   });
 
   it("answers a version of tomorrow in the oldest, with what it knows", async () => {
@@ -420,12 +420,10 @@ describe("Produce", () => {
     expect(reason()).toBe("a batch sent with acks=0 was refused: NOT_LEADER_OR_FOLLOWER");
   });
 
-  it("gives ids to idempotent producers, and none for transactions", async () => {
+  it("gives ids to idempotent producers", async () => {
     await open({ initProducerId: () => Promise.resolve({ producerId: 42, producerEpoch: 0 }) });
     const body = { transactionalId: null, transactionTimeoutMs: 0 };
     expect(await ask("InitProducerId", 4, body)).toMatchObject({ errorCode: 0, producerId: 42 });
-    const transactional = { ...body, transactionalId: "t" };
-    expect(await ask("InitProducerId", 4, transactional)).toMatchObject({ errorCode: 35 });
     // Java's producers would never send again after REQUEST_TIMED_OUT or BROKER_NOT_AVAILABLE.
     await open({ initProducerId: () => Promise.reject(new OttlaError("NO_QUORUM", "nobody")) });
     expect(await ask("InitProducerId", 4, body)).toMatchObject({ errorCode: 14, producerId: -1 });

@@ -2,6 +2,7 @@
 
 import type { ConfigResourceName } from "../../broker/admin/admin-api.ts";
 import type { CallerApi } from "../../broker/caller-api.ts";
+import type { IsolationLevel } from "../../broker/fetch/fetch-api.ts";
 import { ottla } from "../../gen/ottla.js";
 import type { MessageType } from "../../grpc/messages.ts";
 import type { ConfigOperation } from "../../metadata/commands.ts";
@@ -287,10 +288,18 @@ async function listOffsets(
   request: ottla.v1.ListOffsetsRequest.$Properties,
   { broker }: AdminCall,
 ): Promise<ottla.v1.ListOffsetsResponse.$Properties> {
+  const isolationLevel: IsolationLevel = request.readCommitted
+    ? "read_committed"
+    : "read_uncommitted";
   const items = checkPartitions(request.partitions).map((item) => ({
     topic: checkName("partitions.topic", item.topic),
     partition: item.partition ?? 0,
     timestamp: checkNumber("partitions.timestamp", item.timestamp, -3),
+    isolationLevel,
+    fromOffset:
+      typeof item.fromOffset === "number"
+        ? checkNumber("partitions.from_offset", item.fromOffset, 0)
+        : undefined,
   }));
   const results = await broker.listOffsets(items);
   return {

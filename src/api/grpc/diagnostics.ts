@@ -21,7 +21,13 @@ import type { Ports } from "../../ports/ports.ts";
 /** How often the broker's health is polled for clients that watch it. */
 const POLL_MS = 250;
 /** "" is the server as a whole. */
-const SERVICES: readonly string[] = ["", "ottla.v1.Log", "ottla.v1.Admin", "ottla.v1.Groups"];
+const SERVICES: readonly string[] = [
+  "",
+  "ottla.v1.Log",
+  "ottla.v1.Admin",
+  "ottla.v1.Groups",
+  "ottla.v1.Transactions",
+];
 const NO_SERVICE = "unknown";
 /** The limit for a reflection request, which names a service, a symbol or a file. */
 const REFLECTION_REQUEST_BYTES = 16 * 1024;

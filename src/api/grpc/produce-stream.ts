@@ -97,12 +97,14 @@ class ProduceStream {
           },
         );
       }
+      const { transactionalId } = request;
       const produced = this.#broker.produce({
         batch,
         acks,
         timeoutMs: request.timeoutMs ?? 0,
         refuseForgotten: true,
         ...about,
+        ...(transactionalId ? { transaction: { transactionalId, version: 2 } } : undefined),
       });
       return produced.then((result) => this.#result(about, result));
     } catch (thrown) {

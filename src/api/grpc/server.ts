@@ -29,6 +29,7 @@ import { serveGroups } from "./group-stream.ts";
 import { GROUP_METHODS } from "./groups.ts";
 import { serveProduce } from "./produce-stream.ts";
 import { serviceError, statusOf } from "./status.ts";
+import { TRANSACTION_METHODS } from "./transactions.ts";
 import { answerUnary } from "./unary.ts";
 
 const { v1 } = ottla;
@@ -112,6 +113,7 @@ class GrpcServices {
     for (const [service, methods] of Object.entries({
       Admin: ADMIN_METHODS,
       Groups: GROUP_METHODS,
+      Transactions: TRANSACTION_METHODS,
     })) {
       for (const [name, method] of Object.entries(methods)) {
         this.#unary(service, name, method as AdminMethod<object, object>);

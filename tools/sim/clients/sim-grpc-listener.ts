@@ -13,6 +13,7 @@ import { serveGroups } from "../../../src/api/grpc/group-stream.ts";
 import { GROUP_METHODS } from "../../../src/api/grpc/groups.ts";
 import { serveProduce } from "../../../src/api/grpc/produce-stream.ts";
 import { serviceError, statusOf } from "../../../src/api/grpc/status.ts";
+import { TRANSACTION_METHODS } from "../../../src/api/grpc/transactions.ts";
 import { answerUnary } from "../../../src/api/grpc/unary.ts";
 import { AnswerMemory } from "../../../src/broker/answer-memory.ts";
 import type { ListenerApi } from "../../../src/broker/broker-api.ts";
@@ -29,7 +30,9 @@ import { type ClientUp, listenForClients, type ServerEnd } from "./client-channe
 const { v1 } = ottla;
 
 const PEER = "a simulated client";
-const METHODS = { ...ADMIN_METHODS, ...GROUP_METHODS } as Readonly<Record<string, unknown>>;
+const METHODS = { ...ADMIN_METHODS, ...GROUP_METHODS, ...TRANSACTION_METHODS } as Readonly<
+  Record<string, unknown>
+>;
 
 export interface SimListenerOptions {
   readonly broker: ListenerApi;

@@ -80,10 +80,20 @@ const FOREIGN: readonly ForeignOption[] = [
     isUnsafe: always,
   },
   {
-    names: ["transactionalId"],
+    names: ["transactional.id"],
     scope: "producer",
-    advice: "Ottla has no transactions, so the writes would not be atomic",
-    isUnsafe: isOn,
+    advice: "use transactionalId, and send in transaction((tx) => ...)",
+    isUnsafe: without("transactionalId", isOn),
+  },
+  {
+    names: ["readUncommitted"],
+    scope: "consumer",
+    advice: 'set isolationLevel: "read_uncommitted" in new Consumer()',
+  },
+  {
+    names: ["isolation.level"],
+    scope: "consumer",
+    advice: 'set isolationLevel in new Consumer(), where the default is "read_committed"',
   },
   {
     names: ["idempotent", "enable.idempotence"],

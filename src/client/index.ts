@@ -24,6 +24,7 @@ export {
   type ElectedLeader,
   type LeaderElection,
   type ListedOffset,
+  type ListOffsetsOptions,
   type NewPartitions,
   type NewTopic,
   type OffsetQuery,
@@ -43,6 +44,15 @@ export type {
   GroupState,
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
+export type {
+  ListTransactionsOptions,
+  PartitionProducers,
+  PartitionTransaction,
+  ProducerDescription,
+  TransactionDescription,
+  TransactionListing,
+  TransactionState,
+} from "./admin/transaction-admin.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export {
   DeserializationError,
@@ -55,7 +65,8 @@ export type { RebalanceCallback, RebalanceCallbacks } from "./consumer/group/dri
 export type { AssignorName, GroupOptions } from "./consumer/group/options.ts";
 export { headerBytes, headerText, type WithHeaders } from "./consumer/headers.ts";
 export type { MessageBatch } from "./consumer/message-reader.ts";
-export type { AsyncConsumerOptions, ConsumerOptions } from "./consumer/options.ts";
+export type { AsyncConsumerOptions, ConsumerOptions, IsolationLevel } from "./consumer/options.ts";
+export type { TransformOptions } from "./consumer/transform-options.ts";
 export type {
   Assignment,
   BatchesOptions,
@@ -86,7 +97,9 @@ export type {
   CommitEvent,
   ConnectionEvent,
   ConsumerEvents,
+  ProducerEvents,
   RebalanceEvent,
+  TransactionEvent,
 } from "./observability/events.ts";
 export type {
   ClientLogger,
@@ -117,6 +130,11 @@ export {
   type SendOptions,
 } from "./producer/producer.ts";
 export type { RecordMetadata } from "./producer/send-jobs.ts";
+export type {
+  Transaction,
+  TransactionGroup,
+  TransactionOffset,
+} from "./producer/transaction/types.ts";
 export {
   type AsyncDeserializer,
   type AsyncSerializer,

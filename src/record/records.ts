@@ -253,12 +253,13 @@ export class BatchBuilder {
       bytes = new Uint8Array(BATCH_HEADER_BYTES + options.compressed.length);
       bytes.set(options.compressed, BATCH_HEADER_BYTES);
     }
+    const codecId = options.compressed === undefined ? 0 : compressionId(options.codec);
     writeBatchHeader(
       bytes,
       {
         baseOffset: 0,
         leaderEpoch: -1,
-        attributes: options.compressed === undefined ? 0 : compressionId(options.codec),
+        attributes: codecId | (options.transactional === true ? ATTRIBUTE_TRANSACTIONAL : 0),
         lastOffsetDelta: this.#count - 1,
         baseTimestamp: this.#baseTimestamp,
         maxTimestamp: this.#maxTimestamp,
@@ -286,6 +287,9 @@ export class BatchBuilder {
   }
 }
 
+/** Bit 4 of a batch's attributes. */
+const ATTRIBUTE_TRANSACTIONAL = 0x10;
+
 export interface SealOptions {
   readonly codec: Compression;
   readonly compressed?: Uint8Array | undefined;
@@ -293,5 +297,7 @@ export interface SealOptions {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
+  /** Default false. */
+  readonly transactional?: boolean;
   readonly crc32c: (bytes: Uint8Array) => number;
 }

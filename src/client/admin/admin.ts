@@ -33,6 +33,14 @@ import {
 } from "./group-listing.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import type {
+  ListTransactionsOptions,
+  PartitionProducers,
+  PartitionTransaction,
+  TransactionDescription,
+  TransactionListing,
+} from "./transaction-admin.ts";
+import * as transactions from "./transaction-admin.ts";
+import type {
   AdminCloseOptions,
   AdminOptions,
   CallOptions,
@@ -51,6 +59,7 @@ import type {
   ListedOffset,
   ListGroupOffsetsOptions,
   ListGroupsOptions,
+  ListOffsetsOptions,
   ListReachableGroupsOptions,
   NewPartitions,
   NewTopic,
@@ -252,21 +261,24 @@ export class Admin implements AsyncDisposable {
 
   async listOffsets(
     queries: readonly OffsetQuery[],
-    options: CallOptions = {},
+    options: ListOffsetsOptions = {},
   ): Promise<readonly ListedOffset[]> {
     const items = parse.offsetQueries(queries, "queries").map(({ offset, partition, topic }) => ({
       topic,
       partition,
       timestamp: timestampQuery(offset),
+      ...(typeof offset === "object" && "fromOffset" in offset ? offset : {}),
     }));
-    const results = await this.#run(parse.callOptions(options), (whole) =>
+    const { isolationLevel, ...checked } = parse.listOffsetsOptions(options);
+    const isolation = isolationLevel === "read_committed" ? { readCommitted: true } : {};
+    const results = await this.#run(checked, (whole) =>
       callLeaders(
         this.#cluster,
         {
           items,
           attemptMs: QUICK_ATTEMPT_MS,
           send: async (connection, partitions, call) =>
-            (await connection.call("ListOffsets", { partitions }, call)).partitions,
+            (await connection.call("ListOffsets", { partitions, ...isolation }, call)).partitions,
         },
         whole,
       ),
@@ -491,6 +503,66 @@ export class Admin implements AsyncDisposable {
     );
   }
 
+  /** Lists the transactional ids of all coordinators, sorted by id. */
+  async listTransactions(
+    options: ListTransactionsOptions = {},
+  ): Promise<readonly TransactionListing[]> {
+    const { producerIds = [], states = [], ...checked } = parse.listTransactionsOptions(options);
+    return await this.#run(checked, (call) =>
+      transactions.listTransactions(this.#cluster, { states, producerIds }, call),
+    );
+  }
+
+  /** Describes transactional ids in the given order. Rejects with TRANSACTIONAL_ID_NOT_FOUND. */
+  async describeTransactions(
+    transactionalIds: readonly string[],
+    options: CallOptions = {},
+  ): Promise<readonly TransactionDescription[]> {
+    const ids = parse.names(transactionalIds, "transactionalIds");
+    return await this.#run(parse.callOptions(options), (call) =>
+      transactions.describeTransactions(this.#cluster, ids, call),
+    );
+  }
+
+  /**
+   * Aborts the id's open transaction in all of its partitions, as its timeout would. `aborted` is
+   * false if none was open. Rejects with TRANSACTIONAL_ID_NOT_FOUND.
+   */
+  async abortTransaction(
+    transactionalId: string,
+    options: CallOptions = {},
+  ): Promise<{ readonly aborted: boolean }> {
+    const id = string(transactionalId, "transactionalId");
+    return await this.#run(parse.callOptions(options), (call) =>
+      transactions.abortTransaction(this.#cluster, id, call),
+    );
+  }
+
+  /** Returns the producers that each partition's leader knows, with their open transactions. */
+  async describeProducers(
+    partitions: readonly TopicPartition[],
+    options: CallOptions = {},
+  ): Promise<readonly PartitionProducers[]> {
+    const wanted = parse.partitions(partitions, "partitions");
+    return await this.#run(parse.callOptions(options), (call) =>
+      transactions.describeProducers(this.#cluster, wanted, call),
+    );
+  }
+
+  /**
+   * Writes an abort marker to one partition, without the coordinator (KIP-664). Use it only for a
+   * hanging transaction: one that is still running could commit in its other partitions.
+   */
+  async abortPartitionTransaction(
+    transaction: PartitionTransaction,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const wanted = parse.partitionTransaction(transaction, "transaction");
+    await this.#run(parse.callOptions(options), (call) =>
+      transactions.abortPartitionTransaction(this.#cluster, wanted, call),
+    );
+  }
+
   /**
    * Closes all connections. With `timeoutMs`, it first waits that long for calls in progress.
    * Idempotent.
@@ -598,5 +670,5 @@ function timestampQuery(offset: OffsetQuery["offset"]): number {
   if (offset === "end") return -1;
   if (offset === "beginning") return -2;
   if (offset === "max-timestamp") return -3;
-  return offset.timestampMs;
+  return "fromOffset" in offset ? -2 : offset.timestampMs;
 }

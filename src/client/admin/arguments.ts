@@ -1,4 +1,5 @@
 /** Parsers for the arguments of the admin client's methods. Each throws INVALID_ARGUMENT. */
+
 import { checkSignal, invalidArgument, isObject } from "../arguments.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import {
@@ -19,6 +20,7 @@ import {
   timeout,
 } from "../shapes.ts";
 import type { GroupOffsetChange, GroupState } from "./group-admin.ts";
+import type { ListTransactionsOptions, PartitionTransaction } from "./transaction-admin.ts";
 import type {
   CallOptions,
   ChangeOptions,
@@ -30,6 +32,7 @@ import type {
   LeaderElection,
   ListGroupOffsetsOptions,
   ListGroupsOptions,
+  ListOffsetsOptions,
   ListReachableGroupsOptions,
   NewPartitions,
   NewTopic,
@@ -132,7 +135,11 @@ export const offsetQueries = arrayOf(
       if (isObject(value) && "timestampMs" in value) {
         return { timestampMs: timestampMs(value.timestampMs, "timestampMs") };
       }
-      throw invalidArgument(field, value, '"beginning", "end", "max-timestamp" or { timestampMs }');
+      if (isObject(value) && "fromOffset" in value) {
+        return { fromOffset: integer(0, Number.MAX_SAFE_INTEGER)(value.fromOffset, "fromOffset") };
+      }
+      const allowed = '"beginning", "end", "max-timestamp", { timestampMs } or { fromOffset }';
+      throw invalidArgument(field, value, allowed);
     },
   }),
 );
@@ -157,3 +164,36 @@ export const offsetChanges = arrayOf(
     metadata: optional(string),
   }),
 );
+
+export const listOffsetsOptions = options<ListOffsetsOptions>("listOffsets()", {
+  ...CALL,
+  isolationLevel: optional(oneOf("read_committed", "read_uncommitted")),
+});
+
+const producerId = integer(0, Number.MAX_SAFE_INTEGER);
+
+export const listTransactionsOptions = options<ListTransactionsOptions>("listTransactions()", {
+  ...CALL,
+  states: optional(
+    arrayOf(
+      oneOf(
+        "Empty",
+        "Ongoing",
+        "PrepareCommit",
+        "PrepareAbort",
+        "CompleteCommit",
+        "CompleteAbort",
+        "PrepareEpochFence",
+        "Dead",
+      ),
+    ),
+  ),
+  producerIds: optional(arrayOf(producerId)),
+});
+
+export const partitionTransaction = object<PartitionTransaction>({
+  ...PARTITION,
+  producerId,
+  producerEpoch: integer(0, 0x7fff),
+  coordinatorEpoch: int32,
+});

@@ -196,8 +196,16 @@ export interface ConfigAlteration extends ConfigResource {
 }
 
 export interface OffsetQuery extends TopicPartition {
-  /** "end" is the high watermark, "max-timestamp" the record with the largest timestamp. */
-  readonly offset: "beginning" | "end" | "max-timestamp" | { readonly timestampMs: number };
+  /**
+   * "end" is the high watermark, "max-timestamp" the record with the largest timestamp. `fromOffset`
+   * finds the first offset from there on that is neither a transaction marker nor an aborted record.
+   */
+  readonly offset:
+    | "beginning"
+    | "end"
+    | "max-timestamp"
+    | { readonly timestampMs: number }
+    | { readonly fromOffset: Offset };
 }
 
 export interface ListedOffset extends TopicPartition {
@@ -230,4 +238,12 @@ export interface LeaderElection {
 
 export interface ElectedLeader extends TopicPartition {
   readonly leader: BrokerId;
+}
+
+export interface ListOffsetsOptions extends CallOptions {
+  /**
+   * With "read_committed", the log ends at the last stable offset, before the oldest open
+   * transaction. Default "read_uncommitted".
+   */
+  readonly isolationLevel?: "read_committed" | "read_uncommitted" | undefined;
 }

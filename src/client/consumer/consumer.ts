@@ -3,6 +3,7 @@
  * delivery.
  */
 
+import type { OttlaError } from "../../model/errors.ts";
 import { NONE, type Offset } from "../../model/ids.ts";
 import { checkString, invalidArgument } from "../arguments.ts";
 import { ChangeSignal } from "../change-signal.ts";
@@ -12,6 +13,7 @@ import { closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceHandlers, traceMessage } from "../observability/instrument.ts";
 import type { ConsumerStatus, StatusOptions } from "../observability/status.ts";
+import type { Bytes } from "../serializers.ts";
 import { checkTopicName } from "../topic-name.ts";
 import {
   type CallSettings,
@@ -40,6 +42,8 @@ import {
 } from "./options.ts";
 import { Runner } from "./run.ts";
 import { batchesOptions, checkMessagesOptions } from "./run-options.ts";
+import { Transformer } from "./transform.ts";
+import type { TransformOptions } from "./transform-options.ts";
 import type {
   Assignment,
   BatchesOptions,
@@ -99,6 +103,8 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   readonly #reader: MessageReader<Key, Value>;
   readonly #iterators: Iterators<Key, Value>;
   readonly #runner: Runner<Key, Value>;
+  readonly #transformer: Transformer<Key, Value> | undefined;
+  readonly #closeCalled = new AbortController();
   readonly #deadLetters: DeadLetters;
   readonly #settings: CallSettings;
   readonly #deliveries = new Deliveries();
@@ -168,6 +174,14 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       maxPollIntervalMs: group?.core.maxPollIntervalMs ?? Number.POSITIVE_INFINITY,
       isClosing: () => this.#ending,
     });
+    this.#transformer =
+      this.#group &&
+      new Transformer({
+        ...shared,
+        group: this.#group,
+        iterators: this.#iterators,
+        closing: this.#closeCalled.signal,
+      });
     this.#cluster.observer.start("consumer", () => this.status());
   }
 
@@ -258,7 +272,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return this.#listOffsets(partitions, () => -2);
   }
 
-  /** Returns each partition's high watermark: the offset after the last readable record. */
+  /**
+   * Returns the offset after each partition's last readable record: the high watermark, or with
+   * "read_committed" the last stable offset.
+   */
   endOffsets(partitions: readonly TopicPartition[]): Promise<readonly PartitionOffset[]> {
     return this.#listOffsets(partitions, () => -1);
   }
@@ -328,11 +345,11 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     }));
   }
 
-  /** Returns the member id and generation; undefined while the consumer is not in a group. */
+  /** Returns the group, member id and generation; undefined while the consumer is not in a group. */
   groupMetadata(): GroupMetadata | undefined {
-    const member = this.#group?.core.member;
-    if (member === undefined || member.generationId === NONE) return undefined;
-    return { memberId: member.memberId, generationId: member.generationId };
+    const group = this.#group;
+    if (group === undefined || group.core.member.generationId === NONE) return undefined;
+    return group.metadata(group.core.member);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<Message<Key, Value>> {
@@ -364,6 +381,30 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const running = this.#runner.run(traceHandlers(options, this.#cluster.observer.tracing));
     // `close` waits for the runner's promise, not for this one, so neither waits for the other.
     return running.finally(() => this.#closing?.catch(() => undefined));
+  }
+
+  /**
+   * Calls the handler for each message or batch in a transaction of `producer`. The transaction also
+   * commits the group's offsets, so each message affects the output exactly once:
+   *
+   *     await consumer.transform({
+   *       producer,
+   *       eachMessage: (order, tx) => tx.send({ topic: "invoices", value: bill(order) }),
+   *     });
+   *
+   * After an abort by a rebalance, a failover or a timeout, the handler gets the messages again.
+   * Resolves as `run` does. Rejects with what the handler or the iteration throws, PRODUCER_FENCED,
+   * or TRANSACTION_ABORTED if a record cannot be sent; the consumer is then back at its last commit.
+   * The first call turns `enableAutoCommit` off permanently.
+   */
+  async transform<OutKey = Bytes, OutValue = Bytes>(
+    options: TransformOptions<Key, Value, OutKey, OutValue>,
+  ): Promise<void> {
+    this.#checkNotClosing();
+    if (this.#transformer === undefined) throw noGroup("transform");
+    await this.#runner
+      .track(this.#transformer.run(options))
+      .finally(() => this.#closing?.catch(() => undefined));
   }
 
   /**
@@ -404,6 +445,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
 
   async #close(timeoutMs: number): Promise<void> {
     this.#ending = true;
+    this.#closeCalled.abort();
     this.#iterators.close();
     const read = this.#reader.close();
     const leftMs = await this.#runner.waitForHandlers(timeoutMs);
@@ -514,13 +556,14 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       partition: query.partition,
       timestamp: timestampFor(query),
     }));
+    const { readCommitted = false } = this.#options.core;
     const results = await callLeaders(
       this.#cluster,
       {
         items,
         attemptMs: QUICK_ATTEMPT_MS,
         send: async (connection, partitions, options) =>
-          (await connection.call("ListOffsets", { partitions }, options)).partitions,
+          (await connection.call("ListOffsets", { partitions, readCommitted }, options)).partitions,
       },
       { timeoutMs: this.#cluster.options.requestTimeoutMs },
     );
@@ -541,7 +584,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
 
   #grouped(what: string): GroupDriver {
     if (this.#group !== undefined) return this.#group;
-    throw invalid("groupId", "missing", `a group id, because ${what} needs a consumer group`);
+    throw noGroup(what);
   }
 
   #checkOpen(): void {
@@ -552,4 +595,8 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   #checkNotClosing(): void {
     if (this.#ending) throw closedError("consumer");
   }
+}
+
+function noGroup(what: string): OttlaError {
+  return invalid("groupId", "missing", `a group id, because ${what} needs a consumer group`);
 }

@@ -5,7 +5,7 @@
  */
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
-import { splitBatches } from "../../record/batch.ts";
+import { isControl, splitBatches } from "../../record/batch.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { UNKNOWN_TOPIC_MS, UnknownTopics } from "../cluster/core/unknown-topics.ts";
@@ -65,7 +65,7 @@ export class ConsumerDriver {
       this.core.onBrokerUp(brokerId);
       this.touch();
     });
-    this.#health = new ConsumerHealth(cluster, this.#closing.signal);
+    this.#health = new ConsumerHealth(cluster, this.#closing.signal, options.readCommitted);
     this.#events = events;
   }
 
@@ -120,7 +120,8 @@ export class ConsumerDriver {
   #request(request: FetchRequestEffect): void {
     const { brokerId } = request;
     const stream = this.#streams.get(brokerId) ?? this.#openStream(brokerId);
-    if (stream !== undefined) stream.send(request, this.#options.maxPartitionFetchBytes);
+    const { maxPartitionFetchBytes, readCommitted = false } = this.#options;
+    if (stream !== undefined) stream.send(request, maxPartitionFetchBytes, readCommitted);
     else {
       this.#onBrokerLost(
         brokerId,
@@ -202,7 +203,8 @@ export class ConsumerDriver {
       timestamp,
     }));
     const options = { timeoutMs, signal: this.#closing.signal };
-    const response = await connection.call("ListOffsets", { partitions }, options);
+    const { readCommitted = false } = this.#options;
+    const response = await connection.call("ListOffsets", { partitions, readCommitted }, options);
     const nowMs = this.#cluster.nowMs();
     for (const { error, leader, offset, partition, topic } of response.partitions) {
       const lookup = lookups.find((each) => each.partition === partition && each.topic === topic);
@@ -282,7 +284,10 @@ export class ConsumerDriver {
 /** Corrupt batches count as empty. The core reports them. */
 function recordsIn(batches: Uint8Array): number {
   try {
-    return splitBatches(batches).reduce((sum, { header }) => sum + header.recordsCount, 0);
+    return splitBatches(batches).reduce(
+      (sum, { header }) => sum + (isControl(header) ? 0 : header.recordsCount),
+      0,
+    );
   } catch {
     return 0;
   }

@@ -26,7 +26,7 @@ export class FetchStream {
     });
   }
 
-  send(request: FetchRequestEffect, maxBytes: number): void {
+  send(request: FetchRequestEffect, maxBytes: number, readCommitted: boolean): void {
     const { creditBytes, start, stop } = request;
     this.#stream.send({
       start: start.map((each) => ({
@@ -42,7 +42,7 @@ export class FetchStream {
       })),
       stop,
       creditBytes,
-      readCommitted: false,
+      readCommitted,
     });
   }
 
@@ -53,7 +53,8 @@ export class FetchStream {
 
 function fetchedData(fetched: FetchedPartitionMessage): FetchedData {
   const { batches, error, handle, highWatermark, logStartOffset } = fetched;
-  const common = { handle, highWatermark, logStartOffset, batches };
+  const lastStableOffset = fetched.lastStableOffset < 0 ? undefined : fetched.lastStableOffset;
+  const common = { handle, highWatermark, lastStableOffset, logStartOffset, batches };
   if (error === null) {
     return {
       error: undefined,

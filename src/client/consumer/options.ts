@@ -25,6 +25,8 @@ export type AsyncConsumerOptions<Key = Buffer | null, Value = Buffer | null> = C
     ? unknown
     : { readonly valueDeserializer: AsyncDeserializer<Value> });
 
+export type IsolationLevel = "read_committed" | "read_uncommitted";
+
 interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
   /**
    * Converts bytes to a key, and may be async. Without one, the key is a Buffer that shares the receive buffer's
@@ -50,6 +52,12 @@ interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
    * reports an error instead. Default "latest".
    */
   readonly autoOffsetReset?: "earliest" | "latest" | "none" | undefined;
+  /**
+   * "read_committed" delivers a transaction's records once it has committed, and waits at the first
+   * open one. "read_uncommitted" delivers all records, also aborted ones. Default "read_committed",
+   * unlike in Kafka's Java client.
+   */
+  readonly isolationLevel?: IsolationLevel | undefined;
   /**
    * Enables follower fetching (KIP-392): the consumer reads from a replica whose `broker.rack` has
    * this value. The brokers must set `replica.selector.class`. Records arrive slightly later than
@@ -77,6 +85,7 @@ const KNOWN: KnownKeys<ConsumerSettings<unknown, unknown>> = {
   fetchMaxBytes: true,
   maxPartitionFetchBytes: true,
   autoOffsetReset: true,
+  isolationLevel: true,
   clientRack: true,
   checkCrcs: true,
   groupId: true,
@@ -97,6 +106,17 @@ export function checkConsumerOptions<Key, Value>(options: AsyncConsumerOptions<K
   checkOptional("valueDeserializer", options.valueDeserializer, "function");
   checkOptional("checkCrcs", options.checkCrcs, "boolean");
   checkOptional("enableAutoCommit", options.enableAutoCommit, "boolean");
+}
+
+function isolationOption(value: IsolationLevel | undefined): IsolationLevel {
+  // Other clients have an option of this name, with Kafka's numbers or in upper case.
+  const given: unknown = value ?? undefined;
+  if (given === 0 || given === 1) return given === 1 ? "read_committed" : "read_uncommitted";
+  const name = (typeof given === "string" ? given.toLowerCase() : given) as typeof value;
+  return choiceOption("isolationLevel", name, "read_committed", [
+    "read_committed",
+    "read_uncommitted",
+  ]);
 }
 
 /** "" counts as none, as in Kafka. */
@@ -139,6 +159,7 @@ export function consumerOptions<Key, Value>(
         "latest",
         "none",
       ]),
+      readCommitted: isolationOption(options.isolationLevel) === "read_committed",
       clientRack: rackOption(options.clientRack),
       stallMs: STALL_MS,
       retry: RETRY_LIMITS,

@@ -105,7 +105,7 @@ function checkIteration({ onError, signal }: MessagesOptions): void {
 /** Larger batches keep so many messages alive that garbage collection costs a third more CPU. */
 const DEFAULT_MAX_MESSAGES = 1_000;
 
-function batchLimits({ maxBytes, maxMessages, maxWaitMs }: BatchSizeOptions): BatchLimits {
+export function batchLimits({ maxBytes, maxMessages, maxWaitMs }: BatchSizeOptions): BatchLimits {
   return {
     maxMessages: integerOption("maxMessages", maxMessages, DEFAULT_MAX_MESSAGES, { min: 1 }),
     maxBytes: integerOption("maxBytes", maxBytes, 1_048_576, { min: 1 }),

@@ -37,7 +37,12 @@ export class Runner<Key, Value> {
   }
 
   run(options: RunOptions<Key, Value>): Promise<void> {
-    const running = this.#run(options).finally(() => this.#running.delete(running));
+    return this.track(this.#run(options));
+  }
+
+  /** Makes `waitForHandlers` wait for `work`. */
+  track(work: Promise<void>): Promise<void> {
+    const running = work.finally(() => this.#running.delete(running));
     this.#running.add(running);
     return running;
   }

@@ -178,8 +178,4 @@ export interface ConsumerCloseOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export interface GroupMetadata {
-  readonly memberId: string;
-  /** Increases with each rebalance that the member takes part in. */
-  readonly generationId: number;
-}
+export type { GroupMetadata } from "./group/metadata.ts";

@@ -28,11 +28,13 @@ interface Probe {
 export class ConsumerHealth {
   readonly #cluster: ClusterClient;
   readonly #closing: AbortSignal;
+  readonly #readCommitted: boolean;
   readonly #probes = new WeakMap<PartitionState, Probe>();
   /** The last failure that was emitted for each partition. */
   readonly #reported = new WeakMap<PartitionState, unknown>();
 
-  constructor(cluster: ClusterClient, closing: AbortSignal) {
+  constructor(cluster: ClusterClient, closing: AbortSignal, readCommitted = false) {
+    this.#readCommitted = readCommitted;
     this.#cluster = cluster;
     this.#closing = closing;
   }
@@ -75,8 +77,9 @@ export class ConsumerHealth {
 
   #statusOf(state: PartitionState): PartitionStatus {
     const { partition, paused, position = null, topic } = state;
-    const end = Math.max(state.highWatermark, this.#probes.get(state)?.endOffset ?? NONE);
-    const highWatermark = end < 0 ? null : end;
+    const fetched = this.#readCommitted ? state.lastStableOffset : state.highWatermark;
+    const end = Math.max(fetched, this.#probes.get(state)?.endOffset ?? NONE);
+    const highWatermark = end < 0 ? null : Math.max(end, state.highWatermark);
     const lag = position === null || end < 0 ? null : Math.max(0, end - position);
     return { topic, partition, position, highWatermark, lag, paused };
   }
@@ -106,6 +109,7 @@ export class ConsumerHealth {
   }
 
   async #ask(probes: ReadonlyMap<PartitionState, Probe>): Promise<void> {
+    const readCommitted = this.#readCommitted;
     const results = await callLeaders(
       this.#cluster,
       {
@@ -116,7 +120,7 @@ export class ConsumerHealth {
         })),
         attemptMs: QUICK_ATTEMPT_MS,
         send: async (connection, partitions, options) =>
-          (await connection.call("ListOffsets", { partitions }, options)).partitions,
+          (await connection.call("ListOffsets", { partitions, readCommitted }, options)).partitions,
       },
       { timeoutMs: this.#cluster.options.requestTimeoutMs, signal: this.#closing },
     );

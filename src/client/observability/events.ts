@@ -51,7 +51,18 @@ export interface ClientErrorEvent extends ClientIdentity {
   readonly offset?: number;
 }
 
-/** The events of Producer and Admin. */
+/** A transaction has ended, or its commit has timed out. */
+export interface TransactionEvent extends ClientIdentity {
+  readonly transactionalId: string;
+  readonly outcome: "committed" | "aborted" | "fenced" | "unknown";
+  readonly recordsCount: number;
+  /** From the start of the callback to the outcome. */
+  readonly durationMs: number;
+  /** What `transaction` rejects with, unless the outcome is "committed". */
+  readonly error?: unknown;
+}
+
+/** The events of every client. */
 export interface ClientEvents {
   readonly connection: ConnectionEvent;
   readonly error: ClientErrorEvent;
@@ -62,13 +73,18 @@ export interface ConsumerEvents extends ClientEvents {
   readonly commit: CommitEvent;
 }
 
-export type EventName = keyof ConsumerEvents;
+export interface ProducerEvents extends ClientEvents {
+  readonly transaction: TransactionEvent;
+}
+
+export type AllEvents = ConsumerEvents & ProducerEvents;
+export type EventName = keyof AllEvents;
 
 /** A listener may be async. If it throws or rejects, the client logs that and continues. */
 export type Listener<Event> = (event: Event) => unknown;
 
 export const EVENT_NAMES: Readonly<Record<ClientKind, readonly EventName[]>> = {
-  producer: ["connection", "error"],
+  producer: ["connection", "error", "transaction"],
   consumer: ["connection", "error", "rebalance", "commit"],
   admin: ["connection", "error"],
 };
@@ -87,14 +103,22 @@ const FAILURES: Readonly<Record<ClientErrorEvent["operation"], readonly [LogLeve
   process: ["error", "failed to process a record"],
 };
 
+const OUTCOMES: Readonly<Record<TransactionEvent["outcome"], readonly [LogLevel, string]>> = {
+  committed: ["debug", "committed a transaction"],
+  aborted: ["warn", "aborted a transaction"],
+  fenced: ["error", "the producer is fenced"],
+  unknown: ["error", "the outcome of a transaction is unknown"],
+};
+
 export const LOG_LINES: {
-  readonly [Name in EventName]: (event: ConsumerEvents[Name]) => readonly [LogLevel, string];
+  readonly [Name in EventName]: (event: AllEvents[Name]) => readonly [LogLevel, string];
 } = {
   connection: ({ state }) =>
     state === "connected" ? ["info", "connected to broker"] : ["warn", "no connection to broker"],
   error: ({ operation }) => FAILURES[operation],
   rebalance: ({ type }) => [type === "lost" ? "warn" : "info", `partitions ${type}`],
   commit: () => ["debug", "committed offsets"],
+  transaction: ({ outcome }) => OUTCOMES[outcome],
 };
 
 /** The error's code, or else its class, for metric labels and span attributes. */

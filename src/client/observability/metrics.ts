@@ -1,9 +1,9 @@
 /** One client's series in a prom-client registry that other clients may share. */
 import { OttlaError } from "../../model/errors.ts";
 import {
+  type AllEvents,
   type ClientIdentity,
   type ClientKind,
-  type ConsumerEvents,
   type EventName,
   errorType,
 } from "./events.ts";
@@ -61,6 +61,17 @@ export const CLIENT_METRICS = {
     help: "The used part of the producer's buffer memory.",
     client: "producer",
     read: ({ bufferedBytes }) => [[bufferedBytes]],
+  },
+  ottla_client_transactions_total: {
+    type: "Counter",
+    help: "Transactions, by outcome: committed, aborted, fenced or unknown.",
+    labels: ["outcome"],
+    client: "producer",
+  },
+  ottla_client_transaction_duration_seconds: {
+    type: "Histogram",
+    help: "Time from the start of a transaction to its outcome.",
+    client: "producer",
   },
   ottla_client_fetched_records_total: {
     type: "Counter",
@@ -184,7 +195,7 @@ export class ClientMetrics {
     for (const metric of this.#metrics.values()) metric[CLIENTS].add(this.#member);
   }
 
-  onEvent(event: ConsumerEvents[EventName]): void {
+  onEvent(event: AllEvents[EventName]): void {
     if ("operation" in event) {
       const labels = { operation: event.operation, error: errorType(event.error) };
       this.#record("ottla_client_errors_total", labels, 1);
@@ -192,6 +203,9 @@ export class ClientMetrics {
       this.#record("ottla_client_rebalances_total", { group: event.groupId, type: event.type }, 1);
     } else if ("offsets" in event) {
       this.#record("ottla_client_commits_total", { group: event.groupId }, 1);
+    } else if ("outcome" in event) {
+      this.#record("ottla_client_transactions_total", { outcome: event.outcome }, 1);
+      this.#record("ottla_client_transaction_duration_seconds", {}, event.durationMs / 1_000);
     }
   }
 

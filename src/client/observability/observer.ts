@@ -5,9 +5,9 @@
 import type { Diagnostics, DiagnosticsChannel } from "../../ports/diagnostics.ts";
 import { invalidArgument } from "../arguments.ts";
 import {
+  type AllEvents,
   type ClientIdentity,
   type ClientKind,
-  type ConsumerEvents,
   EVENT_NAMES,
   type EventName,
   LOG_LINES,
@@ -93,10 +93,10 @@ export class Observer {
 
   emit<Name extends EventName>(
     name: Name,
-    fields: Omit<ConsumerEvents[Name], keyof ClientIdentity>,
+    fields: Omit<AllEvents[Name], keyof ClientIdentity>,
   ): void {
     if (!this.wants(name)) return;
-    const event = { ...this.#identity, ...fields } as ConsumerEvents[Name];
+    const event = { ...this.#identity, ...fields } as AllEvents[Name];
     this.metrics?.onEvent(event);
     const listeners = this.#listeners.get(name) ?? [];
     // The application's code runs in a microtask, because it may call the client, which is in the

@@ -40,7 +40,7 @@ export interface PartitionStatus {
   /** The offset of the next message to deliver. */
   readonly position: number | null;
   readonly highWatermark: number | null;
-  /** `highWatermark` minus `position`. */
+  /** The offsets from `position` to the high watermark, or to the oldest open transaction. */
   readonly lag: number | null;
   readonly paused: boolean;
 }

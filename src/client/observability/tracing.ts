@@ -64,6 +64,21 @@ export class Tracing {
     });
   }
 
+  /** Runs a transaction in a span. `work` gets a function that makes the span active for a call. */
+  transaction<Result>(
+    transactionalId: string,
+    work: (activate: <Value>(call: () => Value) => Value) => Result,
+  ): Promise<Awaited<Result>> {
+    const { context, trace } = this.#api;
+    const parent = context.active();
+    const attributes = { ...this.#common, "messaging.kafka.transactional.id": transactionalId };
+    const span = this.#tracer.startSpan("transaction", { attributes }, parent);
+    const active = trace.setSpan(parent, span);
+    return inSpan(span, () =>
+      work(<Value>(call: () => Value) => context.with(active, call) as Value),
+    );
+  }
+
   /** Runs `handler` in a consumer span that continues the trace of the message's producer. */
   process<Result>(message: TracedMessage, handler: () => Result): Promise<Awaited<Result>> {
     const parent = this.#extract(message);

@@ -111,6 +111,24 @@ export class ProducerDriver {
     }
   }
 
+  /** Settles like `sends`. Batches do not linger meanwhile. */
+  async withoutLinger(sends: Promise<void>): Promise<void> {
+    this.#flushing++;
+    this.touch();
+    try {
+      await sends;
+    } finally {
+      this.#flushing--;
+    }
+  }
+
+  /** Fails all pending sends. The producer stays usable. */
+  discard(error: OttlaError): void {
+    this.jobs.failAll(error);
+    this.core.failAll(error);
+    this.touch();
+  }
+
   /**
    * With acks 0, resolves once brokers have read all requests, or after the request timeout. Call
    * it before `close`, because cancelling a stream discards the requests that its broker has not
@@ -184,6 +202,8 @@ export class ProducerDriver {
     const { observer } = this.#cluster;
     const { error, place, queue, written } = batch;
     const { partition, topic } = queue;
+    // The transaction's event reports an abort once, for all of its batches.
+    if (error?.code === "TRANSACTION_ABORTED") return;
     if (error !== undefined)
       observer.emit("error", { operation: "produce", error, topic, partition });
     // A batch that was split has neither an error nor an offset. Its halves are counted.
@@ -214,7 +234,8 @@ export class ProducerDriver {
       },
       run: () => job.run(),
       fail: (error) => {
-        if (!job.abandoned) observer.emit("error", { operation: "produce", error, topic });
+        const isReported = !job.abandoned && error.code !== "TRANSACTION_ABORTED";
+        if (isReported) observer.emit("error", { operation: "produce", error, topic });
         job.fail(error);
       },
     };
@@ -247,10 +268,10 @@ export class ProducerDriver {
   #openStream(brokerId: BrokerId): BatchStream<Settlement> | undefined {
     const connection = this.#cluster.connection(brokerId);
     if (connection === undefined) return undefined;
-    const { acks, core } = this.#options;
+    const { acks, core, transaction } = this.#options;
     const stream = new BatchStream<Settlement>(
       connection,
-      { acks, timeoutMs: core.requestTimeoutMs },
+      { acks, timeoutMs: core.requestTimeoutMs, transactionalId: transaction?.transactionalId },
       {
         onAnswer: ({ error, leader, partition, topic }) => {
           if (this.#cluster.takeHint(topic, partition, leader)) this.#publish(topic);

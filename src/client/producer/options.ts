@@ -3,7 +3,7 @@
 import { COMPRESSIONS, type Compression } from "../../model/compression.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
-import { checkOptional } from "../arguments.ts";
+import { checkOptional, invalidArgument } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import {
@@ -40,6 +40,16 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
    * acks "all". Default true with acks "all", otherwise false.
    */
   readonly enableIdempotence?: boolean | undefined;
+  /**
+   * Makes the producer transactional: it then sends only inside `transaction`. A new producer with
+   * the same id fences this one, so each running instance needs its own, stable id.
+   */
+  readonly transactionalId?: string | undefined;
+  /**
+   * The broker aborts a transaction that is open for longer, in ms. At most the brokers'
+   * `transaction.max.timeout.ms`. Default 60,000.
+   */
+  readonly transactionTimeoutMs?: number | undefined;
   /**
    * How long a batch waits for more records unless it fills up, in ms. If unset, a record is sent
    * at once when its partition has no batch in flight, and otherwise waits up to 5 ms.
@@ -89,7 +99,14 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly valueSerializer?: AsyncSerializer<Value> | undefined;
 }
 
+export interface TransactionOptions {
+  readonly transactionalId: string;
+  readonly transactionTimeoutMs: number;
+}
+
 export interface ResolvedProducerOptions {
+  /** Undefined unless the producer is transactional. */
+  readonly transaction: TransactionOptions | undefined;
   readonly acks: -1 | 0 | 1;
   readonly core: Omit<ProducerCoreOptions, "crc32c" | "seed">;
   readonly maxBlockMs: number;
@@ -108,6 +125,8 @@ const PRODUCER_RULES: OptionRules<ProducerSettings<unknown, unknown>> = {
     ...CLIENT_OPTION_KEYS,
     acks: true,
     enableIdempotence: true,
+    transactionalId: true,
+    transactionTimeoutMs: true,
     lingerMs: true,
     batchSize: true,
     compressionType: true,
@@ -167,10 +186,13 @@ export function producerOptions<Key, Value>(
     min: 1_024,
     max: LIMITS.grpcMessageBytes,
   });
+  const transaction = transactionOptions(options, idempotent);
   return {
     acks,
+    transaction,
     core: {
       idempotent,
+      transactional: transaction !== undefined,
       lingerMs,
       sendWhenIdle: options.lingerMs === undefined,
       batchSizeBytes: Math.min(batchSize, maxRequestBytes),
@@ -193,6 +215,32 @@ export function producerOptions<Key, Value>(
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
     partitioner: partitionerOption(options.partitioner),
   };
+}
+
+function transactionOptions(
+  options: Pick<ProducerSettings<never, never>, keyof TransactionOptions>,
+  idempotent: boolean,
+): TransactionOptions | undefined {
+  const { transactionalId } = options;
+  // Other clients take these values for "no transactions", as from an unset environment variable.
+  if (!transactionalId && typeof transactionalId !== "number") return undefined;
+  const most = LIMITS.transactionalIdCharacters;
+  if (typeof transactionalId !== "string" || transactionalId.length > most) {
+    const allowed = `a string of at most ${most} characters`;
+    throw invalidArgument("transactionalId", transactionalId, allowed);
+  }
+  if (!idempotent) {
+    const message =
+      'transactionalId is set without idempotence; expected acks "all" and enableIdempotence';
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "transactionalId" });
+  }
+  const transactionTimeoutMs = integerOption(
+    "transactionTimeoutMs",
+    options.transactionTimeoutMs,
+    60_000,
+    { min: 1, max: 0x7fff_ffff },
+  );
+  return { transactionalId, transactionTimeoutMs };
 }
 
 function partitionerOption(partitioner: Partitioner | undefined): Partitioner {

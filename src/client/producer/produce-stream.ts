@@ -23,6 +23,12 @@ export interface BatchStreamEvents<Attachment> {
   onEnd(error: OttlaError): void;
 }
 
+export interface BatchStreamOptions {
+  readonly acks: -1 | 0 | 1;
+  readonly timeoutMs: number;
+  readonly transactionalId?: string | undefined;
+}
+
 const HANDED_OVER: ProduceOutcome = { error: undefined, baseOffset: -1, logAppendTimeMs: -1 };
 
 export class BatchStream<Attachment> {
@@ -30,6 +36,7 @@ export class BatchStream<Attachment> {
   readonly #stream: ProduceStream;
   readonly #acks: -1 | 0 | 1;
   readonly #timeoutMs: number;
+  readonly #transaction: Pick<ProduceRequest, "transactionalId">;
   readonly #sent = new Map<number, readonly Sent<Attachment>[]>();
   #nextCorrelationId = 1;
   /** Set while the driver waits for the broker to read all requests. */
@@ -37,12 +44,14 @@ export class BatchStream<Attachment> {
 
   constructor(
     connection: Connection,
-    options: { readonly acks: -1 | 0 | 1; readonly timeoutMs: number },
+    options: BatchStreamOptions,
     events: BatchStreamEvents<Attachment>,
   ) {
     this.#events = events;
     this.#acks = options.acks;
     this.#timeoutMs = options.timeoutMs;
+    const { transactionalId } = options;
+    this.#transaction = transactionalId === undefined ? {} : { transactionalId };
     this.#stream = connection.openProduce({
       onMessage: (response) => this.#onResponse(response),
       onEnd: (error) => (this.#onTaken === undefined ? events.onEnd(error) : this.#onTaken()),
@@ -61,6 +70,7 @@ export class BatchStream<Attachment> {
         partition: queue.partition,
         batch: bytes as Uint8Array,
       })),
+      ...this.#transaction,
     };
     if (this.#acks === 0) {
       this.#stream.send(request, () => this.#onHandedOver(sent));

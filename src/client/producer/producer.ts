@@ -2,7 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { NONE, type PartitionIndex } from "../../model/ids.ts";
 import { abortable } from "../abort.ts";
 import { checkArray, checkSignal, invalidArgument } from "../arguments.ts";
@@ -10,7 +10,7 @@ import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
 import { abortedError, closedError } from "../errors.ts";
-import type { ClientEvents, Listener } from "../observability/events.ts";
+import type { Listener, ProducerEvents } from "../observability/events.ts";
 import { traceSends } from "../observability/instrument.ts";
 import type { ProducerStatus, StatusOptions } from "../observability/status.ts";
 import type { Bytes } from "../serializers.ts";
@@ -23,6 +23,7 @@ import {
   checkProducerOptions,
   producerOptions,
   type ResolvedProducerOptions,
+  type TransactionOptions,
 } from "./options.ts";
 import {
   applicationError,
@@ -33,6 +34,7 @@ import {
   prepareRecord,
   type RecordFormat,
   type RecordInput,
+  type SendOptions,
   withOwnBytes,
 } from "./records.ts";
 import {
@@ -44,13 +46,11 @@ import {
   type Settlement,
 } from "./send-jobs.ts";
 import { SerializingSends } from "./serializing-sends.ts";
+import type { Sender } from "./transaction/open-transaction.ts";
+import { Transactions } from "./transaction/transactions.ts";
+import type { Transaction } from "./transaction/types.ts";
 
-export type { HeadersInput, ProducerRecord, RecordInput } from "./records.ts";
-
-export interface SendOptions {
-  /** Rejects the send with ABORTED. A record that is already in a batch may still be written. */
-  readonly signal?: AbortSignal | undefined;
-}
+export type { HeadersInput, ProducerRecord, RecordInput, SendOptions } from "./records.ts";
 
 export interface CloseOptions {
   /** How long to wait for acknowledgements, in ms. Default: up to `deliveryTimeoutMs`. */
@@ -80,6 +80,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   readonly #format: RecordFormat<Key, Value>;
   readonly #serializing: SerializingSends;
   readonly #driver: ProducerDriver;
+  readonly #transactions: Transactions<Key, Value> | undefined;
   #closed: Promise<void> | undefined;
   /** Ends the wait of `close` for pending sends. */
   #stopWaiting: () => void = () => undefined;
@@ -100,7 +101,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       maxBlockMs: this.#options.maxBlockMs,
     });
     this.#driver = new ProducerDriver(this.#cluster, this.#options);
-    traceSends(this, this.#cluster.observer.tracing);
+    const { transaction } = this.#options;
+    if (transaction === undefined) traceSends(this, this.#cluster.observer.tracing);
+    else this.#transactions = this.#transactionsWith(transaction);
     this.#cluster.observer.start("producer", () => this.#driver.status());
   }
 
@@ -111,6 +114,103 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
    * unchanged until it has finished.
    */
   send(record: ProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata> {
+    if (this.#transactions !== undefined) return Promise.reject(outsideTransaction());
+    return this.#send(record, options);
+  }
+
+  /**
+   * Sends many records to one topic with one promise, which is cheaper than a `send` for each.
+   * Resolves with their metadata, in order, once all are acknowledged. Rejects with the first
+   * failure. The other records may have been written, unless a record failed validation before any
+   * was sent. As with `send`, the array and its buffers can be reused at once.
+   */
+  sendBatch(
+    topic: string,
+    records: readonly RecordInput<Key, Value>[],
+    options?: SendOptions,
+  ): Promise<readonly RecordMetadata[]> {
+    if (this.#transactions !== undefined) return Promise.reject(outsideTransaction());
+    return this.#sendBatch(topic, records, options);
+  }
+
+  /**
+   * Runs `callback` in a transaction, commits when it returns, and resolves with its result. The
+   * producer needs a `transactionalId`. Transactions run one at a time, in the order of the calls.
+   *
+   *     await producer.transaction((tx) => {
+   *       tx.send({ topic: "debits", key, value });
+   *       tx.send({ topic: "credits", key, value });
+   *     });
+   *
+   * If the callback throws, the transaction aborts, and this rejects with what it threw. Otherwise it
+   * rejects with:
+   * - TRANSACTION_ABORTED: nothing is visible, and the transaction may be run again.
+   * - PRODUCER_FENCED: nothing is visible, and this producer cannot be used any more.
+   * - TRANSACTION_OUTCOME_UNKNOWN: the commit got no answer. It may have taken effect, or may still.
+   * - Any other error, such as UNSUPPORTED_VERSION: the callback was not called.
+   */
+  async transaction<Result>(
+    callback: (transaction: Transaction<Key, Value>) => Result,
+  ): Promise<Awaited<Result>> {
+    const transactions = this.#transactional("transaction");
+    if (typeof callback !== "function") {
+      const allowed = "a function, as in transaction((tx) => tx.send(record))";
+      throw invalidArgument("callback", callback, allowed);
+    }
+    return await transactions.run(callback);
+  }
+
+  /**
+   * Fences earlier producers with this `transactionalId` and aborts their open transaction, which
+   * may be holding consumers back. The first transaction does this if the application has not.
+   */
+  async initTransactions(): Promise<void> {
+    await this.#transactional("initTransactions").init();
+  }
+
+  /** Sends all open batches at once. Resolves when every earlier send has succeeded or failed. */
+  async flush(): Promise<void> {
+    this.#checkOpen(undefined);
+    await this.#settleAll();
+  }
+
+  /**
+   * Flushes and closes. Sends that are still pending at the timeout reject with CLOSED. Idempotent;
+   * a second call's timeout also applies to the first. A transaction whose callback is still running
+   * aborts.
+   */
+  close(options: CloseOptions = {}): Promise<void> {
+    try {
+      const timeoutMs = closeTimeoutMs(options);
+      this.#closed ??= this.#close();
+      if (timeoutMs !== undefined) {
+        const { timers } = this.#cluster.environment;
+        waitAtMost(this.#closed, timeoutMs, timers).then(this.#stopWaiting, this.#stopWaiting);
+      }
+      return this.#closed;
+    } catch (thrown) {
+      return Promise.reject(toOttlaError(thrown));
+    }
+  }
+
+  /** Adds an event listener. Returns a function that removes it. */
+  on<Name extends keyof ProducerEvents>(
+    name: Name,
+    listener: Listener<ProducerEvents[Name]>,
+  ): () => void {
+    return this.#cluster.observer.on(name, listener);
+  }
+
+  /** Returns the producer's health and backlog, without waiting for a broker. */
+  status(options?: StatusOptions): ProducerStatus {
+    return this.#driver.status(options);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  #send(record: ProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata> {
     try {
       const signal = this.#admit(options);
       checkRecord(record);
@@ -126,13 +226,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     }
   }
 
-  /**
-   * Sends many records to one topic with one promise, which is cheaper than a `send` for each.
-   * Resolves with their metadata, in order, once all are acknowledged. Rejects with the first
-   * failure. The other records may have been written, unless a record failed validation before any
-   * was sent. As with `send`, the array and its buffers can be reused at once.
-   */
-  sendBatch(
+  #sendBatch(
     topic: string,
     records: readonly RecordInput<Key, Value>[],
     options?: SendOptions,
@@ -157,53 +251,39 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     }
   }
 
-  /** Sends all open batches at once. Resolves when every earlier send has succeeded or failed. */
-  async flush(): Promise<void> {
+  #transactionsWith(options: TransactionOptions): Transactions<Key, Value> {
+    const sender: Sender<Key, Value> = {
+      send: (record, sendOptions) => this.#send(record, sendOptions),
+      sendBatch: (topic, records, sendOptions) => this.#sendBatch(topic, records, sendOptions),
+    };
+    traceSends(sender, this.#cluster.observer.tracing);
+    return new Transactions({
+      cluster: this.#cluster,
+      driver: this.#driver,
+      options,
+      maxBlockMs: this.#options.maxBlockMs,
+      sender,
+      discard: (error) => {
+        this.#serializing.close(error);
+        this.#driver.discard(error);
+      },
+    });
+  }
+
+  #transactional(method: string): Transactions<Key, Value> {
     this.#checkOpen(undefined);
-    await this.#settleAll();
-  }
-
-  /**
-   * Flushes and closes. Sends that are still pending at the timeout reject with CLOSED. Idempotent;
-   * a second call's timeout also applies to the first.
-   */
-  close(options: CloseOptions = {}): Promise<void> {
-    try {
-      const timeoutMs = closeTimeoutMs(options);
-      this.#closed ??= this.#close();
-      if (timeoutMs !== undefined) {
-        const { timers } = this.#cluster.environment;
-        waitAtMost(this.#closed, timeoutMs, timers).then(this.#stopWaiting, this.#stopWaiting);
-      }
-      return this.#closed;
-    } catch (thrown) {
-      return Promise.reject(toOttlaError(thrown));
-    }
-  }
-
-  /** Adds an event listener. Returns a function that removes it. */
-  on<Name extends keyof ClientEvents>(
-    name: Name,
-    listener: Listener<ClientEvents[Name]>,
-  ): () => void {
-    return this.#cluster.observer.on(name, listener);
-  }
-
-  /** Returns the producer's health and backlog, without waiting for a broker. */
-  status(options?: StatusOptions): ProducerStatus {
-    return this.#driver.status(options);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    if (this.#transactions !== undefined) return this.#transactions;
+    const message = `${method}() needs a transactionalId in new Producer()`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "transactionalId" });
   }
 
   async #close(): Promise<void> {
-    const settled = this.#settleAll();
+    const settled = this.#transactions?.finish() ?? this.#settleAll();
     await new Promise<void>((resolve, reject) => {
       this.#stopWaiting = resolve;
       settled.then(() => this.#driver.taken()).then(resolve, reject);
     });
+    this.#transactions?.close();
     this.#serializing.close(closedError("producer"));
     this.#driver.close();
     this.#cluster.close();
@@ -347,4 +427,10 @@ function retained(
   record: PreparedRecord | Promise<PreparedRecord>,
 ): PreparedRecord | Promise<PreparedRecord> {
   return record instanceof Promise ? record : withOwnBytes(record);
+}
+
+function outsideTransaction(): OttlaError {
+  const message =
+    "a producer with a transactionalId sends only in a transaction; use transaction((tx) => tx.send(record))";
+  return new OttlaError("INVALID_ARGUMENT", message, { field: "transactionalId" });
 }

@@ -30,6 +30,11 @@ export interface ProducerRecord<Key = Bytes, Value = Bytes> extends RecordInput<
   readonly topic: string;
 }
 
+export interface SendOptions {
+  /** Rejects the send with ABORTED. A record that is already in a batch may still be written. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** A serialized record, with the partition that the caller named. */
 export interface PreparedRecord extends AppendedRecord {
   readonly partition: PartitionIndex | undefined;
@@ -82,7 +87,10 @@ function notARecord(record: unknown): OttlaError {
   }
   const [field, message] =
     "messages" in record
-      ? ["messages", "a record has no messages; use sendBatch(topic, messages) to send several"]
+      ? [
+          "messages",
+          "a record has no field named messages; use sendBatch(topic, messages) to send several",
+        ]
       : ["value", "the record has no value; for a tombstone, set value to null"];
   return new OttlaError("INVALID_ARGUMENT", message, { field });
 }

@@ -102,6 +102,7 @@ export class SerializingSends {
     );
   }
 
+  /** Fails all waiting sends. Sends may be added afterwards. */
   close(error: OttlaError): void {
     for (const [topic, entries] of [...this.#topics]) {
       for (const entry of entries.items()) this.#fail(entry, error);

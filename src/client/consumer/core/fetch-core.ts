@@ -34,6 +34,8 @@ export interface FetchCoreOptions {
   /** Maximum bytes per partition in one response. */
   readonly maxPartitionFetchBytes: number;
   readonly autoOffsetReset: "earliest" | "latest" | "none";
+  /** Whether brokers withhold open and aborted transactions. Default false. */
+  readonly readCommitted?: boolean;
   /** The consumer's rack, for follower fetching. If undefined, it fetches from leaders only. */
   readonly clientRack: string | undefined;
   /** After a stream has been silent for this long, the consumer refreshes metadata. */
@@ -483,6 +485,7 @@ export class FetchCore {
     state.clearBackoff();
     state.isTopicGuessed = false;
     state.highWatermark = data.highWatermark;
+    state.lastStableOffset = data.lastStableOffset ?? data.highWatermark;
     state.logStartOffset = data.logStartOffset;
     if (data.batches.length === 0) return;
     let batches: Batch[];

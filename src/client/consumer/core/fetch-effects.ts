@@ -44,6 +44,8 @@ export interface FetchedData {
   readonly handle: number;
   readonly error: { readonly code: ErrorCode; readonly message: string } | undefined;
   readonly highWatermark: Offset;
+  /** Default: the high watermark. */
+  readonly lastStableOffset?: Offset | undefined;
   readonly logStartOffset: Offset;
   /** Whole batches. */
   readonly batches: Uint8Array;

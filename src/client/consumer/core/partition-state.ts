@@ -60,6 +60,7 @@ export class PartitionState {
   failed = false;
   /** -1 if not known yet. */
   highWatermark: Offset = -1;
+  lastStableOffset: Offset = -1;
   logStartOffset: Offset = -1;
 
   constructor(topic: string, partition: number) {

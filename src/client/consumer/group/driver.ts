@@ -16,6 +16,7 @@ import { closedError, errorFrom } from "../../errors.ts";
 import { GroupEvents } from "../../observability/group-events.ts";
 import { WakeTimer } from "../../wake-timer.ts";
 import type { PartitionState } from "../core/partition-state.ts";
+import type { InputRange } from "../core/transform-inputs.ts";
 import type { Deliveries } from "../core/unacknowledged.ts";
 import type { ConsumerDriver } from "../driver.ts";
 import type { OffsetToCommit } from "./core/commits.ts";
@@ -29,6 +30,7 @@ import {
   without,
 } from "./core/partition-lists.ts";
 import type { SendCallsEffect } from "./core/session-calls.ts";
+import type { GroupMetadata } from "./metadata.ts";
 import type { ResolvedGroupOptions } from "./options.ts";
 import { SessionStream } from "./session-stream.ts";
 import { TopicWatch } from "./topic-watch.ts";
@@ -111,6 +113,9 @@ export class GroupDriver {
   /** The in-flight commits. */
   readonly #commits = new Set<Promise<void>>();
   #committing = false;
+  #isAutoCommitting: boolean;
+  /** Set while `transform` has a transaction, which must end before a partition is revoked. */
+  #blocker: (() => void) | undefined;
   #renewedMs = 0;
   /**
    * Set when the application asks to leave. Revocation then does not wait for messages in progress.
@@ -121,6 +126,7 @@ export class GroupDriver {
   constructor(cluster: ClusterClient, options: GroupDriverOptions) {
     this.#cluster = cluster;
     this.#options = options;
+    this.#isAutoCommitting = options.enableAutoCommit;
     this.#wakeTimer = new WakeTimer(cluster.environment.timers, () => this.touch());
     this.#events = new GroupEvents(cluster.observer, options.core.groupId);
     this.core = new GroupCore(options.core);
@@ -325,9 +331,58 @@ export class GroupDriver {
     if (offsets.length > 0) await this.commit(offsets);
   }
 
+  /**
+   * Ends automatic commits permanently, and waits for commits in flight. Any of them could overwrite
+   * the offsets of a transaction, or commit input whose output is then aborted.
+   */
+  async stopAutoCommit(): Promise<void> {
+    this.#isAutoCommitting = false;
+    this.#commitTimer?.cancel();
+    await this.#commitsSettled();
+  }
+
+  /** Makes a revocation call `hurry`, and then wait until the returned function is called. */
+  blockRevocation(hurry: () => void): () => void {
+    this.#blocker = hurry;
+    return () => {
+      this.#blocker = undefined;
+      this.#options.change.notify();
+    };
+  }
+
+  /** Who commits in a transaction now. "wait" and "none" are as in `CommitIdentity`. */
+  transactionGroup(): (GroupMetadata & { readonly groupId: string }) | "wait" | "none" {
+    const identity = this.#closed ? "none" : this.core.commitIdentity();
+    if (typeof identity === "string") return identity;
+    const isMember = identity.generationId !== NONE;
+    return isMember
+      ? this.metadata(identity)
+      : { groupId: this.#options.core.groupId, ...identity };
+  }
+
+  metadata({
+    generationId,
+    memberId,
+  }: GroupMetadata): GroupMetadata & { readonly groupId: string } {
+    const { groupId, groupInstanceId } = this.#options.core;
+    const instance = groupInstanceId === null ? {} : { groupInstanceId };
+    return { groupId, ...instance, memberId, generationId };
+  }
+
+  /** Records offsets that a transaction has committed. */
+  onCommitted(ranges: readonly InputRange[]): void {
+    for (const { end, state } of ranges) state.committed = end;
+    const offsets = ranges.map(({ end: offset, state: { partition, topic } }) => ({
+      topic,
+      partition,
+      offset,
+    }));
+    this.#events.onCommit(offsets, undefined);
+  }
+
   /** Makes the final commit and waits for all in-flight commits. */
   async commitLast(): Promise<void> {
-    if (this.#options.enableAutoCommit) await this.commitProcessed();
+    if (this.#isAutoCommitting) await this.commitProcessed();
     await this.#commitsSettled();
   }
 
@@ -581,7 +636,7 @@ export class GroupDriver {
   }
 
   async #revoke({ partitions }: GroupStep): Promise<void> {
-    const { enableAutoCommit, fetching, deliveries } = this.#options;
+    const { change, fetching, deliveries } = this.#options;
     const losses = this.#losses;
     const states = this.#statesOf(partitions);
     for (const state of states) fetching.core.hold(state);
@@ -590,7 +645,10 @@ export class GroupDriver {
       await this.#deliveriesChanged(states);
       if (losses !== this.#losses || this.#closed) return;
     }
-    if (enableAutoCommit) await this.commitProcessed(states).catch(() => undefined);
+    const blocker = this.#blocker;
+    blocker?.();
+    while (blocker !== undefined && blocker === this.#blocker && !this.#closed) await change.next;
+    if (this.#isAutoCommitting) await this.commitProcessed(states).catch(() => undefined);
     if (losses !== this.#losses || this.#closed) return;
     this.#given = without(this.#given, partitions);
     this.#events.onRebalance("revoked", partitions);

@@ -114,7 +114,11 @@ export class ProducerBatch<Attachment = unknown> {
   }
 
   /** Writes header and CRC with the present identity and sequence. */
-  encode(codec: Compression, crc32c: (bytes: Uint8Array) => number): Uint8Array {
+  encode(
+    codec: Compression,
+    crc32c: (bytes: Uint8Array) => number,
+    transactional = false,
+  ): Uint8Array {
     const producerId = this.identity?.producerId ?? -1;
     const producerEpoch = this.identity?.producerEpoch ?? -1;
     if (this.bytes === undefined) {
@@ -124,6 +128,7 @@ export class ProducerBatch<Attachment = unknown> {
         producerId,
         producerEpoch,
         baseSequence: this.baseSequence,
+        transactional,
         crc32c,
       });
       return this.bytes;

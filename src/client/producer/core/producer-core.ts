@@ -22,6 +22,11 @@ import type { ProducerIdentity } from "./producer-identity.ts";
 
 export interface ProducerCoreOptions {
   readonly idempotent: boolean;
+  /**
+   * Requires `idempotent`. The identity then comes from the transaction coordinator, and changes
+   * only between transactions. Default false.
+   */
+  readonly transactional?: boolean;
   /** How long a batch waits for more records. */
   readonly lingerMs: number;
   /** Whether a batch skips `lingerMs` when its partition has nothing in flight. */
@@ -244,7 +249,7 @@ export class ProducerCore<Attachment> {
     }
   }
 
-  /** Sets the identity for partitions that have none. */
+  /** Sets the identity for partitions that have none, or for all partitions of a new transaction. */
   setIdentity(identity: ProducerIdentity): void {
     this.#identity = identity;
   }
@@ -332,7 +337,12 @@ export class ProducerCore<Attachment> {
       error.code,
       `${queue.topic}-${queue.partition}: ${error.message}`,
     );
-    if (this.#isSequenceRefusal(batch, error.code)) {
+    if (this.#options.transactional === true && this.#isSequenceRefusal(batch, error.code)) {
+      // A new identity would undo fencing, so the batch fails, and its transaction aborts.
+      const isOvertaken = error.code !== "INVALID_PRODUCER_EPOCH" && !queue.isHead(batch);
+      if (isOvertaken) this.#retryLater(batch, refusal, false, nowMs);
+      else this.#fail(batch, refusal, true);
+    } else if (this.#isSequenceRefusal(batch, error.code)) {
       if (queue.isHead(batch)) {
         queue.reset ??=
           error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER" ? "out-of-order" : "unknown-producer";
@@ -347,7 +357,7 @@ export class ProducerCore<Attachment> {
     }
   }
 
-  /** Fails every batch, for a producer that closes without waiting. */
+  /** Fails every batch, for a producer that closes without waiting or aborts its transaction. */
   failAll(error: OttlaError): void {
     for (const batch of [...this.#unsettled]) {
       if (batch.parts === undefined) this.#fail(batch, error);
@@ -458,7 +468,8 @@ export class ProducerCore<Attachment> {
   }
 
   #hasIdentity(queue: BatchQueue<Attachment>): boolean {
-    if (!this.#options.idempotent || queue.identity !== undefined) return true;
+    const isOutdated = this.#options.transactional === true && queue.identity !== this.#identity;
+    if (!this.#options.idempotent || (queue.identity !== undefined && !isOutdated)) return true;
     if (this.#identity === undefined || this.#identity === queue.retiredIdentity) return false;
     queue.identity = this.#identity;
     queue.nextSequence = 0;
@@ -509,7 +520,7 @@ export class ProducerCore<Attachment> {
     if (isFull && queue.inFlight.length > 0) return undefined;
     const batch = queue.nextToSend();
     if (batch === undefined) return undefined;
-    const { compression, crc32c, idempotent } = this.#options;
+    const { compression, crc32c, idempotent, transactional } = this.#options;
     if (compression !== "none" && batch.compressed === undefined) return undefined;
     if (batch.state === "retry") queue.retry.shift();
     else queue.sealed.shift();
@@ -517,8 +528,8 @@ export class ProducerCore<Attachment> {
       batch.identity = queue.identity;
       batch.baseSequence = queue.nextSequence;
       queue.nextSequence = (queue.nextSequence + batch.recordsCount) % SEQUENCE_MODULUS;
-      batch.encode(compression, crc32c);
-    } else if (batch.bytes === undefined) batch.encode(compression, crc32c);
+      batch.encode(compression, crc32c, transactional);
+    } else if (batch.bytes === undefined) batch.encode(compression, crc32c, transactional);
     batch.state = "in-flight";
     batch.attempt++;
     batch.sentMs = nowMs;

@@ -11,7 +11,12 @@ import type {
   TopicPartitionMessage,
 } from "../../../cluster/messages.ts";
 import { GroupCommits, type OffsetToCommit } from "./commits.ts";
-import { GroupMember, type GroupMemberOptions, type GroupStep } from "./member.ts";
+import {
+  type CommitIdentity,
+  GroupMember,
+  type GroupMemberOptions,
+  type GroupStep,
+} from "./member.ts";
 import { NO_PARTITIONS } from "./partition-lists.ts";
 import {
   type CallsEffects,
@@ -44,15 +49,23 @@ export class GroupCore {
     this.#calls = new SessionCalls(options);
     this.member = new GroupMember(options, this.#calls);
     this.#commits = new GroupCommits(options, this.#calls, {
-      identity: () =>
-        this.#isOutside ? { memberId: "", generationId: NONE } : this.member.commitIdentity(),
-      owns: (topic, partition) => this.#isOutside || this.member.owns(topic, partition),
+      identity: () => this.commitIdentity(),
+      owns: (topic, partition) => this.owns({ topic, partition }),
       onPassed: (error, sent, nowMs) => this.member.onCommitPassed(error, sent, nowMs),
     });
   }
 
   get coordinator(): BrokerId | undefined {
     return this.#calls.coordinator;
+  }
+
+  commitIdentity(): CommitIdentity {
+    return this.#isOutside ? { memberId: "", generationId: NONE } : this.member.commitIdentity();
+  }
+
+  /** Whether this consumer may commit the partition's offset. */
+  owns({ partition, topic }: TopicPartitionMessage): boolean {
+    return this.#isOutside || this.member.owns(topic, partition);
   }
 
   /**

@@ -1,0 +1,10 @@
+/** A consumer's identity in its group. A transaction needs it to commit the group's offsets. */
+export interface GroupMetadata {
+  /** `groupMetadata()` always sets it. */
+  readonly groupId?: string;
+  /** Absent unless the member is static. */
+  readonly groupInstanceId?: string;
+  readonly memberId: string;
+  /** Increases with each rebalance that the member takes part in. */
+  readonly generationId: number;
+}

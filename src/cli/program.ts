@@ -1,4 +1,5 @@
 /** The `ottla` command: its subcommands and their shared error handling. */
+
 import { Command, CommanderError, Help, InvalidArgumentError, type Option } from "commander";
 import { EXIT } from "../main/exit-codes.ts";
 import { version } from "../main/version.ts";
@@ -17,6 +18,7 @@ import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
+import { registerTransaction } from "./transaction/transaction.ts";
 
 const SHARED_OPTIONS: ReadonlySet<string> = new Set([
   "timeoutMs",
@@ -73,6 +75,7 @@ Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some reco
   registerProduce(program);
   registerConsume(program);
   registerGroup(program);
+  registerTransaction(program);
   registerCluster(program);
   registerConfig(program);
   registerLog(program);

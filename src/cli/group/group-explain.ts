@@ -13,6 +13,7 @@ export type FindingKind =
   | "out-of-range"
   | "nobody-has-it"
   | "unknown-topic"
+  | "open-transaction"
   | "not-committing"
   | "idle-members"
   | "waiting"
@@ -47,6 +48,7 @@ export function explainGroup(facts: GroupFacts, nowMs: number): Explanation {
     ...membership(group, nowMs),
     ...topics(facts),
     ...partitions(facts),
+    ...transactions(facts, nowMs),
     ...progress(facts, nowMs),
   ];
   return { groupId, state, sinceMs: stateTimestampMs < 0 ? null : stateTimestampMs, findings };
@@ -152,7 +154,36 @@ function partitions({ partitions: all }: GroupFacts): Finding[] {
   return [...findings.slice(0, PARTITIONS_COUNT), { kind, sentence }];
 }
 
-function progress({ group, partitions: all }: GroupFacts, nowMs: number): Finding[] {
+function transactions({ partitions: all }: GroupFacts, nowMs: number): Finding[] {
+  const byProducer = new Map<number, GroupPartition[]>();
+  for (const one of all) {
+    const id = one.blockedBy?.producerId;
+    if (id !== undefined) byProducer.set(id, [...(byProducer.get(id) ?? []), one]);
+  }
+  const findings = [...byProducer].slice(0, NAMED_COUNT).map(([producerId, held]): Finding => {
+    const {
+      startedAtMs = null,
+      timeoutMs = null,
+      transactionalId = null,
+    } = held[0]?.blockedBy ?? {};
+    const places = list(
+      held.map((one) => `${nameOf(one)} at offset ${one.blockedBy?.startOffset}`),
+    );
+    const waits = `Consumers that read committed are waiting in ${places} for the open transaction of`;
+    if (transactionalId === null || startedAtMs === null || timeoutMs === null) {
+      const sentence = `${waits} producer ${producerId}, which no coordinator reports: see ottla transaction list --hanging.`;
+      return { kind: "open-transaction", sentence };
+    }
+    const id = printable(transactionalId);
+    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. To end it sooner, run ottla transaction abort ${id}.`;
+    return { kind: "open-transaction", sentence };
+  });
+  return [...findings, ...more("open-transaction", byProducer.size, "transaction")];
+}
+
+function progress({ group, partitions: known }: GroupFacts, nowMs: number): Finding[] {
+  // A member cannot commit while it waits for a transaction, so it is not at fault there.
+  const all = known.filter(({ blockedBy }) => blockedBy === undefined || group.state !== "Stable");
   const behind = all.filter(({ lag }) => lag !== null && lag > 0);
   const records = behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
   if (group.state !== "Stable") {
@@ -186,7 +217,7 @@ function progress({ group, partitions: all }: GroupFacts, nowMs: number): Findin
     const sentence = `There are records but no committed offset yet for ${list(unread.map(nameOf))}: consumers start at the position set by auto.offset.reset.`;
     findings.push({ kind: "not-committing", sentence });
   }
-  if (findings.length > 0) return findings;
+  if (findings.length > 0 || (records === 0 && all.length < known.length)) return findings;
   if (all.length === 0) {
     const sentence = `Group ${shownGroup(group.groupId)} is Stable but has no known partitions.`;
     return [{ kind: "no-partitions", sentence }];

@@ -1,4 +1,5 @@
 /** Collects the state of a group from its coordinator and from the partition leaders. */
+
 import type {
   Admin,
   GroupDescription,
@@ -11,6 +12,7 @@ import type {
 } from "../../client/index.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import { printable } from "../output.ts";
+import { type BlockingTransaction, findUnread } from "./open-transactions.ts";
 
 export interface GroupPartition extends TopicPartition {
   /** Null if no offset is committed. */
@@ -22,8 +24,13 @@ export interface GroupPartition extends TopicPartition {
   /** Null if no leader responds. */
   readonly logStartOffset: number | null;
   readonly logEndOffset: number | null;
-  /** In records; null if the committed offset or the log end offset is unknown. */
+  /**
+   * In offsets, from the next record that is not a marker or aborted; null if the committed offset or
+   * the log end offset is unknown.
+   */
   readonly lag: number | null;
+  /** The open transaction that starts where the group would read next. */
+  readonly blockedBy?: BlockingTransaction | undefined;
   /** The member that owns the partition. */
   readonly member: GroupMemberDescription | null;
   /** Undefined if the partition or the topic does not exist. */
@@ -62,7 +69,33 @@ export async function groupFacts(
     for (const each of partitionsOf(group, offsets[index] ?? [])) wanted.set(keyOf(each), each);
   }
   const logs = await logOffsets(admin, [...wanted.values()], metadataOf);
-  return groups.map((group, index) => factsOf(group, offsets[index] ?? [], { topics, logs }));
+  const facts = groups.map((group, at) => factsOf(group, offsets[at] ?? [], { topics, logs }));
+  return await withTransactions(admin, facts);
+}
+
+async function withTransactions(
+  admin: Admin,
+  facts: readonly GroupFacts[],
+): Promise<readonly GroupFacts[]> {
+  // A member that starts at an open transaction has no offset to commit yet.
+  const offsetOf = (one: GroupPartition): number => one.currentOffset ?? one.logStartOffset ?? 0;
+  const behind = facts
+    .flatMap(({ partitions }) => partitions)
+    .filter((one) => offsetOf(one) < (one.logEndOffset ?? 0));
+  const queries = behind.map((one) => ({
+    topic: one.topic,
+    partition: one.partition,
+    offset: offsetOf(one),
+  }));
+  const found = await findUnread(admin, queries, LEADER_MS);
+  const unread = new Map(behind.map((one, index) => [one, found[index]]));
+  const corrected = (one: GroupPartition): GroupPartition => {
+    const { blockedBy, nextOffset } = unread.get(one) ?? {};
+    if (nextOffset === undefined) return one;
+    const lag = one.lag === null ? null : Math.max(0, (one.logEndOffset ?? 0) - nextOffset);
+    return { ...one, lag, blockedBy };
+  };
+  return facts.map((each) => ({ ...each, partitions: each.partitions.map(corrected) }));
 }
 
 export type MetadataOf = (partition: TopicPartition) => PartitionDescription | undefined;

@@ -1,7 +1,12 @@
 /** `ottla consume`: prints records, from assigned partitions or as a member of a group. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import type { Consumer, PartitionOffset, TopicPartition } from "../../client/index.ts";
+import type {
+  Consumer,
+  IsolationLevel,
+  PartitionOffset,
+  TopicPartition,
+} from "../../client/index.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { integer, type StartPosition } from "../arguments.ts";
@@ -32,6 +37,7 @@ import { terminalJson } from "./terminal-text.ts";
 interface Options extends ClusterOptions, OutputOptions {
   readonly from: FromPosition;
   readonly until?: UntilPosition;
+  readonly isolation: IsolationLevel;
   readonly clientRack?: string;
   readonly group?: string;
   readonly partition?: readonly PartitionRange[];
@@ -75,6 +81,14 @@ export function registerConsume(program: Command): void {
           "--until <position>",
           "exit before this position: end, an offset, now, a relative time such as -5m or +30s, @milliseconds, or an ISO-8601 time",
           (text) => untilPosition(text, Date.now()),
+        )
+        .addOption(
+          new Option(
+            "--isolation <level>",
+            "read_committed skips aborted records and ends at the oldest open transaction",
+          )
+            .choices(["read_committed", "read_uncommitted"])
+            .default("read_committed"),
         )
         .option(
           "--client-rack <rack>",
@@ -137,6 +151,7 @@ async function consume(topics: readonly string[], options: Options): Promise<voi
   await using consumer = new Consumer({
     bootstrapServers: options.bootstrapServer,
     autoOffsetReset,
+    isolationLevel: options.isolation,
     ...(options.clientRack === undefined ? {} : { clientRack: options.clientRack }),
     ...(options.group === undefined ? {} : { groupId: options.group }),
   });
@@ -307,8 +322,8 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
     }
   };
   if (!stops.isBounded) return await printAll();
-  // A partition can reach its end without delivering a record: compaction may have removed its last
-  // records, or a rebalance may leave only finished partitions.
+  // A partition can reach its end without delivering a record: its last offsets may be markers,
+  // aborted or compacted, or a rebalance may leave only finished partitions.
   let isOver = false;
   const watch = async (): Promise<void> => {
     while (!isOver && !stop.signal.aborted) {

@@ -62,7 +62,6 @@ group.streams.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Lo
 group.streams.min.session.timeout.ms | int | 45000 | 1.. | read-only | no | Lower bound for the group-level streams.session.timeout.ms.
 group.streams.num.standby.replicas | int | 0 | 0.. | read-only | no | Standby replicas of each task of a streams group.
 group.streams.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a streams group is removed after this long without a heartbeat.
-internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 offset.metadata.max.bytes | int | 4096 | * | read-only | yes | Maximum size of the metadata stored with a committed offset.
 offsets.commit.timeout.ms | int | 5000 | 1.. | read-only | yes | Timeout for replicating an offset commit.
 offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Bytes read at a time while offsets are loaded.

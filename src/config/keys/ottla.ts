@@ -5,4 +5,5 @@ broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fe
 cluster.id | string | ~ | non-empty | read-only | yes | Id of the broker's cluster. A new cluster is created with this id, and the broker refuses to join a cluster with another. Random if not set.
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
+internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 `;

@@ -32,6 +32,11 @@ const SECTIONS: readonly Section[] = [
     ),
   },
   {
+    title: "Transactions",
+    intro: "Only a transaction's coordinator exports these, so they can be summed over brokers.",
+    holds: begins("ottla_transaction"),
+  },
+  {
     title: "Traffic",
     intro:
       'One series per topic, plus the broker total with an empty `topic` label, as in Kafka. Filter `topic!=""` or `topic=""`; a sum over both counts twice. A deleted topic disappears at the next scrape.',
@@ -131,7 +136,8 @@ const ABSENT = `## Kafka metrics that Ottla does not export
 | \`kafka_network_requestchannel_requestqueuesize\`, \`responsequeuesize\` | no queues; watch \`nodejs_eventloop_lag_seconds\` instead |
 | \`version\` of \`kafka_network_requestmetrics_requests_total\` | requests are counted by type, across listeners and versions |
 | \`kafka_controller_kafkacontroller_metadataerrorcount\` | a broker that cannot apply metadata exits |
-| \`kafka_server_quota_*\`, \`kafka_server_transaction_coordinator_metrics_*\` | no quotas and no transactions |
+| \`kafka_server_quota_*\` | no quotas |
+| \`kafka_server_transaction_coordinator_metrics_*\` | the load time is in the log line "transactions were loaded" |
 | \`jvm_*\` | \`process_*\` and \`nodejs_*\` |
 `;
 

@@ -1,0 +1,70 @@
+/** Requests to `/api/v1` of the broker that serves the page. */
+import { signal } from "@preact/signals";
+import type { ErrorResponse } from "./contract.ts";
+import { type Query, queryString } from "./router.ts";
+
+const TIMEOUT_MS = 45_000;
+
+/** False while the broker does not answer. lib/connection.ts keeps it up to date. */
+export const online = signal(true);
+
+export class RequestError extends Error {
+  /** The HTTP status, or 0 if no response arrived. */
+  readonly status: number;
+  readonly retriable: boolean;
+
+  constructor(message: string, status: number, retriable: boolean) {
+    super(message);
+    this.status = status;
+    this.retriable = retriable;
+  }
+}
+
+export const isNotFound = (error: Error | undefined): boolean =>
+  error instanceof RequestError && error.status === 404;
+
+/** A tag for paths that encodes each value as one segment. */
+export function path(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
+  return String.raw(parts, ...values.map((value) => encodeURIComponent(value)));
+}
+
+export async function get<T>(target: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
+  const signals = [AbortSignal.timeout(TIMEOUT_MS), ...(signal ? [signal] : [])];
+  return bodyOf(await request(target + queryString(query), { signal: AbortSignal.any(signals) }));
+}
+
+export async function send<T = undefined>(
+  method: "POST" | "PATCH" | "DELETE",
+  target: string,
+  body?: unknown,
+): Promise<T> {
+  const content =
+    body === undefined
+      ? {}
+      : { headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  return bodyOf(await request(target, { method, signal, ...content }));
+}
+
+/** Rejects with a `RequestError` unless the status is a success. */
+export async function request(target: string, init: RequestInit): Promise<Response> {
+  const response = await fetch(`/api/v1${target}`, { cache: "no-store", ...init }).catch(() => {
+    const outcome = init.method === undefined ? "" : " The change may have been applied.";
+    throw new RequestError(`The broker did not answer.${outcome}`, 0, true);
+  });
+  if (response.ok) return response;
+  const { status } = response;
+  // A proxy in front of the broker answers with a body of its own.
+  const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
+  if (error?.message === undefined) {
+    throw new RequestError(`The request failed with HTTP status ${status}.`, status, status >= 500);
+  }
+  throw new RequestError(error.message, status, error.retriable);
+}
+
+async function bodyOf<T>(response: Response): Promise<T> {
+  if (response.status === 204) return undefined as T;
+  return (await response.json().catch(() => {
+    throw new RequestError("The broker's response was incomplete.", 0, true);
+  })) as T;
+}

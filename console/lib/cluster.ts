@@ -1,0 +1,56 @@
+/** The cluster's description, which the shell and the pages share. */
+import { computed, signal } from "@preact/signals";
+import { get } from "./api.ts";
+import { commandLine, type Options } from "./command-line.ts";
+import type { Cluster } from "./contract.ts";
+import { type Resource, useResource } from "./resource.ts";
+import { type Sample, sampleBetween } from "./throughput.ts";
+
+const HISTORY_MS = 300_000;
+/** A rate over a shorter time is mostly noise. */
+const MIN_SAMPLE_MS = 700;
+const DEFAULT_BOOTSTRAP_SERVER = "127.0.0.1:9192";
+
+export const cluster = signal<Cluster | undefined>(undefined);
+/** Throughput of the last five minutes, oldest first. */
+export const samples = signal<readonly Sample[]>([]);
+let sampled: Cluster | undefined;
+
+export function useCluster(everyMs = 1000): Resource<Cluster> {
+  const resource = useResource("cluster", load, { everyMs });
+  return { ...resource, value: cluster.value };
+}
+
+async function load(signal: AbortSignal): Promise<Cluster> {
+  const next = await get<Cluster>("/cluster", {}, signal);
+  cluster.value = next;
+  if (sampled !== undefined && Math.abs(next.timeMs - sampled.timeMs) < MIN_SAMPLE_MS) return next;
+  if (sampled !== undefined) {
+    const kept = samples.value.filter(
+      ({ time }) => time > next.timeMs - HISTORY_MS && time < next.timeMs,
+    );
+    samples.value = [...kept, sampleBetween(sampled, next)];
+  }
+  sampled = next;
+  return next;
+}
+
+/** The gRPC address of the serving broker, unless the command finds the cluster by default. */
+const bootstrapServer = computed(() => {
+  const { bootstrap, brokers, answeredBy } = cluster.value ?? {};
+  if (bootstrap === undefined || bootstrap.grpc.includes(DEFAULT_BOOTSTRAP_SERVER))
+    return undefined;
+  const own = brokers?.find(({ id }) => id === answeredBy)?.endpoints ?? [];
+  const isOwn = (address: string): boolean =>
+    own.some(({ host, port }) => address === `${host}:${port}`);
+  return bootstrap.grpc.find(isOwn) ?? bootstrap.grpc[0];
+});
+
+/** A command line for this cluster. */
+export function ottla(
+  command: string,
+  names: readonly string[] = [],
+  options: Options = {},
+): string {
+  return commandLine(command, names, { ...options, b: bootstrapServer.value });
+}

@@ -1,0 +1,2 @@
+/** The types of `/api/v1`. Nothing else from src/ reaches the browser. */
+export type * from "../../src/api/http/v1/contract.ts";

@@ -1,0 +1,63 @@
+/** Numbers, sizes and times as the console shows them. */
+
+/** Stands for a figure that is unknown. */
+export const UNKNOWN = "–";
+
+type Figure = number | null | undefined;
+
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
+const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const TIME_UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1000],
+] as const;
+
+export const number = (value: Figure): string => (value == null ? UNKNOWN : WHOLE.format(value));
+
+export const compact = (value: Figure): string => (value == null ? UNKNOWN : COMPACT.format(value));
+
+export const count = (value: number, noun: string): string =>
+  `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+export function size(bytes: Figure): string {
+  if (bytes == null) return UNKNOWN;
+  const unit = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), SIZE_UNITS.length - 1);
+  const value = bytes / 1024 ** unit;
+  return `${Number(value.toFixed(unit === 0 || value >= 100 ? 0 : 1))} ${SIZE_UNITS[unit]}`;
+}
+
+/** The two largest units, such as "3 min 20 s". */
+export function duration(ms: Figure): string {
+  if (ms == null) return UNKNOWN;
+  const first = TIME_UNITS.findIndex(([, length]) => ms >= length);
+  const [major, minor] = [TIME_UNITS[first], TIME_UNITS[first + 1]];
+  if (major === undefined) return `${Math.max(0, Math.round(ms))} ms`;
+  const text = `${number(Math.floor(ms / major[1]))} ${major[0]}`;
+  const rest = minor === undefined ? 0 : Math.floor((ms % major[1]) / minor[1]);
+  return rest === 0 ? text : `${text} ${rest} ${minor?.[0]}`;
+}
+
+/** In the browser's time zone. A timestamp that is not a date is shown as its number. */
+export function dateTime(ms: number): string {
+  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+  if (ms < 0 || Number.isNaN(local.getTime())) return String(ms);
+  return local.toISOString().slice(0, -1).replace("T", " ");
+}
+
+/**
+ * Replaces control characters and direction overrides with escapes. They would otherwise be
+ * invisible, or reorder the text around them.
+ */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (character) =>
+    character === "\n" || character === "\t"
+      ? character
+      : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** A group id or transactional id, which may be empty or hold any character. */
+export const shownId = (id: string): string => (id === "" ? '""' : printable(id));

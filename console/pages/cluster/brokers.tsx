@@ -1,0 +1,191 @@
+/** The brokers with the controller quorum, and the page of one broker. */
+import type { VNode } from "preact";
+import { path } from "../../lib/api.ts";
+import { ottla, useCluster } from "../../lib/cluster.ts";
+import type { Broker, Cluster, LogDirs, Settings } from "../../lib/contract.ts";
+import { count, duration, number, size } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { href, segments } from "../../lib/router.ts";
+import { Command } from "../../ui/code.tsx";
+import { Card, Facts, Page, Stats } from "../../ui/layout.tsx";
+import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
+import { Badge } from "../../ui/status.tsx";
+import { Table } from "../../ui/table.tsx";
+import { SettingsList } from "../settings.tsx";
+import { BrokerState, BrokerTable } from "./broker-table.tsx";
+
+const BACK = { label: "Brokers", href: href(["brokers"]) };
+const SLOW_REFRESH_MS = 10_000;
+
+export function BrokersSection(): VNode {
+  const resource = useCluster(2000);
+  const [, id] = segments();
+  if (id !== undefined && resource.value !== undefined) {
+    const broker = resource.value.brokers.find((each) => String(each.id) === id);
+    if (broker)
+      return (
+        <BrokerPage
+          key={id}
+          broker={broker}
+          controller={broker.id === resource.value.controllerId}
+        />
+      );
+    return (
+      <NotFound title="Broker not found" back={BACK}>
+        No broker has the id {id}.
+      </NotFound>
+    );
+  }
+  return (
+    <Page
+      title="Brokers"
+      summary="Brokers store the partitions. A quorum of them keeps the cluster's metadata."
+    >
+      <Loaded resource={resource}>
+        {(cluster) => (
+          <>
+            <Card>
+              <BrokerTable cluster={cluster} />
+            </Card>
+            <Quorum cluster={cluster} />
+            <Command line={ottla("cluster describe")} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }): VNode {
+  if (quorum === null) {
+    return (
+      <Card title="Controller quorum">
+        <Empty icon="warn" tone="bad" title="No active controller">
+          Topics and partition leaders cannot change until a majority of the voters is up.
+        </Empty>
+      </Card>
+    );
+  }
+  const rows = [
+    ...quorum.voters.map((voter) => ({
+      ...voter,
+      role: voter.id === quorum.leaderId ? "Leader" : "Follower",
+    })),
+    ...quorum.observers.map((observer) => ({ ...observer, role: "Observer" })),
+  ];
+  return (
+    <Card
+      title="Controller quorum"
+      aside={`Epoch ${number(quorum.term)} · High watermark ${number(quorum.commitIndex)} · metadata.version ${metadataVersion}`}
+    >
+      <Table
+        label="Members of the quorum"
+        rows={rows}
+        rowKey={({ id, directoryId }) => `${id} ${directoryId}`}
+        columns={[
+          {
+            title: "Node",
+            cell: ({ id }) => <a href={href(["brokers", String(id)])}>Broker {id}</a>,
+          },
+          {
+            title: "Role",
+            width: 6.5,
+            cell: ({ role }) => <Badge tone={role === "Leader" ? "info" : "neutral"}>{role}</Badge>,
+          },
+          {
+            title: "Directory id",
+            wideOnly: true,
+            cell: ({ directoryId }) => <span class="mono soft">{directoryId}</span>,
+          },
+          {
+            title: "Log end offset",
+            width: 9,
+            number: true,
+            wideOnly: true,
+            cell: ({ matchIndex }) => number(matchIndex),
+          },
+          { title: "Lag", width: 6.5, number: true, cell: ({ lag }) => number(lag) },
+          {
+            title: "Last contact",
+            width: 14,
+            number: true,
+            wideOnly: true,
+            cell: ({ lastContactMs: ms }) => (ms < 0 ? "Never" : `${duration(ms)} ago`),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function BrokerPage({ broker, controller }: { broker: Broker; controller: boolean }): VNode {
+  const { id, endpoints, metadataVersions: versions } = broker;
+  const directories = useApi<LogDirs>(path`/brokers/${id}/log-dirs`, {}, SLOW_REFRESH_MS);
+  const settings = useApi<Settings>(path`/brokers/${id}/configs`, {}, SLOW_REFRESH_MS);
+  return (
+    <Page
+      title={`Broker ${id}`}
+      back={BACK}
+      badges={
+        <>
+          <BrokerState broker={broker} />
+          {controller && <Badge tone="info">Controller</Badge>}
+        </>
+      }
+      summary={[
+        `Epoch ${broker.brokerEpoch}`,
+        broker.rack && `Rack ${broker.rack}`,
+        versions && `Supports metadata.version ${versions.min} to ${versions.max}`,
+      ]
+        .filter(Boolean)
+        .join(" · ")}
+    >
+      <Stats
+        stats={[
+          { label: "Leaders", value: number(broker.leaders) },
+          {
+            label: "Replicas in sync",
+            value: number(broker.inSyncReplicas),
+            unit: `of ${number(broker.replicas)}`,
+          },
+          { label: "Received since start", value: size(broker.traffic?.bytesIn) },
+          { label: "Sent since start", value: size(broker.traffic?.bytesOut) },
+        ]}
+      />
+      <div class="columns">
+        <Card title="Listeners" padded>
+          <Facts
+            facts={Object.fromEntries(
+              endpoints.map(({ name, host, port }) => [
+                name,
+                <code key={name}>
+                  {host}:{port}
+                </code>,
+              ]),
+            )}
+          />
+        </Card>
+        <Card title="Log directories" padded>
+          <Loaded resource={directories}>
+            {({ logDirs }) =>
+              logDirs.map((each) => (
+                <Facts
+                  key={each.path}
+                  facts={{
+                    Path: <code>{each.path}</code>,
+                    Holds: `${size(each.sizeBytes)} in ${count(each.replicas, "replica")}`,
+                    Free: `${size(each.usableBytes)} of ${size(each.totalBytes)}`,
+                  }}
+                />
+              ))
+            }
+          </Loaded>
+        </Card>
+      </div>
+      <Card>
+        <Loaded resource={settings}>{({ configs }) => <SettingsList settings={configs} />}</Loaded>
+      </Card>
+      <Command line={ottla("config describe", [], { broker: id })} />
+    </Page>
+  );
+}

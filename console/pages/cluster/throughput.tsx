@@ -1,0 +1,54 @@
+import type { VNode } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { samples } from "../../lib/cluster.ts";
+import { compact, dateTime, number, size } from "../../lib/format.ts";
+import { param, setParams } from "../../lib/router.ts";
+import { totalRate } from "../../lib/throughput.ts";
+import { Segments } from "../../ui/button.tsx";
+import { Chart, type Point } from "../../ui/chart.tsx";
+import { Card } from "../../ui/layout.tsx";
+
+const SERIES = [
+  { name: "recordsIn", label: "Records in", unit: "records/s", format: number, tick: compact },
+  { name: "bytesIn", label: "Bytes in", unit: "per second", format: size, tick: size },
+  { name: "bytesOut", label: "Bytes out", unit: "per second", format: size, tick: size },
+] as const;
+
+export function Throughput(): VNode {
+  const series = SERIES.find(({ name }) => name === param("chart")) ?? SERIES[0];
+  const [hovered, setHovered] = useState<Point>();
+  const points = useMemo(
+    () =>
+      samples.value.map((sample) => ({ time: sample.time, value: totalRate(sample, series.name) })),
+    [samples.value, series],
+  );
+  const choose = (label: string): void =>
+    setParams({ chart: SERIES.find((each) => each.label === label)?.name });
+  return (
+    <Card
+      title="Throughput"
+      aside={
+        <Segments
+          label="Series"
+          options={SERIES.map(({ label }) => label)}
+          value={series.label}
+          onChange={choose}
+        />
+      }
+    >
+      <p class="chart-figure">
+        <strong>{series.format((hovered ?? points.at(-1))?.value)}</strong>{" "}
+        <span class="soft">
+          {series.unit}
+          {hovered && ` at ${dateTime(hovered.time).slice(11, 19)}`}
+        </span>
+      </p>
+      <Chart
+        label={`${series.label} per second, for up to five minutes`}
+        points={points}
+        format={series.tick}
+        onHover={setHovered}
+      />
+    </Card>
+  );
+}

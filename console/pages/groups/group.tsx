@@ -1,0 +1,277 @@
+/** One group: whether it makes progress, its lag and its members. */
+import type { VNode } from "preact";
+import { isNotFound, path } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Group, GroupMember, GroupState } from "../../lib/contract.ts";
+import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { href, hrefWith, param, topicHref } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Command } from "../../ui/code.tsx";
+import { Card, Page, Stats, Tabs } from "../../ui/layout.tsx";
+import { Pager, pageQuery } from "../../ui/paging.tsx";
+import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
+import { Badge, Meter, Notice, type Tone } from "../../ui/status.tsx";
+import { Table } from "../../ui/table.tsx";
+import { DeleteGroup, ResetOffsets } from "./dialogs.tsx";
+
+const BACK = { label: "Groups", href: href(["groups"]) };
+const LISTED_PARTITIONS = 50;
+/** Findings that describe a group which works, and findings that need no action. */
+const GOOD_FINDINGS = ["done"];
+const PLAIN_FINDINGS = ["done", "waiting", "idle-members", "no-partitions"];
+
+export const GROUP_STATES: Readonly<Record<GroupState, readonly [Tone, string]>> = {
+  Stable: ["good", "Stable"],
+  PreparingRebalance: ["warn", "Rebalancing"],
+  CompletingRebalance: ["warn", "Assigning"],
+  Empty: ["neutral", "Empty"],
+  Dead: ["neutral", "Dead"],
+};
+
+export function GroupStateBadge({ state }: { state: GroupState }): VNode {
+  const [tone, label] = GROUP_STATES[state];
+  return (
+    <Badge tone={tone} dot>
+      {label}
+    </Badge>
+  );
+}
+
+export function GroupView({ id }: { id: string }): VNode {
+  const resource = useApi<Group>(path`/groups/${id}`, pageQuery(), 2000);
+  const group = resource.value;
+  const showsMembers = param("tab") === "members";
+  if (isNotFound(resource.error)) {
+    return (
+      <NotFound title="Group not found" back={BACK}>
+        No group has the id {shownId(id)}.
+      </NotFound>
+    );
+  }
+  return (
+    <Page
+      title={shownId(id)}
+      back={BACK}
+      badges={group && <GroupStateBadge state={group.state} />}
+      summary={
+        group &&
+        [
+          `Coordinated by broker ${group.coordinator}`,
+          `Generation ${group.generationId}`,
+          group.protocol && `Assignor ${printable(group.protocol)}`,
+        ]
+          .filter(Boolean)
+          .join(" · ")
+      }
+      actions={
+        group && (
+          <>
+            <Button
+              icon="trash"
+              iconOnly
+              label="Delete group"
+              href={hrefWith({ dialog: "delete" })}
+            />
+            <Button icon="rewind" label="Reset offsets" href={hrefWith({ dialog: "reset" })} />
+          </>
+        )
+      }
+    >
+      <Loaded resource={resource}>
+        {(value) => (
+          <>
+            <Findings group={value} />
+            <Stats
+              stats={[
+                {
+                  label: "Lag",
+                  value: number(value.lag),
+                  unit: value.lag === 1 ? "record" : "records",
+                },
+                {
+                  label: value.total > value.limit ? "Time behind, this page" : "Time behind",
+                  value: value.lagMs === 0 ? "None" : duration(value.lagMs),
+                },
+                { label: "Members", value: number(value.members.length) },
+                { label: "Partitions", value: number(value.total) },
+              ]}
+            />
+            <Tabs
+              label="Group"
+              current={showsMembers ? "Members" : "Offsets"}
+              tabs={[
+                { label: "Offsets", href: hrefWith({ tab: null }) },
+                { label: "Members", href: hrefWith({ tab: "members" }) },
+              ]}
+            />
+            <Card>{showsMembers ? <Members group={value} /> : <Offsets group={value} />}</Card>
+            <Command line={ottla("group describe", [id], { members: showsMembers })} />
+          </>
+        )}
+      </Loaded>
+      {group && param("dialog") === "reset" && <ResetOffsets group={group} />}
+      {group && param("dialog") === "delete" && <DeleteGroup group={group} />}
+    </Page>
+  );
+}
+
+function Findings({ group: { findings } }: { group: Group }): VNode | null {
+  if (findings.length === 0) return null;
+  const only = (kinds: readonly string[]): boolean =>
+    findings.every(({ kind }) => kinds.includes(kind));
+  return (
+    <Notice tone={only(GOOD_FINDINGS) ? "good" : only(PLAIN_FINDINGS) ? "info" : "warn"}>
+      <ul>
+        {findings.map(({ sentence }, index) => (
+          <li key={index}>{printable(sentence)}</li>
+        ))}
+      </ul>
+    </Notice>
+  );
+}
+
+function Offsets({ group }: { group: Group }): VNode {
+  if (group.total === 0) {
+    return (
+      <Empty icon="records" tone="neutral" title="No offsets">
+        The group has no assigned partitions and has committed nothing.
+      </Empty>
+    );
+  }
+  const largest = Math.max(...group.partitions.map(({ lag }) => lag ?? 0));
+  const clients = new Map(group.members.map(({ memberId, clientId }) => [memberId, clientId]));
+  return (
+    <>
+      <Table
+        label="List of offsets"
+        rows={group.partitions}
+        rowKey={({ topic, partition }) => `${topic} ${partition}`}
+        columns={[
+          {
+            title: "Topic",
+            cell: ({ topic, partition, currentOffset, logStartOffset }) => (
+              <a
+                href={topicHref(topic, undefined, {
+                  partition,
+                  from: "offset",
+                  at: Math.max(currentOffset ?? 0, logStartOffset ?? 0),
+                })}
+                title="Show the records that the group reads next"
+              >
+                {topic}
+              </a>
+            ),
+          },
+          { title: "Partition", width: 5, number: true, cell: ({ partition }) => partition },
+          {
+            title: "Committed",
+            width: 8,
+            number: true,
+            wideOnly: true,
+            cell: ({ currentOffset }) => number(currentOffset),
+          },
+          {
+            title: "Log end",
+            width: 8,
+            number: true,
+            wideOnly: true,
+            cell: ({ logEndOffset }) => number(logEndOffset),
+          },
+          {
+            title: "Lag",
+            width: 11,
+            narrowWidth: 6,
+            number: true,
+            cell: ({ lag }) => (
+              <>
+                {number(lag)}
+                <Meter tone="warn" value={lag ?? 0} max={largest} />
+              </>
+            ),
+          },
+          {
+            title: "Time behind",
+            width: 8,
+            number: true,
+            wideOnly: true,
+            cell: ({ lagMs }) => (lagMs === 0 ? <span class="soft">None</span> : duration(lagMs)),
+          },
+          {
+            title: "Consumer",
+            wideOnly: true,
+            cell: ({ memberId }) =>
+              memberId === null ? (
+                <span class="soft">{UNKNOWN}</span>
+              ) : (
+                <span title={memberId}>{printable(clients.get(memberId) || memberId)}</span>
+              ),
+          },
+        ]}
+      />
+      <Pager noun="partition" page={group} />
+    </>
+  );
+}
+
+function Members({ group }: { group: Group }): VNode {
+  if (group.members.length === 0) {
+    return (
+      <Empty icon="groups" tone="neutral" title="No members">
+        No consumer of this group is running.
+      </Empty>
+    );
+  }
+  return (
+    <Table
+      label="List of members"
+      rows={group.members}
+      rowKey={({ memberId }) => memberId}
+      columns={[
+        {
+          title: "Client",
+          cell: ({ clientId, memberId, waitsFor }) => (
+            <>
+              <strong class="with-badge">{shownId(clientId)}</strong>
+              {memberId === group.leader && <Badge tone="info">Leader</Badge>}
+              {group.state === "PreparingRebalance" && waitsFor !== "join" && (
+                <Badge tone="warn">Not rejoined</Badge>
+              )}
+            </>
+          ),
+        },
+        {
+          title: "Member id",
+          wideOnly: true,
+          cell: ({ memberId }) => (
+            <span class="mono soft" title={memberId}>
+              {printable(memberId)}
+            </span>
+          ),
+        },
+        {
+          title: "Host",
+          width: 11,
+          wideOnly: true,
+          cell: ({ host }) => <span class="mono soft">{host}</span>,
+        },
+        {
+          title: "Assignment",
+          cell: (member) => <span title={assignmentOf(member)}>{assignmentOf(member)}</span>,
+        },
+      ]}
+    />
+  );
+}
+
+function assignmentOf({ assignment }: GroupMember): string {
+  const byTopic = new Map<string, number[]>();
+  for (const { topic, partition } of assignment.slice(0, LISTED_PARTITIONS)) {
+    byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition]);
+  }
+  const listed = [...byTopic].map(
+    ([topic, partitions]) => `${printable(topic)} ${partitions.join(", ")}`,
+  );
+  const rest = assignment.length - LISTED_PARTITIONS;
+  return [...listed, ...(rest > 0 ? [`${number(rest)} more`] : [])].join(" · ") || "None";
+}

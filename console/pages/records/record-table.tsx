@@ -1,0 +1,82 @@
+import type { VNode } from "preact";
+import type { TopicRecord } from "../../lib/contract.ts";
+import { dateTime, printable, size } from "../../lib/format.ts";
+import { isJson, jsonTokens } from "../../lib/json-text.ts";
+import { hrefWith } from "../../lib/router.ts";
+import { Tokens } from "../../ui/code.tsx";
+import { Badge } from "../../ui/status.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { bytesOf, hex, type Payload, recordKey, recordValue } from "./payload.ts";
+
+const PREVIEW_LENGTH = 200;
+
+export const recordId = ({ partition, offset }: TopicRecord): string => `${partition}-${offset}`;
+const recordHref = (record: TopicRecord): string => hrefWith({ record: recordId(record) });
+
+/** The start of a payload, on one line. */
+export function Preview({ payload }: { payload: Payload }): VNode {
+  const { data, base64 } = payload;
+  if (data === null || data === "") return <i class="soft">{data === null ? "null" : "empty"}</i>;
+  if (base64)
+    return (
+      <>
+        <Badge>Binary</Badge>{" "}
+        <span class="mono soft">{hex(bytesOf(payload, PREVIEW_LENGTH / 4))}</span>
+      </>
+    );
+  const start = data.slice(0, PREVIEW_LENGTH);
+  const json = /^\s*[[{]/.test(start) && isJson(data);
+  return <bdi class="mono">{json ? <Tokens tokens={jsonTokens(start)} /> : printable(start)}</bdi>;
+}
+
+const COLUMNS: readonly Column<TopicRecord>[] = [
+  {
+    title: "Time",
+    width: 12,
+    wideOnly: true,
+    cell: ({ timestamp }) => <span class="soft">{dateTime(timestamp)}</span>,
+  },
+  {
+    title: "Partition",
+    width: 5,
+    number: true,
+    wideOnly: true,
+    cell: ({ partition }) => partition,
+  },
+  {
+    title: "Offset",
+    width: 6,
+    number: true,
+    cell: (record) => (
+      <a
+        href={recordHref(record)}
+        aria-label={`Offset ${record.offset} of partition ${record.partition}`}
+      >
+        {record.offset}
+      </a>
+    ),
+  },
+  { title: "Key", width: 7.5, cell: (record) => <Preview payload={recordKey(record)} /> },
+  { title: "Value", cell: (record) => <Preview payload={recordValue(record)} /> },
+  {
+    title: "Size",
+    width: 5.5,
+    number: true,
+    wideOnly: true,
+    cell: ({ sizeBytes }) => <span class="soft">{size(sizeBytes)}</span>,
+  },
+];
+
+export function RecordTable({ records }: { records: readonly TopicRecord[] }): VNode {
+  return (
+    <div class="records">
+      <Table
+        label="List of records"
+        columns={COLUMNS}
+        rows={records}
+        rowKey={recordId}
+        rowHref={recordHref}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,120 @@
+/** One topic: its totals, and tabs for records, partitions and settings. */
+import type { VNode } from "preact";
+import { isNotFound, path } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Settings, Topic } from "../../lib/contract.ts";
+import { count, number, size } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { href, hrefWith, param, topicHref } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Command } from "../../ui/code.tsx";
+import { Card, Page, Tabs } from "../../ui/layout.tsx";
+import { Loaded, NotFound } from "../../ui/states.tsx";
+import { Badge } from "../../ui/status.tsx";
+import { Records } from "../records/records.tsx";
+import { SettingsList } from "../settings.tsx";
+import { DeleteTopic, EditSetting } from "./dialogs.tsx";
+import { Partitions } from "./partitions.tsx";
+
+const BACK = { label: "Topics", href: href(["topics"]) };
+const TABS = [
+  { segment: undefined, label: "Records", View: Records },
+  { segment: "partitions", label: "Partitions", View: Partitions },
+  { segment: "settings", label: "Settings", View: TopicSettings },
+] as const;
+
+export function TopicHealth({ topic }: { topic: Topic }): VNode {
+  const { offlinePartitions: offline, underReplicatedPartitions: behind } = topic;
+  if (offline > 0)
+    return (
+      <Badge tone="bad" dot>
+        {number(offline)} offline
+      </Badge>
+    );
+  if (behind > 0)
+    return (
+      <Badge tone="warn" dot>
+        {number(behind)} under-replicated
+      </Badge>
+    );
+  return (
+    <Badge tone="good" dot>
+      In sync
+    </Badge>
+  );
+}
+
+export function TopicView({ name, tab }: { name: string; tab: string | undefined }): VNode {
+  const resource = useApi<Topic>(path`/topics/${name}`);
+  const topic = resource.value;
+  const current = TABS.find(({ segment }) => segment === tab) ?? TABS[0];
+  if (isNotFound(resource.error)) {
+    return (
+      <NotFound title="Topic not found" back={BACK}>
+        No topic is named {name}.
+      </NotFound>
+    );
+  }
+  const facts = topic && [
+    count(topic.partitions, "partition"),
+    count(topic.replicationFactor, "replica"),
+    ...(topic.records === null ? [] : [count(topic.records, "record")]),
+    ...(topic.sizeBytes === null ? [] : [size(topic.sizeBytes)]),
+  ];
+  return (
+    <Page
+      title={name}
+      back={BACK}
+      badges={topic && <TopicHealth topic={topic} />}
+      summary={facts?.join(" · ")}
+      actions={
+        topic?.internal === false && (
+          <>
+            <Button
+              icon="trash"
+              iconOnly
+              label="Delete topic"
+              href={hrefWith({ dialog: "delete" })}
+            />
+            <Button
+              kind="primary"
+              icon="send"
+              label="Produce"
+              href={
+                tab === undefined
+                  ? hrefWith({ dialog: "produce" })
+                  : topicHref(name, undefined, { dialog: "produce" })
+              }
+            />
+          </>
+        )
+      }
+    >
+      <Tabs
+        label="Topic"
+        current={current.label}
+        tabs={TABS.map(({ segment, label }) => ({ label, href: topicHref(name, segment) }))}
+      />
+      <Loaded resource={resource}>
+        {(value) => <current.View key={value.id} topic={value} />}
+      </Loaded>
+      {topic && param("dialog") === "delete" && <DeleteTopic topic={topic} />}
+    </Page>
+  );
+}
+
+function TopicSettings({ topic: { name } }: { topic: Topic }): VNode {
+  const resource = useApi<Settings>(path`/topics/${name}/configs`);
+  const edited = resource.value?.configs.find(({ key }) => key === param("item"));
+  return (
+    <>
+      <Card>
+        <Loaded resource={resource}>
+          {({ configs }) => <SettingsList settings={configs} editable />}
+        </Loaded>
+      </Card>
+      <Command line={ottla("config describe", [], { topic: name })} />
+      {edited && param("dialog") === "setting" && <EditSetting topic={name} setting={edited} />}
+    </>
+  );
+}

@@ -1,0 +1,112 @@
+/** The list of topics. */
+import type { VNode } from "preact";
+import { ottla } from "../../lib/cluster.ts";
+import type { Topic, TopicPage } from "../../lib/contract.ts";
+import { number, size } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { hrefWith, param, segments, setParams, topicHref } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Command } from "../../ui/code.tsx";
+import { Checkbox } from "../../ui/fields.tsx";
+import { Card, Page } from "../../ui/layout.tsx";
+import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
+import { Empty, Loaded } from "../../ui/states.tsx";
+import { Badge } from "../../ui/status.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { CreateTopic } from "./dialogs.tsx";
+import { TopicHealth, TopicView } from "./topic.tsx";
+
+const COLUMNS: readonly Column<Topic>[] = [
+  {
+    title: "Topic",
+    cell: ({ name, internal, cleanupPolicy }) => (
+      <>
+        <a class="with-badge" href={topicHref(name)} title={name}>
+          {name}
+        </a>
+        {internal ? (
+          <Badge>Internal</Badge>
+        ) : (
+          cleanupPolicy.includes("compact") && <Badge>Compacted</Badge>
+        )}
+      </>
+    ),
+  },
+  { title: "Health", width: 12, wideOnly: true, cell: (topic) => <TopicHealth topic={topic} /> },
+  { title: "Partitions", width: 6, number: true, cell: ({ partitions }) => number(partitions) },
+  {
+    title: "Replicas",
+    width: 7,
+    number: true,
+    wideOnly: true,
+    cell: ({ replicationFactor }) => replicationFactor,
+  },
+  { title: "Records", width: 7.5, number: true, cell: ({ records }) => number(records) },
+  {
+    title: "Size",
+    width: 7.5,
+    number: true,
+    wideOnly: true,
+    cell: ({ sizeBytes }) => size(sizeBytes),
+  },
+];
+
+export function TopicsSection(): VNode {
+  const [, name, tab] = segments();
+  return name === undefined ? <TopicList /> : <TopicView key={name} name={name} tab={tab} />;
+}
+
+function TopicList(): VNode {
+  const search = param("search");
+  const internal = param("internal") !== undefined;
+  const resource = useApi<TopicPage>("/topics", { search, internal, ...pageQuery() });
+  const create = hrefWith({ dialog: "create" });
+  return (
+    <Page
+      title="Topics"
+      summary="A topic is a log of records, split into partitions and replicated."
+      actions={<Button kind="primary" icon="plus" label="Create topic" href={create} />}
+    >
+      <Card>
+        <div class="toolbar">
+          <ListSearch label="Search topics" />
+          <Checkbox
+            label="Internal topics"
+            value={internal}
+            onChange={(on) => setParams({ internal: on, page: null })}
+          />
+        </div>
+        <Loaded resource={resource}>
+          {(page) => {
+            if (page.total === 0 && search !== undefined) return <NoMatch noun="topic" />;
+            if (page.total === 0) {
+              return (
+                <Empty
+                  icon="topics"
+                  title="No topics yet"
+                  actions={<Button label="Create the first topic" href={create} />}
+                >
+                  Producers write records to a topic, and consumers read them in the same order.
+                </Empty>
+              );
+            }
+            return (
+              <>
+                <Table
+                  label="List of topics"
+                  columns={COLUMNS}
+                  rows={page.topics}
+                  rowKey={({ name }) => name}
+                  rowHref={({ name }) => topicHref(name)}
+                />
+                <Pager noun="topic" page={page} />
+              </>
+            );
+          }}
+        </Loaded>
+      </Card>
+      <Command line={ottla("topic list")} />
+      {param("dialog") === "create" && <CreateTopic />}
+    </Page>
+  );
+}

@@ -1,0 +1,230 @@
+/** Transactional producers, and the transaction that each has open. */
+import type { VNode } from "preact";
+import { path, send } from "../lib/api.ts";
+import { cluster, ottla } from "../lib/cluster.ts";
+import type { Transaction, TransactionPage } from "../lib/contract.ts";
+import { count, dateTime, duration, number, shownId, UNKNOWN } from "../lib/format.ts";
+import { useApi } from "../lib/resource.ts";
+import { hrefWith, param, setParams, topicHref } from "../lib/router.ts";
+import { Button } from "../ui/button.tsx";
+import { Command } from "../ui/code.tsx";
+import { ActionDialog, Dialog } from "../ui/dialog.tsx";
+import { Select } from "../ui/fields.tsx";
+import { Card, Facts, Page } from "../ui/layout.tsx";
+import { ListSearch, NoMatch, Pager, pageQuery } from "../ui/paging.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { Badge, Notice, type Tone } from "../ui/status.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+
+/** The `metadata.version` that has transactions. */
+const NEEDED_VERSION = 2;
+
+const STATES: Readonly<Record<string, readonly [Tone, string]>> = {
+  Ongoing: ["info", "Open"],
+  PrepareCommit: ["warn", "Committing"],
+  PrepareAbort: ["warn", "Aborting"],
+  CompleteCommit: ["good", "Committed"],
+  CompleteAbort: ["neutral", "Aborted"],
+  Empty: ["neutral", "Empty"],
+};
+const STATE_OPTIONS = [
+  ["", "All states"] as const,
+  ...Object.entries(STATES).map(([state, [, label]]) => [state, label] as const),
+];
+
+const detailHref = ({ transactionalId }: Transaction): string => hrefWith({ id: transactionalId });
+const openFor = ({ startedAtMs }: Transaction): string =>
+  startedAtMs === null ? UNKNOWN : duration(Date.now() - startedAtMs);
+
+function State({ transaction: { state } }: { transaction: Transaction }): VNode {
+  const [tone, label] = STATES[state] ?? ["neutral", state];
+  return (
+    <Badge tone={tone} dot>
+      {label}
+    </Badge>
+  );
+}
+
+const COLUMNS: readonly Column<Transaction>[] = [
+  {
+    title: "Transactional id",
+    cell: (row) => <a href={detailHref(row)}>{shownId(row.transactionalId)}</a>,
+  },
+  { title: "State", width: 8, cell: (row) => <State transaction={row} /> },
+  { title: "Open for", width: 8, narrowWidth: 6, number: true, cell: openFor },
+  {
+    title: "Timeout",
+    width: 7,
+    number: true,
+    wideOnly: true,
+    cell: ({ timeoutMs }) => duration(timeoutMs),
+  },
+  {
+    title: "Partitions",
+    width: 7,
+    number: true,
+    wideOnly: true,
+    cell: ({ partitions }) => number(partitions.length),
+  },
+  {
+    title: "Producer id",
+    width: 8,
+    number: true,
+    wideOnly: true,
+    cell: ({ producerId }) => producerId,
+  },
+  {
+    title: "Coordinator",
+    width: 8,
+    number: true,
+    wideOnly: true,
+    cell: ({ coordinator }) => `Broker ${coordinator}`,
+  },
+];
+
+export function TransactionsPage(): VNode {
+  const version = cluster.value?.metadataVersion ?? NEEDED_VERSION;
+  const id = param("id");
+  return (
+    <Page
+      title="Transactions"
+      summary="An open transaction holds back read_committed consumers of its partitions."
+    >
+      <Card>
+        {version < NEEDED_VERSION ? (
+          <Empty icon="transactions" tone="neutral" title="Transactions are off">
+            They need metadata.version {NEEDED_VERSION}, and this cluster is at {version}. The
+            upgrade cannot be undone.
+          </Empty>
+        ) : (
+          <List />
+        )}
+      </Card>
+      <Command line={ottla(version < NEEDED_VERSION ? "cluster upgrade" : "transaction list")} />
+      {id !== undefined && <Detail key={id} id={id} />}
+    </Page>
+  );
+}
+
+function List(): VNode {
+  const [search, state] = [param("search"), param("state")];
+  const resource = useApi<TransactionPage>("/transactions", { search, state, ...pageQuery() });
+  return (
+    <>
+      <div class="toolbar">
+        <ListSearch label="Search transactional ids" />
+        <Select
+          bare
+          label="State"
+          options={STATE_OPTIONS}
+          value={state ?? ""}
+          onChange={(chosen) => setParams({ state: chosen || null, page: null })}
+        />
+      </div>
+      <Loaded resource={resource}>
+        {(page) => {
+          if (page.total === 0 && (search ?? state) !== undefined)
+            return <NoMatch noun="transaction" />;
+          if (page.total === 0) {
+            return (
+              <Empty icon="transactions" title="No transactions yet">
+                A producer with a transactional id writes to several partitions atomically, and
+                appears here.
+              </Empty>
+            );
+          }
+          return (
+            <>
+              <Table
+                label="List of transactions"
+                columns={COLUMNS}
+                rows={page.transactions}
+                rowKey={(row) => row.transactionalId}
+                rowHref={detailHref}
+              />
+              <Pager noun="transactional id" page={page} />
+            </>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function Detail({ id }: { id: string }): VNode {
+  const resource = useApi<Transaction>(path`/transactions/${id}`);
+  if (param("dialog") === "abort") return <Abort id={id} />;
+  return (
+    <Dialog kind="drawer" title={shownId(id)} onClose={() => setParams({ id: null })}>
+      <div class="dialog-body stack">
+        <Loaded resource={resource}>
+          {(transaction) => (
+            <>
+              <Facts
+                facts={{
+                  State: <State transaction={transaction} />,
+                  Started:
+                    transaction.startedAtMs === null
+                      ? UNKNOWN
+                      : `${dateTime(transaction.startedAtMs)}, ${openFor(transaction)} ago`,
+                  Timeout: duration(transaction.timeoutMs),
+                  Producer: `Id ${transaction.producerId}, epoch ${transaction.producerEpoch}`,
+                  Coordinator: `Broker ${transaction.coordinator}`,
+                }}
+              />
+              {transaction.partitions.length > 0 && (
+                <Card title={count(transaction.partitions.length, "partition")}>
+                  <Table
+                    label="Partitions of the transaction"
+                    rows={transaction.partitions}
+                    rowKey={({ topic, partition }) => `${topic} ${partition}`}
+                    columns={[
+                      {
+                        title: "Topic",
+                        cell: ({ topic, partition }) => (
+                          <a href={topicHref(topic, undefined, { partition })}>{topic}</a>
+                        ),
+                      },
+                      {
+                        title: "Partition",
+                        width: 6,
+                        number: true,
+                        cell: ({ partition }) => partition,
+                      },
+                    ]}
+                  />
+                </Card>
+              )}
+              <Command line={ottla("transaction describe", [id])} />
+              {transaction.state === "Ongoing" && (
+                <div>
+                  <Button label="Abort transaction" href={hrefWith({ dialog: "abort" })} />
+                </div>
+              )}
+            </>
+          )}
+        </Loaded>
+      </div>
+    </Dialog>
+  );
+}
+
+function Abort({ id }: { id: string }): VNode {
+  async function run(): Promise<string> {
+    await send("POST", path`/transactions/${id}/abort`);
+    return `Aborted the transaction of ${shownId(id)}.`;
+  }
+  return (
+    <ActionDialog
+      title={`Abort ${shownId(id)}`}
+      action="Abort transaction"
+      danger
+      command={ottla("transaction abort", [id])}
+      run={run}
+    >
+      <Notice tone="warn">
+        The transaction's records are discarded, and its producer is fenced and must start again.
+      </Notice>
+    </ActionDialog>
+  );
+}

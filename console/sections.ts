@@ -1,0 +1,52 @@
+/** The sections of the console. The code of each loads on its first visit. */
+import type { FunctionComponent } from "preact";
+import type { IconName } from "./ui/icon.tsx";
+
+export interface Section {
+  /** The first segment of the URL's path after `/console/`. */
+  readonly path: string;
+  readonly label: string;
+  readonly icon: IconName;
+  readonly load: () => Promise<FunctionComponent>;
+  /** Whether the navigation lists the section. It may read signals. Default: always. */
+  readonly listed?: () => boolean;
+}
+
+export const SECTIONS: readonly Section[] = [
+  {
+    path: "",
+    label: "Cluster",
+    icon: "cluster",
+    load: async () => (await import("./pages/cluster/cluster.tsx")).ClusterPage,
+  },
+  {
+    path: "topics",
+    label: "Topics",
+    icon: "topics",
+    load: async () => (await import("./pages/topics/topics.tsx")).TopicsSection,
+  },
+  {
+    path: "groups",
+    label: "Groups",
+    icon: "groups",
+    load: async () => (await import("./pages/groups/groups.tsx")).GroupsSection,
+  },
+  {
+    path: "brokers",
+    label: "Brokers",
+    icon: "brokers",
+    load: async () => (await import("./pages/cluster/brokers.tsx")).BrokersSection,
+  },
+  {
+    path: "transactions",
+    label: "Transactions",
+    icon: "transactions",
+    load: async () => (await import("./pages/transactions.tsx")).TransactionsPage,
+  },
+  {
+    path: "connect",
+    label: "Connect",
+    icon: "connect",
+    load: async () => (await import("./pages/connect/connect.tsx")).ConnectPage,
+  },
+];

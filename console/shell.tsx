@@ -1,0 +1,152 @@
+/** The frame around every page: navigation, connection status and toasts. */
+import type { FunctionComponent, VNode } from "preact";
+import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
+import { online } from "./lib/api.ts";
+import { cluster, useCluster } from "./lib/cluster.ts";
+import { servedBy } from "./lib/connection.ts";
+import { address, BASE, segments } from "./lib/router.ts";
+import { theme, toggleTheme } from "./lib/theme.ts";
+import { SECTIONS, type Section } from "./sections.ts";
+import { Button } from "./ui/button.tsx";
+import { Icon, Logo } from "./ui/icon.tsx";
+import { Failure, Loading, NotFound } from "./ui/states.tsx";
+import { Notice } from "./ui/status.tsx";
+import { Toasts } from "./ui/toasts.tsx";
+
+const CLUSTER_EVERY_MS = 10_000;
+const OTHER_BROKERS_COUNT = 3;
+
+const loaded = new Map<Section, FunctionComponent>();
+
+export function Shell(): VNode {
+  const [first = "", second] = segments();
+  const section = SECTIONS.find(({ path }) => path === first);
+  const main = useRef<HTMLElement>(null);
+  const started = useRef(false);
+  // Keyboard and screen reader users continue at the new page, as after a document load.
+  useEffect(() => {
+    if (started.current && document.querySelector("dialog") === null) {
+      main.current?.focus({ preventScroll: true });
+    }
+    started.current = true;
+  }, [first, second]);
+  return (
+    <div class="shell">
+      <header class="sidebar">
+        <a class="skip-link" href="#content">
+          Skip to content
+        </a>
+        <div class="sidebar-content">
+          <a class="brand" href={BASE}>
+            <Logo />
+            Ottla
+          </a>
+          <nav class="navigation" aria-label="Sections">
+            {SECTIONS.filter(({ listed }) => listed?.() ?? true).map((each) => (
+              <a
+                key={each.path}
+                href={BASE + each.path}
+                aria-current={each === section ? "page" : undefined}
+              >
+                <Icon name={each.icon} size={18} />
+                {each.label}
+              </a>
+            ))}
+          </nav>
+          <Status />
+        </div>
+      </header>
+      <main ref={main} id="content" class="content" tabIndex={-1}>
+        {!online.value && <Outage />}
+        {section ? (
+          <SectionView key={section.path} section={section} />
+        ) : (
+          <NotFound title="Page not found" back={{ label: "Cluster", href: BASE }}>
+            The console has no page at this address.
+          </NotFound>
+        )}
+      </main>
+      <Toasts />
+    </div>
+  );
+}
+
+function Status(): VNode {
+  useCluster(CLUSTER_EVERY_MS);
+  const info = servedBy.value;
+  const dark = theme.value === "dark";
+  return (
+    <div class="sidebar-foot">
+      <span class="dot" data-tone={online.value ? "good" : "bad"} />
+      <span class="grow soft">
+        {!online.value ? "Disconnected" : info && `Broker ${info.brokerId} · v${info.version}`}
+      </span>
+      <Button
+        kind="quiet"
+        iconOnly
+        icon={dark ? "sun" : "moon"}
+        label={dark ? "Use the light theme" : "Use the dark theme"}
+        onClick={toggleTheme}
+      />
+    </div>
+  );
+}
+
+function Outage(): VNode {
+  const id = servedBy.value?.brokerId;
+  const { pathname, search, protocol } = address.value;
+  const others = (cluster.value?.brokers ?? []).flatMap((broker) => {
+    const hosts = broker.endpoints.map(
+      ({ host, port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`,
+    );
+    const host = hosts.find((each) => cluster.value?.bootstrap.http.includes(each));
+    return broker.id !== id && broker.state === "alive" && host ? [{ id: broker.id, host }] : [];
+  });
+  return (
+    <div class="outage">
+      <Notice tone="bad" alert>
+        <strong>
+          {id === undefined
+            ? "The broker that serves this page"
+            : `Broker ${id}, which serves this page,`}{" "}
+          does not answer.
+        </strong>{" "}
+        The page shows what it last knew and reconnects by itself.
+        {others.length > 0 && (
+          <p class="row">
+            Or continue on
+            {others.slice(0, OTHER_BROKERS_COUNT).map((other) => (
+              <a key={other.id} href={`${protocol}//${other.host}${pathname}${search}`}>
+                broker {other.id}
+              </a>
+            ))}
+          </p>
+        )}
+      </Notice>
+    </div>
+  );
+}
+
+function SectionView({ section }: { section: Section }): VNode {
+  const [outcome, setOutcome] = useState<"loaded" | "failed">();
+  const [defect] = useErrorBoundary() as [Error | undefined, unknown];
+  const missedOutage = useRef(false);
+  useEffect(() => {
+    section.load().then(
+      (view) => {
+        loaded.set(section, view);
+        setOutcome("loaded");
+      },
+      () => setOutcome("failed"),
+    );
+  }, [section]);
+  // A browser does not retry a module that failed to load, so the document loads again.
+  useEffect(() => {
+    if (outcome === "failed" && !online.value) missedOutage.current = true;
+    else if (missedOutage.current) location.reload();
+  }, [outcome, online.value]);
+  const error = outcome === "failed" ? new Error("The broker did not send this page.") : defect;
+  if (error) return <Failure error={error} retry={() => location.reload()} />;
+  const View = loaded.get(section);
+  return View ? <View /> : <Loading />;
+}

@@ -1,0 +1,105 @@
+/** Modal dialogs. The `dialog` parameter of the URL names the one that is open. */
+import type { ComponentChildren, VNode } from "preact";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { refreshAll } from "../lib/resource.ts";
+import { address, setParams } from "../lib/router.ts";
+import { Button } from "./button.tsx";
+import { Command } from "./code.tsx";
+import { Notice } from "./status.tsx";
+import { toast } from "./toasts.tsx";
+
+/** `item` names what the dialog acts on, such as a setting. */
+export const closeDialog = (): void => setParams({ dialog: null, item: null });
+
+interface DialogProps {
+  readonly title: string;
+  readonly kind?: "wide" | "drawer";
+  readonly onClose?: () => void;
+  readonly children: ComponentChildren;
+}
+
+export function Dialog({ title, kind, onClose = closeDialog, children }: DialogProps): VNode {
+  const element = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const dialog = element.current;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>("input, select, textarea")?.focus();
+    // Closing returns the focus to the control that opened the dialog.
+    return () => dialog?.close();
+  }, []);
+  return (
+    <dialog
+      ref={element}
+      class={`dialog ${kind ?? ""}`}
+      aria-labelledby={id}
+      onCancel={onClose}
+      {...{ closedby: kind === "drawer" ? "any" : "closerequest" }}
+    >
+      <div class="dialog-header">
+        <h2 id={id}>{title}</h2>
+        <Button label="Close" icon="close" kind="quiet" iconOnly onClick={onClose} />
+      </div>
+      {children}
+    </dialog>
+  );
+}
+
+/** A form that makes one change. It shows the equivalent command, and stays open on failure. */
+export function ActionDialog(
+  props: DialogProps & {
+    action: string;
+    danger?: boolean;
+    disabled?: boolean;
+    command: string | undefined;
+    /** Resolves to the confirmation to show. */
+    run: () => Promise<string>;
+    /** Replaces closing the dialog after success. */
+    onDone?: () => void;
+  },
+): VNode {
+  const [busy, setBusy] = useState(false);
+  const [error, setError] = useState<string>();
+  async function submit(): Promise<void> {
+    const opened = address.value.href;
+    setBusy(true);
+    setError(undefined);
+    try {
+      toast(await props.run());
+      if (address.value.href === opened) (props.onDone ?? closeDialog)();
+    } catch (thrown) {
+      setError((thrown as Error).message);
+    }
+    setBusy(false);
+    refreshAll();
+  }
+  return (
+    <Dialog {...props}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy && !props.disabled) void submit();
+        }}
+      >
+        <div class="dialog-body stack">
+          {props.children}
+          {error !== undefined && (
+            <Notice tone="bad" alert>
+              {error}
+            </Notice>
+          )}
+          {props.command !== undefined && <Command line={props.command} />}
+        </div>
+        <div class="dialog-footer">
+          <Button label="Cancel" onClick={props.onClose ?? closeDialog} />
+          <Button
+            submit
+            label={props.action}
+            kind={props.danger ? "danger" : "primary"}
+            disabled={busy || props.disabled === true}
+          />
+        </div>
+      </form>
+    </Dialog>
+  );
+}

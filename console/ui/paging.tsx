@@ -1,0 +1,81 @@
+/** Search and paging for lists that the broker pages. Both live in the URL. */
+import type { VNode } from "preact";
+import { count, number } from "../lib/format.ts";
+import { hrefWith, param, setParams } from "../lib/router.ts";
+import { Button } from "./button.tsx";
+import { Search } from "./fields.tsx";
+import { Empty } from "./states.tsx";
+
+const PAGE_SIZE = 50;
+
+/** The API's `offset` and `limit` for the page that the URL names. */
+export function pageQuery(): { offset: number; limit: number } {
+  const page = Number(param("page"));
+  return {
+    offset: (Number.isInteger(page) && page > 0 ? page - 1 : 0) * PAGE_SIZE,
+    limit: PAGE_SIZE,
+  };
+}
+
+export function ListSearch({ label }: { label: string }): VNode {
+  return (
+    <Search
+      label={label}
+      value={param("search") ?? ""}
+      onChange={(search) => setParams({ search: search || null, page: null })}
+    />
+  );
+}
+
+export function NoMatch({ noun }: { noun: string }): VNode {
+  const all = hrefWith({ search: null, state: null, page: null });
+  return (
+    <Empty
+      icon="search"
+      tone="neutral"
+      title={`No ${noun} matches`}
+      actions={<Button label="Show all" href={all} />}
+    />
+  );
+}
+
+export function Pager(props: {
+  noun: string;
+  page: { total: number; offset: number; limit: number };
+}): VNode {
+  const { total, offset, limit } = props.page;
+  const current = Math.floor(offset / limit) + 1;
+  const last = Math.max(1, Math.ceil(total / limit));
+  const to = (page: number): string => hrefWith({ page: page > 1 && page });
+  return (
+    <div class="card-footer">
+      <span>
+        {last > 1 &&
+          offset < total &&
+          `${number(offset + 1)}–${number(Math.min(offset + limit, total))} of `}
+        {count(total, props.noun)}
+      </span>
+      {(last > 1 || current > 1) && (
+        <span class="row">
+          <Button
+            compact
+            iconOnly
+            icon="left"
+            label="Previous page"
+            href={to(Math.min(current - 1, last))}
+            disabled={current === 1}
+          />
+          Page {number(current)} of {number(last)}
+          <Button
+            compact
+            iconOnly
+            icon="right"
+            label="Next page"
+            href={to(current + 1)}
+            disabled={current >= last}
+          />
+        </span>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,17 @@
+import { defineConfig } from "vitest/config";
+
+/** Tests of the console in Chromium; `npm test` needs Node alone. */
+export default defineConfig({
+  test: {
+    include: ["test/console/**/*.test.ts"],
+    pool: "forks",
+    // The files share one cluster and one browser through a module, so they run in one process.
+    maxWorkers: 1,
+    isolate: false,
+    setupFiles: ["test/support/own-environment.ts"],
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
+    expect: { poll: { timeout: 60_000 } },
+    reporters: ["verbose"],
+  },
+});

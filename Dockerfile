@@ -10,6 +10,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY deploy/bundle.mjs deploy/
 COPY proto proto
 COPY src src
+COPY console console
 # Remove LevelDB's sources and its binaries for other platforms, and files that are unused at run time.
 RUN npm run --silent build \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \

@@ -6,6 +6,7 @@ export default defineConfig({
     include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
     exclude: [
       ...configDefaults.exclude,
+      "test/console/**",
       "test/containers/**",
       "test/package/**",
       "test/seeds/**",

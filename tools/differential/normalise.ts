@@ -41,6 +41,7 @@ const DRAWN: ReadonlySet<string> = new Set([
   "partitionSize",
   "replicaDirectoryId",
   "finalizedFeaturesEpoch",
+  "transactionStartTimeMs",
 ]);
 /** Only in answers of these APIs, where they describe the cluster and not the topic of a case. */
 const DRAWN_IN: Partial<Record<ApiName, ReadonlySet<string>>> = {

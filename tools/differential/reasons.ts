@@ -10,13 +10,13 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /^apiKeys\[\d+\]$/,
     ottla: /^absent$/,
     because:
-      "APIs that are not implemented are not advertised: transactions, SASL, ACLs, quotas, delegation tokens, telemetry, moves between log directories, and the group protocols of KIP-848, KIP-932 and KIP-1071",
+      "APIs that are not implemented are not advertised: SASL, ACLs, quotas, delegation tokens, telemetry, moves between log directories, and the group protocols of KIP-848, KIP-932 and KIP-1071",
   },
   {
     api: "ApiVersions",
     path: /^(supported|finalized)Features/,
     because:
-      "Ottla advertises no feature flags. Clients treat it like a broker from before KIP-584",
+      "The only feature that Ottla advertises is transaction.version. Kafka's other features describe its own metadata and protocols that are not implemented",
   },
   {
     api: "DescribeConfigs",
@@ -119,7 +119,7 @@ const DETAILS: readonly Reason[] = [
   },
   {
     api: "Produce",
-    label: /^idempotent: the first (again|once more)$/,
+    label: /^(idempotent: the first (again|once more)|classic: the batch again)$/,
     path: /logAppendTimeMs$/,
     because:
       "A retried batch gets the same answer as its first attempt: no log append time on a CreateTime topic",

@@ -23,6 +23,7 @@ import { extremesScript } from "./script/extremes.ts";
 import { groupsScript } from "./script/groups.ts";
 import { recordsScript } from "./script/records.ts";
 import { topicsScript } from "./script/topics.ts";
+import { transactionsScript } from "./script/transactions.ts";
 import { documentOf, judge, rowsOf, told } from "./table.ts";
 import { type Observation, Target } from "./target.ts";
 
@@ -34,6 +35,7 @@ const SCRIPTS: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   groups: groupsScript,
   records: recordsScript,
   extremes: extremesScript,
+  transactions: transactionsScript,
 };
 /** What both need for equal answers. */
 const PROPERTIES = {
@@ -41,6 +43,7 @@ const PROPERTIES = {
   "default.replication.factor": "3",
   "min.insync.replicas": "2",
   "offsets.topic.replication.factor": "3",
+  "transaction.state.log.replication.factor": "3",
   "group.initial.rebalance.delay.ms": "0",
   "auto.create.topics.enable": "true",
 };

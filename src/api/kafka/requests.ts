@@ -20,7 +20,10 @@ import { apiVersionsRefusal } from "./handlers/api-versions.ts";
 /** The broker times Produce itself, and the duration of a Fetch is mostly its wait for data. */
 const NOT_TIMED: ReadonlySet<ApiName> = new Set(["Produce", "Fetch"]);
 const PRODUCE_KEY = APIS.Produce.key;
-/** Requests that a client may send just before it disconnects, without waiting for a response. */
+/**
+ * Requests that a client may send just before it disconnects, without waiting for a response. EndTxn
+ * must not be one: served late, it could end the client's next transaction (KAFKA-17754).
+ */
 const CHANGES: ReadonlySet<number> = new Set([
   PRODUCE_KEY,
   APIS.OffsetCommit.key,

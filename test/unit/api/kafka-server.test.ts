@@ -430,6 +430,31 @@ describe("Produce", () => {
   });
 });
 
+describe("EndTxn", () => {
+  it("is dropped if it still waits when its connection ends", async () => {
+    const ended: boolean[] = [];
+    let finish: (producer: { producerId: number; producerEpoch: number }) => void = () => undefined;
+    await open({
+      initProducerId: () =>
+        new Promise((resolve) => {
+          finish = resolve;
+        }),
+      endTransaction: ({ commit, producerId, producerEpoch }) => {
+        ended.push(commit);
+        return Promise.resolve({ error: undefined, producerId, producerEpoch });
+      },
+    });
+    const producer = { transactionalId: "t", producerId: 1, producerEpoch: 0 };
+    await ask("EndTxn", 4, { ...producer, committed: true });
+    await send("InitProducerId", 4, { transactionalId: null, transactionTimeoutMs: 0 });
+    await send("EndTxn", 4, { ...producer, committed: false });
+    stream.onEnd("reset");
+    finish(producer);
+    for (let turn = 0; turn < 20; turn++) await Promise.resolve();
+    expect(ended).toEqual([true]);
+  });
+});
+
 describe("ListOffsets and OffsetForLeaderEpoch", () => {
   it("answers the special timestamps that need no log, each since its version", async () => {
     const asked: ListOffsetOne[] = [];

@@ -91,6 +91,7 @@ function decodeReplicationUp(bytes: Buffer): ReplicationUp {
         receivedEnd: each.receivedEnd ?? 0,
         durableEnd: each.durableEnd ?? 0,
         logStartOffset: each.logStartOffset ?? 0,
+        cleanedOffset: each.cleanedOffset ?? undefined,
       })),
     };
   }

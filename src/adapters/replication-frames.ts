@@ -20,6 +20,7 @@ const HANDLE_FIELD = 1;
 const HIGH_WATERMARK_FIELD = 2;
 const LOG_START_FIELD = 3;
 const BATCHES_FIELD = 4;
+const ALL_CLEANED_FIELD = 5;
 const FOUR_TAGS_BYTES = 4;
 
 /**
@@ -87,12 +88,14 @@ function partitionSize({
   highWatermark,
   logStartOffset,
   batches,
+  allCleanedOffset,
 }: FetchedPartition): number {
   return (
     FOUR_TAGS_BYTES +
     uintSize(handle) +
     varlongSize(highWatermark) +
     varlongSize(logStartOffset) +
+    (allCleanedOffset === undefined ? 0 : 1 + varlongSize(allCleanedOffset)) +
     uintSize(batches.length) +
     batches.length
   );
@@ -109,7 +112,10 @@ function writePartition(bytes: Buffer, from: number, partition: FetchedPartition
   bytes[at++] = bytesTag(BATCHES_FIELD);
   at = writeUint(bytes, at, partition.batches.length);
   bytes.set(partition.batches, at);
-  return at + partition.batches.length;
+  at += partition.batches.length;
+  if (partition.allCleanedOffset === undefined) return at;
+  bytes[at++] = varintTag(ALL_CLEANED_FIELD);
+  return writeVarlong(bytes, at, partition.allCleanedOffset);
 }
 
 export function decodeReplicationDown(bytes: Buffer): ReplicationDown {
@@ -122,6 +128,7 @@ export function decodeReplicationDown(bytes: Buffer): ReplicationDown {
         highWatermark: each.highWatermark ?? 0,
         logStartOffset: each.logStartOffset ?? 0,
         batches: each.batches ?? EMPTY_BYTES,
+        allCleanedOffset: each.allCleanedOffset ?? undefined,
       })),
     };
   }

@@ -307,6 +307,7 @@ export class ReplicationFetcher {
         receivedEnd: logEndOffset,
         durableEnd: durableEndOffset,
         logStartOffset,
+        cleanedOffset: replica.log.compaction.cleanedOffset || undefined,
       });
     }
     this.#dirty.clear();

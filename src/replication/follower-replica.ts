@@ -154,6 +154,7 @@ export class FollowerReplica implements ReadableReplica {
     }
     this.#leaderHighWatermark = fetched.highWatermark;
     this.#leaderLogStart = fetched.logStartOffset;
+    log.compaction.othersCleanedOffset = fetched.allCleanedOffset ?? 0;
     this.advance();
     return undefined;
   }

@@ -318,8 +318,13 @@ export class FollowerStream implements FeedOwner {
       this.refuse(feed, feed.refusal("INVALID_REQUEST"));
       return;
     }
-    const { durableEnd, logStartOffset } = progress;
-    feed.leader.onFollowerProgress(this.#brokerId, feed, { durableEnd, logStartOffset });
+    const { cleanedOffset, durableEnd, logStartOffset } = progress;
+    feed.leader.onFollowerProgress(
+      this.#brokerId,
+      feed,
+      { durableEnd, logStartOffset },
+      cleanedOffset,
+    );
   }
 
   #drop(feed: PartitionFeed): void {

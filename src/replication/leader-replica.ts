@@ -12,6 +12,7 @@ import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../model/ids.ts
 import type { Timer } from "../ports/clock.ts";
 import type { Ports } from "../ports/ports.ts";
 import { type Batch, placeBatch } from "../record/batch.ts";
+import { FollowersCleaned } from "../replica/cleaned-offsets.ts";
 import {
   type FollowerProgress,
   type IsrMember,
@@ -52,6 +53,7 @@ export class LeaderReplica implements ReadableReplica {
   readonly leaderEpoch: LeaderEpoch;
   readonly #ports: Ports;
   readonly #core: PartitionLeader;
+  readonly #cleaned: FollowersCleaned;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
   readonly #feeds = new Map<BrokerId, FollowerListener>();
@@ -83,6 +85,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
     this.diskMovedMs = ports.clock.monotonicMs();
+    this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
     this.#core = new PartitionLeader({
       self: options.self,
       leaderEpoch: state.leaderEpoch,
@@ -107,6 +110,9 @@ export class LeaderReplica implements ReadableReplica {
   }
   get highWatermark(): Offset {
     return this.#core.highWatermark;
+  }
+  get allCleanedOffset(): Offset {
+    return this.#cleaned.allCleanedOffset;
   }
   get underMinIsr(): boolean {
     return this.#core.underMinIsr;
@@ -178,6 +184,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#countIsrChange(before, state.isr);
     this.#dropOutdated(this.#state, state);
     this.#state = state;
+    if (!this.#closed) this.#cleaned.onReplicas(state.replicas);
     if (rose) this.#onHighWatermark();
     this.#onLowWatermark();
   }
@@ -209,6 +216,8 @@ export class LeaderReplica implements ReadableReplica {
     feed: FollowerListener,
   ): void {
     this.#feeds.set(id, feed);
+    // The follower may have lost its log since its last report.
+    if (!this.#closed) this.#cleaned.onReport(id, 0);
     this.#core.onStreamStarted(id, start, this.#ports.clock.monotonicMs());
   }
 
@@ -218,8 +227,14 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#core.onStreamBroken(id, this.#ports.clock.monotonicMs())) this.#onHighWatermark();
   }
 
-  onFollowerProgress(id: BrokerId, feed: FollowerListener, progress: FollowerProgress): void {
+  onFollowerProgress(
+    id: BrokerId,
+    feed: FollowerListener,
+    progress: FollowerProgress,
+    cleanedOffset: Offset = 0,
+  ): void {
     if (this.#closed || this.#feeds.get(id) !== feed) return;
+    this.#cleaned.onReport(id, cleanedOffset);
     if (this.#core.onProgress(id, progress, this.#ports.clock.monotonicMs())) {
       this.#onHighWatermark();
     }
@@ -299,6 +314,7 @@ export class LeaderReplica implements ReadableReplica {
   close(error: ErrorCode): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#cleaned.close();
     this.#expiry?.timer.cancel();
     this.#joining?.cancel();
     this.#replicated.failAll(error);

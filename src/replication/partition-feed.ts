@@ -143,6 +143,8 @@ export class PartitionFeed implements FollowerListener {
         highWatermark,
         logStartOffset,
         batches: last === undefined ? EMPTY_BYTES : concatBytes(batches.map(({ bytes }) => bytes)),
+        // It needs no update of its own: a follower cleans only after it has received more batches.
+        allCleanedOffset: this.leader.allCleanedOffset || undefined,
       },
       next,
     };

@@ -5,18 +5,16 @@
 // epochs and producer states are those of the whole log, and the two replicas agree.
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { TopicConfig } from "../../src/config/topic-config.ts";
 import type { Offset } from "../../src/model/ids.ts";
 import { type Batch, isCompacted, lastOffset } from "../../src/record/batch.ts";
 import { restOfBatch } from "../../src/record/dense-batches.ts";
 import { LeaderEpochs } from "../../src/replica/leader-epochs.ts";
 import { ProducerStates } from "../../src/replica/producer-states.ts";
-import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/storage/cleaner/log-cleaner.ts";
-import { LevelLogs } from "../../src/storage/log/level-logs.ts";
-import type { PartitionLog, ReplicaName } from "../../src/storage/log-api.ts";
-import { compareReplicas, verifyDirectory } from "../../src/storage/verify/verify.ts";
+import type { PartitionLog } from "../../src/storage/log-api.ts";
+import { verifyDirectory } from "../../src/storage/verify/verify.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
-import { createMemoryPorts, type MemoryPorts } from "../../tools/support/memory-ports.ts";
+import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
+import { BACKOFF_MS, CompactedReplica, differenceOf } from "../support/compacted-replica.ts";
 import {
   type FoundRecord,
   type KeyedRecord,
@@ -24,10 +22,6 @@ import {
   readDense,
   recordsOf,
 } from "../support/compaction.ts";
-import { TOPIC_CONFIG } from "../support/storage.ts";
-
-const REPLICA: ReplicaName = { topic: "events", topicId: "AAAAAAAAAAAAAAAAAAAAAA", partition: 0 };
-const BACKOFF_MS = 1_000;
 
 type Who = "leader" | "follower";
 type Step =
@@ -112,56 +106,9 @@ const stepArbitrary: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant("forget" as const), who }) },
 );
 
-/** A replica on a machine of its own. */
-class Replica {
-  readonly memory: MemoryPorts;
-  readonly #config: TopicConfig;
-  logs!: LevelLogs;
-  log!: PartitionLog;
-  highWatermark: Offset = 0;
-
-  constructor(memory: MemoryPorts, segmentBytes: number) {
-    this.memory = memory;
-    this.#config = {
-      ...TOPIC_CONFIG,
-      cleanupPolicy: ["compact"],
-      minCleanableDirtyRatio: 0,
-      // Tombstones stay, so that the two replicas can be compared.
-      deleteRetentionMs: 86_400_000,
-      segmentBytes,
-    };
-  }
-
-  async start(): Promise<void> {
-    this.logs = await LevelLogs.open(this.memory.ports, {
-      brokerId: 1,
-      logDirs: ["/data"],
-      cleanerConfig: () => ({ ...DEFAULT_LOG_CLEANER_CONFIG, backoffMs: BACKOFF_MS }),
-    });
-    const report = await this.logs.recover();
-    expect(report.damaged).toEqual([]);
-    expect(this.logs.lostReplicas).toEqual([]);
-    this.log = await this.logs.open(REPLICA, this.#config);
-  }
-
-  commit(highWatermark: Offset): void {
-    this.highWatermark = Math.max(this.highWatermark, highWatermark);
-    this.log.saveHighWatermark(this.highWatermark);
-  }
-
-  async restart(how: "clean" | "crash" | "power loss"): Promise<void> {
-    if (how === "clean") await this.logs.close({ cleanShutdownEpoch: 1 });
-    const durable = this.log.durableEndOffset;
-    this.memory.restart(how === "clean" ? "crash" : how);
-    await this.start();
-    expect(this.log.logEndOffset).toBeGreaterThanOrEqual(durable);
-    this.log.saveHighWatermark(this.highWatermark);
-  }
-}
-
 class Life {
-  readonly leader: Replica;
-  readonly follower: Replica;
+  readonly leader: CompactedReplica;
+  readonly follower: CompactedReplica;
   /** Every batch as it was appended. */
   history: Batch[] = [];
   #epoch = 0;
@@ -172,10 +119,15 @@ class Life {
   constructor(seed: number, segmentBytes: number) {
     const memory = createMemoryPorts({ seed });
     const { world, network } = memory;
-    this.leader = new Replica(memory, segmentBytes);
+    // Tombstones stay, so that the two replicas can be compared.
+    const deleteRetentionMs = 86_400_000;
+    this.leader = new CompactedReplica(memory, { deleteRetentionMs, segmentBytes });
     // Its segments end elsewhere, so its cleanings do too.
     const other = createMemoryPorts({ seed, world, network, name: "node-2" });
-    this.follower = new Replica(other, segmentBytes + 300);
+    this.follower = new CompactedReplica(other, {
+      deleteRetentionMs,
+      segmentBytes: segmentBytes + 300,
+    });
   }
 
   async step(step: Step): Promise<void> {
@@ -397,7 +349,7 @@ test("two replicas of a compacted log hold the last values, whatever happens", a
             await inTime(life, life.check());
           }
           await inTime(life, life.finish());
-          await compare(life);
+          expect(await differenceOf(leader, follower)).toBeUndefined();
         } finally {
           leader.memory.dispose();
           follower.memory.dispose();
@@ -407,31 +359,3 @@ test("two replicas of a compacted log hold the last values, whatever happens", a
     { numRuns: Number(process.env["STORAGE_RUNS"] ?? 60) },
   );
 });
-
-/** The two data directories, as an operator would compare them. */
-async function compare({ leader, follower }: Life): Promise<void> {
-  const { ports } = leader.memory;
-  const other = follower.memory.ports;
-  const isOther = (path: string): boolean => path.startsWith("/other");
-  const own = (path: string): string => path.replace("/other", "/data");
-  const both = {
-    ...ports,
-    stores: {
-      open: ((path, options) =>
-        isOther(path)
-          ? other.stores.open(own(path), options)
-          : ports.stores.open(path, options)) as typeof ports.stores.open,
-    },
-    files: {
-      ...ports.files,
-      read: (path: string) =>
-        isOther(path) ? other.files.read(own(path)) : ports.files.read(path),
-      list: (path: string) =>
-        isOther(path) ? other.files.list(own(path)) : ports.files.list(path),
-      lock: (path: string) =>
-        isOther(path) ? other.files.lock(own(path)) : ports.files.lock(path),
-    },
-  };
-  const { compared } = await compareReplicas(both, "/data", "/other");
-  expect(compared.map(({ difference }) => difference)).toEqual([undefined]);
-}

@@ -3,11 +3,13 @@
 import { type GroupsConfig, groupsConfig } from "../../../src/config/groups-config.ts";
 import type { GroupApi } from "../../../src/coordinator/groups/group-api.ts";
 import { GroupCoordinator } from "../../../src/coordinator/groups/group-coordinator.ts";
+import type { AskPermission } from "../../../src/coordinator/groups/offsets-permission.ts";
 import type { JoinGroup, JoinGroupResult } from "../../../src/group/calls.ts";
 import { MetadataDelta } from "../../../src/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../src/metadata/image.ts";
 import type { PartitionState } from "../../../src/metadata/records.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
+import type { LeaderReplica } from "../../../src/replication/leader-replica.ts";
 import { image, partition, TOPIC, TOPIC_ID } from "../replication/cluster-image.ts";
 import { ReplicaCluster } from "../replication/replica-cluster.ts";
 
@@ -35,7 +37,10 @@ export function groupImage(
 export class GroupCluster {
   readonly cluster: ReplicaCluster;
   readonly coordinators: readonly GroupCoordinator[];
+  /** Stands in for the transaction coordinator. */
+  askPermission: AskPermission = async () => ({ error: undefined, coordinatorEpoch: 0 });
   readonly #images: MetadataImage[];
+  readonly #leaders = new Map<number, LeaderReplica>();
 
   private constructor(cluster: ReplicaCluster, config: GroupsConfig, first: MetadataImage) {
     this.cluster = cluster;
@@ -49,10 +54,14 @@ export class GroupCluster {
             : Promise.resolve(topic);
         },
       };
-      const own = { self: id, image: () => this.imageOf(id), config, topics };
+      const askPermission: AskPermission = (question) => this.askPermission(question);
+      const own = { self: id, image: () => this.imageOf(id), config, topics, askPermission };
       return new GroupCoordinator(memory.ports, own);
     });
-    cluster.onLeader = (id, leader) => this.coordinatorOf(id).onLeaderStarted(leader);
+    cluster.onLeader = (id, leader) => {
+      if (leader.name.topic === OFFSETS_TOPIC) this.#leaders.set(id, leader);
+      this.coordinatorOf(id).onLeaderStarted(leader);
+    };
   }
 
   static async start(
@@ -73,6 +82,11 @@ export class GroupCluster {
 
   coordinatorOf(id: number): GroupCoordinator {
     return this.coordinators[id - 1] as GroupCoordinator;
+  }
+
+  /** The broker's latest leader replica of the offsets topic. */
+  leaderOf(id: number): LeaderReplica {
+    return this.#leaders.get(id) as LeaderReplica;
   }
 
   /** To those brokers, or to all. */

@@ -29,6 +29,7 @@ import type {
 } from "../../../src/storage/log-api.ts";
 
 export class MemoryLog implements PartitionLog {
+  readonly compaction = { cleanedOffset: 0, othersCleanedOffset: 0 };
   readonly topicId: string;
   readonly partition: number;
   readonly epochs = new LeaderEpochs();

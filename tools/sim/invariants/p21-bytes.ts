@@ -72,6 +72,8 @@ export function storedBytes(context: RunContext): Invariant {
       for (const { header, bytes } of batches) {
         const known = first.get(key ?? "", header.leaderEpoch, header.baseOffset);
         if (known !== undefined && Buffer.compare(known, bytes) === 0) continue;
+        // gRPC serves an empty batch in place of an aborted one.
+        if (context.transactions.isEmptiedAbort(key ?? "", header)) continue;
         const left = context.logs.log(where.node, key ?? "")?.originals?.leftOf(header) ?? [];
         if (left.some((compacted) => Buffer.compare(compacted.bytes, bytes) === 0)) continue;
         context.fail(

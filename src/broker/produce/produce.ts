@@ -194,8 +194,9 @@ export class ProduceService {
         return this.#failed(leader, one, thrown);
       }
     };
+    const timeoutMs = one.acks === 0 ? Number.POSITIVE_INFINITY : timeoutOf(one);
     return new Promise((resolve) => {
-      this.#permits?.obtain(leader, batch.header, transactionOf(one), (refusal) =>
+      this.#permits?.obtain(leader, batch.header, { ...transactionOf(one), timeoutMs }, (refusal) =>
         submit(refusal).then(resolve),
       );
     });

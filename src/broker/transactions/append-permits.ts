@@ -6,6 +6,7 @@
 import type { ItemError } from "../../metadata/commands.ts";
 import { type ErrorCode, OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type ProducerEpoch, type ProducerId } from "../../model/ids.ts";
+import type { Timer, Timers } from "../../ports/clock.ts";
 import type { BatchHeader } from "../../record/batch.ts";
 import type { Verification, WriteMarker } from "../../replica/transaction-messages.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
@@ -15,10 +16,15 @@ import type { PermissionRequest } from "./permissions.ts";
 /** Gets no error if the batch may go on. It must submit the batch before it returns, to keep the order. */
 type Proceed = (error: OttlaError | undefined) => Promise<unknown>;
 
+interface Waiter {
+  readonly proceed: Proceed;
+  readonly timer: Timer;
+}
+
 interface Permit extends ProduceTransaction {
   readonly producerEpoch: ProducerEpoch;
   /** Undefined once the coordinator has answered. */
-  waiting: Proceed[] | undefined;
+  waiting: Waiter[] | undefined;
   coordinatorEpoch: LeaderEpoch;
 }
 
@@ -31,11 +37,13 @@ const COORDINATOR_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export class AppendPermits {
+  readonly #timers: Timers;
   readonly #ask: (request: PermissionRequest) => Promise<Verification>;
   /** The permits that batches wait for or hold. A producer rarely has more than one. */
   readonly #permits = new WeakMap<LeaderReplica, Map<ProducerId, Set<Permit>>>();
 
-  constructor(ask: (request: PermissionRequest) => Promise<Verification>) {
+  constructor(timers: Timers, ask: (request: PermissionRequest) => Promise<Verification>) {
+    this.#timers = timers;
     this.#ask = ask;
   }
 
@@ -45,25 +53,38 @@ export class AppendPermits {
     return !this.#of(leader, producerId).some(({ waiting }) => waiting !== undefined);
   }
 
-  /** Calls `proceed` once, after those of the producer's earlier batches. */
+  /**
+   * Calls `proceed` once, after those of the producer's earlier batches. When `timeoutMs` is over, all
+   * batches that wait for the permit are refused, so that none overtakes another.
+   */
   obtain(
     leader: LeaderReplica,
-    { producerId, producerEpoch }: BatchHeader,
-    transaction: ProduceTransaction,
+    header: BatchHeader,
+    { timeoutMs, ...transaction }: ProduceTransaction & { readonly timeoutMs: number },
     proceed: Proceed,
   ): void {
-    const { transactionalId, version } = transaction;
+    const { producerId, producerEpoch } = header;
     const asked = this.#of(leader, producerId).find(
       (one) =>
         one.waiting !== undefined &&
         one.producerEpoch === producerEpoch &&
-        one.transactionalId === transactionalId,
+        one.transactionalId === transaction.transactionalId,
     );
-    if (asked !== undefined) {
-      asked.waiting?.push(proceed);
-      return;
-    }
-    const permit = { ...transaction, producerEpoch, waiting: [proceed], coordinatorEpoch: NONE };
+    const permit = asked ?? this.#request(leader, header, transaction);
+    const timer = this.#timers.after(timeoutMs, () => {
+      this.#remove(leader, producerId, permit);
+      void release(permit, unverified(`the coordinator did not answer within ${timeoutMs} ms`));
+    });
+    permit.waiting?.push({ proceed, timer });
+  }
+
+  #request(
+    leader: LeaderReplica,
+    { producerId, producerEpoch }: BatchHeader,
+    transaction: ProduceTransaction,
+  ): Permit {
+    const { transactionalId, version } = transaction;
+    const permit: Permit = { ...transaction, producerEpoch, waiting: [], coordinatorEpoch: NONE };
     const producers = this.#permits.get(leader) ?? new Map<ProducerId, Set<Permit>>();
     this.#permits.set(leader, producers);
     producers.set(producerId, (producers.get(producerId) ?? new Set<Permit>()).add(permit));
@@ -74,6 +95,7 @@ export class AppendPermits {
       await release(permit, error === undefined ? undefined : produceError(error, version));
       this.#remove(leader, producerId, permit);
     });
+    return permit;
   }
 
   /**
@@ -122,7 +144,8 @@ export class AppendPermits {
 function release(permit: Permit, error: OttlaError | undefined): Promise<unknown> {
   const waiting = permit.waiting ?? [];
   permit.waiting = undefined;
-  return Promise.all(waiting.map((proceed) => proceed(error)));
+  for (const { timer } of waiting) timer.cancel();
+  return Promise.all(waiting.map(({ proceed }) => proceed(error)));
 }
 
 function produceError({ code, message }: ItemError, version: 1 | 2): OttlaError {

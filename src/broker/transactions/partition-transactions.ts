@@ -40,7 +40,7 @@ export class PartitionTransactions {
       coordinatorOf: (transactionalId) => coordinator().coordinatorOf(transactionalId),
       links: this.links,
     });
-    this.permits = new AppendPermits((request) => this.permissions.ask(request));
+    this.permits = new AppendPermits(ports.timers, (request) => this.permissions.ask(request));
     this.markers = new MarkerWriter(ports, {
       ...options,
       image,

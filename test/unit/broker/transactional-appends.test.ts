@@ -32,7 +32,7 @@ beforeEach(async () => {
     coordinatorOf: () => ({ error: undefined, coordinator: { brokerId: 2, leaderEpoch: 0 } }),
     links: { verify: (_, request) => new Promise((answer) => asked.push({ request, answer })) },
   });
-  const permits = new AppendPermits((request) => permissions.ask(request));
+  const permits = new AppendPermits(ports.timers, (request) => permissions.ask(request));
   service = new ProduceService(ports, { partitions, traffic, permits });
   markers = new MarkerWriter(ports, {
     image: () => fixture.image,
@@ -45,11 +45,11 @@ beforeEach(async () => {
 
 function send(
   baseSequence: number,
-  { producerEpoch = 0, version = 1, producerId = PRODUCER_ID } = {},
+  { producerEpoch = 0, version = 1, producerId = PRODUCER_ID, timeoutMs = 60_000 } = {},
 ): Promise<ProduceResult> {
   const batch = asTransactional(fixture.batch("a", { producerId, producerEpoch, baseSequence }));
   const transaction = { transactionalId: "t", version: version as 1 | 2 };
-  return service.produce(fixture.one(batch, { transaction, timeoutMs: 60_000 }));
+  return service.produce(fixture.one(batch, { transaction, timeoutMs }));
 }
 
 function permit(coordinatorEpoch = 0): void {
@@ -103,6 +103,18 @@ describe("a transaction's first batch", () => {
     expect(await codeOf(service.produce(fixture.one(fixture.batch("plain"))))).toBe("ok");
     expect(await codeOf(stalled)).toBe("NOT_ENOUGH_REPLICAS");
     expect(service.inFlightBytes).toBe(0);
+  });
+
+  test("waits no longer than its timeout, and takes the batches behind it along", async () => {
+    const startedMs = fixture.ports.clock.monotonicMs();
+    for (const one of [send(0, { timeoutMs: 200 }), send(1)]) {
+      expect(await codeOf(one)).toBe("NOT_ENOUGH_REPLICAS");
+    }
+    expect(fixture.ports.clock.monotonicMs() - startedMs).toBeLessThan(300);
+    permit();
+    await fixture.cluster.run(10);
+    expect(fixture.cluster.log(1).logEndOffset).toBe(0);
+    await openTransaction();
   });
 
   test.each([

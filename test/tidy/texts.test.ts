@@ -93,6 +93,9 @@ it("error codes and settings named in the docs exist", () => {
     "fetch.min.bytes",
     "zookeeper.connect",
     "metadata.version",
+    "transaction.version",
+    "transactional.id",
+    "isolation.level",
   ]);
   const misnamed = settings.filter(
     ([, key]) =>

@@ -7,6 +7,7 @@ import type { Mutant } from "./mutant.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
+import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -16,4 +17,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,
   ...KAFKA_LISTENER_MUTANTS,
+  ...TRANSACTION_MUTANTS,
 ];

@@ -54,6 +54,7 @@ import { staleIsrProposal } from "./stale-isr-proposal.ts";
 import { stalledController } from "./stalled-controller.ts";
 import { stalls } from "./stalls.ts";
 import { tornLog } from "./torn-log.ts";
+import { TRANSACTION_SCENARIOS } from "./transactions.ts";
 import { uncleanRestart } from "./unclean-restart.ts";
 import { unopenedTerm } from "./unopened-term.ts";
 import { voteAndPowerLoss } from "./vote-and-power-loss.ts";
@@ -131,4 +132,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...GOLDEN,
   reassignmentUnderDeaths,
   reassignmentGivenUp,
+  ...TRANSACTION_SCENARIOS,
 ];

@@ -3,6 +3,8 @@
  * network, so the story's shape needs `kafkaListener: true`; `TRANSACTIONAL` has all that is needed.
  */
 import type { TopicPartition } from "../../../src/client/index.ts";
+import { topicByName } from "../../../src/metadata/image.ts";
+import { toOttlaError } from "../../../src/model/errors.ts";
 import { type BrokerId, NONE } from "../../../src/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../src/model/internal-topics.ts";
 import { KafkaCoordinator } from "../clients/kafka/kafka-coordinator.ts";
@@ -83,19 +85,28 @@ export async function untilMarked(story: Story): Promise<void> {
 }
 
 /** What a read_committed consumer of the Kafka protocol gets from `offset` on, within a second. */
-export async function readWithKafka(story: Story, offset = 0): Promise<readonly string[]> {
+export async function readWithKafka(
+  story: Story,
+  offset = 0,
+  maxBytes = 1 << 20,
+): Promise<readonly string[]> {
   const options = clientOn(story, `reader-${story.world.eventsCount}`);
-  const reader = new KafkaReader({
-    ...options,
-    autoOffsetReset: "none",
-    version: 12,
-    maxBytes: 1 << 20,
-  });
+  const reader = new KafkaReader({ ...options, autoOffsetReset: "none", version: 12, maxBytes });
   reader.assign([{ ...PARTITION, offset }]);
+  const values: string[] = [];
+  const read = async (): Promise<void> => {
+    for (;;)
+      values.push(...(await reader.next(undefined)).messages.map(({ value }) => String(value)));
+  };
+  const reading = read().catch((thrown: unknown) => toOttlaError(thrown).code);
   await story.wait(1_000);
-  const batches = reader.reading(PARTITION)?.ready ?? [];
   reader.close();
-  return batches.flatMap(({ messages }) => messages.map(({ value }) => String(value)));
+  story.expectEqual(
+    "only the close ends the read",
+    await settle(story, "the reader ends", reading),
+    "ABORTED",
+  );
+  return values;
 }
 
 /** A group's stable offset of the partition: -1 for none, or the error's code. */
@@ -140,6 +151,14 @@ export class StoryTransactor {
     return transactor;
   }
 
+  /** Another client with this one's identity, for requests that come late or by another way. */
+  twin(name: string, options: Partial<KafkaTransactorOptions> = {}): StoryTransactor {
+    const client = clientOn(this.#story, name);
+    const raw = new KafkaTransactor({ ...this.raw.options, ...client, ...options });
+    raw.identity = this.raw.identity;
+    return new StoryTransactor(this.#story, raw);
+  }
+
   /** Sends one batch. A value is its own key, unless it is written as `key=value`. */
   async send(...values: readonly string[]): Promise<void> {
     await this.must("AddPartitionsToTxn", this.raw.add(PARTITION));
@@ -173,4 +192,43 @@ export class StoryTransactor {
   async must(what: string, step: Promise<StepResult>): Promise<void> {
     this.#story.expectEqual(`${what} succeeds`, await this.outcome(what, step), "ok");
   }
+}
+
+/** As `TRANSACTIONAL`, with brokers 5, 6 and 7 for the transaction log; see `separateCoordinator`. */
+export const COORDINATOR_ASIDE = { ...TRANSACTIONAL, brokers: 7 } as const;
+
+/** Gives `__transaction_state` these replicas, and makes the first one the coordinator. */
+export async function moveCoordinator(story: Story, replicas: readonly BrokerId[]): Promise<void> {
+  const place = { topic: TRANSACTION_STATE_TOPIC, partition: 0 };
+  const state = () => topicByName(story.image, place.topic)?.partitions[0];
+  const move = { partitions: [{ ...place, replicas }], allowReplicationFactorChange: true };
+  story.clients.call(1, "reassign", (api) => api.controller("reassign-partitions", move, 5_000));
+  await story.until(
+    "the transaction log has moved",
+    () => state()?.replicas.join() === replicas.join(),
+  );
+  const election = { type: "preferred", partitions: [place] } as const;
+  story.clients.call(1, "elect", (api) => api.controller("elect-leaders", election, 5_000));
+  await story.until("the coordinator has moved", () => coordinatorOf(story) === replicas[0]);
+  await story.wait(100);
+}
+
+/** Starts a producer whose coordinator is broker 5, with followers 6 and 7. */
+export async function separateCoordinator(
+  ...[story, name, options]: Parameters<typeof StoryTransactor.start>
+): Promise<StoryTransactor> {
+  const producer = await StoryTransactor.start(story, name, options);
+  await moveCoordinator(story, [5, 6, 7]);
+  return producer;
+}
+
+/** Checks what read_committed consumers of both listeners get, once the markers are written. */
+export async function expectCommitted(story: Story, values: readonly string[]): Promise<void> {
+  await untilMarked(story);
+  story.expectEqual(
+    "the gRPC listener serves the committed records",
+    await story.everything(),
+    values,
+  );
+  story.expectEqual("so does the Kafka listener", await readWithKafka(story), values);
 }

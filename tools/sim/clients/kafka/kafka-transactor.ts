@@ -72,7 +72,7 @@ const NOT_ATTEMPTED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 export class KafkaTransactor {
   identity: Identity = NO_IDENTITY;
   readonly link: KafkaLink;
-  readonly #options: KafkaTransactorOptions;
+  readonly options: KafkaTransactorOptions;
   /** Broker ids by key type and key. */
   readonly #coordinators = new Map<string, number>();
   readonly #sequences = new Map<string, number>();
@@ -80,7 +80,7 @@ export class KafkaTransactor {
   #leadersAreStale = false;
 
   constructor(options: KafkaTransactorOptions) {
-    this.#options = options;
+    this.options = options;
     this.link = new KafkaLink(options);
   }
 
@@ -90,7 +90,7 @@ export class KafkaTransactor {
 
   /** InitProducerId. With `recover` it names its current identity (KIP-360). */
   init(recover = false): Promise<StepResult> {
-    const { transactionalId, transactionTimeoutMs } = this.#options;
+    const { transactionalId, transactionTimeoutMs } = this.options;
     const body = {
       transactionalId,
       transactionTimeoutMs,
@@ -105,7 +105,7 @@ export class KafkaTransactor {
 
   /** AddPartitionsToTxn. Does nothing in flow 2, or if the transaction has the partition. */
   async add({ topic: name, partition }: TopicPartition): Promise<StepResult> {
-    const { flow, transactionalId } = this.#options;
+    const { flow, transactionalId } = this.options;
     const id = `${name}-${partition}`;
     if (flow === 2 || this.#added.has(id)) return { error: undefined, inDoubt: false };
     const body = {
@@ -129,7 +129,7 @@ export class KafkaTransactor {
     records: readonly TransactionalRecord[],
     sequence?: number,
   ): Promise<SealedBatch> {
-    const { compression: codec = "none", environment } = this.#options;
+    const { compression: codec = "none", environment } = this.options;
     const { clock, codecs } = environment;
     const { identity } = this;
     const baseSequence = sequence ?? this.#sequences.get(`${topic}-${partition}`) ?? 0;
@@ -157,7 +157,7 @@ export class KafkaTransactor {
 
   /** Produce. `offset` is the batch's base offset, or -1. */
   async produce(batch: SealedBatch): Promise<StepResult & { readonly offset: number }> {
-    const { flow, requestTimeoutMs, transactionalId } = this.#options;
+    const { flow, requestTimeoutMs, transactionalId } = this.options;
     const { topic: name, partition: index, bytes } = batch;
     let offset = -1;
     const result = await this.#step(async () => {
@@ -181,7 +181,7 @@ export class KafkaTransactor {
 
   /** AddOffsetsToTxn in flow 1, then TxnOffsetCommit without a member id. */
   async sendOffsets(groupId: string, offsets: readonly OffsetOfPartition[]): Promise<StepResult> {
-    const { flow, transactionalId } = this.#options;
+    const { flow, transactionalId } = this.options;
     const request = { transactionalId, groupId, ...this.identity };
     const added = await this.#step(async () => {
       if (flow === 2) return 0;
@@ -204,7 +204,7 @@ export class KafkaTransactor {
 
   /** EndTxn, as `identity`. */
   end(committed: boolean, identity: Identity = this.identity): Promise<StepResult> {
-    const { flow, transactionalId } = this.#options;
+    const { flow, transactionalId } = this.options;
     const body = { transactionalId, ...identity, committed };
     this.#added.clear();
     return this.#step(async () => {
@@ -227,7 +227,7 @@ export class KafkaTransactor {
 
   /** `attempt` returns Kafka's error number, or throws if there was no answer. */
   async #step(attempt: () => Promise<number>): Promise<StepResult> {
-    const untilMs = this.link.nowMs + this.#options.patienceMs;
+    const untilMs = this.link.nowMs + this.options.patienceMs;
     for (let inDoubt = false; ; await this.link.sleep(RETRY_MS)) {
       const error = await attempt().then(codeOf, (thrown: unknown) => toOttlaError(thrown).code);
       if (error === undefined || !ERRORS[error].retriable) return { error, inDoubt };
@@ -240,7 +240,7 @@ export class KafkaTransactor {
     }
   }
 
-  async #coordinator(keyType = TRANSACTION, key = this.#options.transactionalId): Promise<number> {
+  async #coordinator(keyType = TRANSACTION, key = this.options.transactionalId): Promise<number> {
     const known = this.#coordinators.get(`${keyType} ${key}`);
     if (known !== undefined) return known;
     const request = { key, keyType, coordinatorKeys: [key] };
@@ -258,7 +258,7 @@ export class KafkaTransactor {
     version: number,
     body: RequestInputs[Name],
   ): Promise<Responses[Name]> {
-    const delayMs = this.#options.delayOf?.(api);
+    const delayMs = this.options.delayOf?.(api);
     if (delayMs === undefined) return await this.link.ask(broker, api, version, body);
     return await this.link.askLate(broker, delayMs, (connection) =>
       connection.ask(api, version, body),

@@ -1,0 +1,52 @@
+/** The scenarios of transactions. */
+import type { Scenario } from "./scenario.ts";
+import {
+  markerDiesWithItsLeader,
+  markerOfOldCoordinator,
+  markerOvertakesPermission,
+  openTransactionOutlivesExpiry,
+  permissionOfOldCoordinator,
+  produceAfterAbort,
+  sequencesAcrossTransactions,
+  unreachableCoordinator,
+} from "./transaction-appends.ts";
+import {
+  abortOfNothing,
+  decisionDiesWithItsCoordinator,
+  endTxnOfAClosedConnection,
+  epochsRunOut,
+  lateEndTxn,
+  nextTransactionWaits,
+  successorWritesTheMarkers,
+  timeoutAfterFailover,
+  transactionOfADeletedTopic,
+  zombieProducer,
+} from "./transaction-coordinator.ts";
+import { laterOffsetRecordWins, offsetsAfterAbort, pendingOffsets } from "./transaction-offsets.ts";
+import { abortedIndexSurvivesRestarts, offsetsOfAnOpenTransaction } from "./transaction-reads.ts";
+
+export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
+  sequencesAcrossTransactions,
+  openTransactionOutlivesExpiry,
+  produceAfterAbort,
+  markerOvertakesPermission,
+  permissionOfOldCoordinator,
+  unreachableCoordinator,
+  markerDiesWithItsLeader,
+  markerOfOldCoordinator,
+  decisionDiesWithItsCoordinator,
+  successorWritesTheMarkers,
+  timeoutAfterFailover,
+  nextTransactionWaits,
+  lateEndTxn,
+  endTxnOfAClosedConnection,
+  abortOfNothing,
+  zombieProducer,
+  epochsRunOut,
+  transactionOfADeletedTopic,
+  pendingOffsets,
+  laterOffsetRecordWins,
+  offsetsAfterAbort,
+  abortedIndexSurvivesRestarts,
+  offsetsOfAnOpenTransaction,
+];

@@ -116,7 +116,8 @@ export function makeReader(
   }
   const place = besideBroker === 0 ? {} : { clientRack: brokerRack(besideBroker) };
   const options = { prefetchBytes, autoOffsetReset, ...place };
-  return new Consumer({ bootstrapServers, environment, ...options });
+  const isolationLevel = readsUncommitted === true ? "read_uncommitted" : "read_committed";
+  return new Consumer({ bootstrapServers, environment, isolationLevel, ...options });
 }
 
 export function makeMember(

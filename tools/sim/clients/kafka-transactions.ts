@@ -16,14 +16,12 @@ import {
   RecordedTransaction,
   type Write,
 } from "./transaction-history.ts";
-import { TRANSFORM_GROUP, type TransactorPlan } from "./transaction-plan.ts";
+import { FENCED_PAUSE_MS, TRANSFORM_GROUP, type TransactorPlan } from "./transaction-plan.ts";
 
 type KafkaPlan = TransactorPlan & { readonly flow: 1 | 2 };
 
 const PATIENCE_MS = 6_000;
 const DELAY_MS = [1, 2_000] as const;
-/** Two producers with one id would otherwise fence each other before either commits. */
-const FENCED_PAUSE_MS = [200, 2_500] as const;
 
 export async function transactOnKafka(
   shared: ClientShared,

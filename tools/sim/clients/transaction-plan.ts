@@ -1,6 +1,6 @@
 /** What the transactional clients of one run do. */
 import type { Prng } from "../../../src/base/prng.ts";
-import { COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
+import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
 
 /** The SDK, or the Kafka protocol in the classic flow (1) or that of KIP-890 (2). */
 export type TransactionFlow = "sdk" | 1 | 2;
@@ -19,6 +19,8 @@ export interface TransactorPlan {
   readonly stallOneIn: number;
   /** One request in so many arrives late, on another connection; 0: none does. Not for the SDK. */
   readonly delayOneIn: number;
+  /** The assignor of the SDK's transformers. */
+  readonly strategy?: AssignorName;
 }
 
 export interface TransactionsPlan {
@@ -34,11 +36,13 @@ export interface TransactionsPlan {
 export const OUTPUT_TOPIC = "invoices";
 export const OUTPUT_PARTITIONS = 2;
 export const TRANSFORM_GROUP = "transform";
+/** Two producers with one id would otherwise fence each other before either commits. */
+export const FENCED_PAUSE_MS = [200, 2_500] as const;
 
 /** Seeds from here on have transactions. */
 export const FIRST_TRANSACTION_SEED = 4_000_000_000;
 
-const FLOWS: readonly TransactionFlow[] = [1, 2];
+const FLOWS: readonly TransactionFlow[] = [1, 2, "sdk"];
 
 export function drawTransactions(prng: Prng): TransactionsPlan {
   const idsCount = prng.between(1, 3);
@@ -46,10 +50,11 @@ export function drawTransactions(prng: Prng): TransactionsPlan {
     drawTransactor(prng, prng.pick(FLOWS), `txn-${index % idsCount}`),
   );
   // The SDK's transformers are fenced by their group (KIP-447), the others by their common id.
-  const isGroup = prng.pick(FLOWS) === "sdk";
+  const isGroup = prng.chance(1, 2);
+  const strategy = prng.pick(["range", "cooperative-sticky"] as const);
   const transformers = Array.from({ length: prng.pick([0, 1, 2]) }, (_, index) =>
     isGroup
-      ? drawTransactor(prng, "sdk", `transform-${index}`)
+      ? { ...drawTransactor(prng, "sdk", `transform-${index}`), strategy }
       : drawTransactor(prng, prng.pick([1, 2] as const), "transform"),
   );
   return {
@@ -58,7 +63,13 @@ export function drawTransactions(prng: Prng): TransactionsPlan {
     freezeMs: prng.pick([0, 2_000, 6_000]),
     properties: {
       "transaction.state.log.num.partitions": String(prng.between(1, 3)),
-      "transaction.abort.timed.out.transaction.cleanup.interval.ms": prng.pick(["200", "2000"]),
+      // Short enough to expire the ids of frozen producers.
+      ...(prng.chance(1, 6)
+        ? {
+            "transactional.id.expiration.ms": "1500",
+            "transaction.remove.expired.transaction.cleanup.interval.ms": "500",
+          }
+        : {}),
       ...(prng.chance(1, 3)
         ? { "internal.transaction.first.producer.epoch": String(prng.between(32_750, 32_765)) }
         : {}),

@@ -4,6 +4,7 @@ import type { ClientLife } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey } from "./client-shared.ts";
 import { KafkaCoordinator } from "./kafka/kafka-coordinator.ts";
 import { inputPartitions, transactOnKafka, transformOnKafka } from "./kafka-transactions.ts";
+import { transactOnSdk, transformOnSdk } from "./sdk-transactions.ts";
 import { TRANSFORM_GROUP, type TransactionsPlan } from "./transaction-plan.ts";
 
 export interface Program {
@@ -22,12 +23,16 @@ export function transactionalPrograms(
     ...producers.map(({ flow, ...plan }, index) => ({
       name: `transactor-${index + 1}`,
       live: (life: ClientLife) =>
-        transactOnKafka(shared, { ...plan, flow: flow === "sdk" ? 2 : flow }, life),
+        flow === "sdk"
+          ? transactOnSdk(shared, { ...plan, flow }, life)
+          : transactOnKafka(shared, { ...plan, flow }, life),
     })),
     ...transformers.map(({ flow, ...plan }, index) => ({
       name: `transformer-${index + 1}`,
       live: (life: ClientLife) =>
-        transformOnKafka(shared, { ...plan, flow: flow === "sdk" ? 2 : flow }, life),
+        flow === "sdk"
+          ? transformOnSdk(shared, { ...plan, flow }, life)
+          : transformOnKafka(shared, { ...plan, flow }, life),
     })),
   ];
 }

@@ -198,6 +198,8 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
 /** Adds transactional clients to a plan, and the listener and the coordinators that they need. */
 export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
   const transactions = drawTransactions(prng);
+  // The transformers' group has no members at the end, and its offsets must stay.
+  const transforms = transactions.transformers.length > 0;
   const consumers = plan.consumers.map((each, index) => ({
     ...each,
     protocol: prng.pick(["kafka", "grpc"] as const),
@@ -208,10 +210,18 @@ export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
     ...drawCoordinator(prng),
     ...plan.properties,
     ...transactions.properties,
+    ...(transforms ? { "offsets.retention.check.interval.ms": "600000" } : {}),
   };
-  const compactsOffsets =
-    transactions.transformers.length > 0 ? prng.chance(1, 2) : plan.compactsOffsets;
-  return { ...plan, consumers, transactions, properties, compactsOffsets, kafkaListener: true };
+  const compactsOffsets = transforms ? prng.chance(1, 2) : plan.compactsOffsets;
+  return {
+    ...plan,
+    consumers,
+    transactions,
+    properties,
+    compactsOffsets,
+    kafkaListener: true,
+    groupsAge: plan.groupsAge && !transforms,
+  };
 }
 
 function drawProducer(

@@ -3,7 +3,12 @@
 import { decodeKey, type RecordKey } from "../../../src/group/offsets-topic/records.ts";
 import type { Offset } from "../../../src/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
-import { BATCH_HEADER_BYTES, compressionOf, readBatchHeader } from "../../../src/record/batch.ts";
+import {
+  BATCH_HEADER_BYTES,
+  compressionOf,
+  isControl,
+  readBatchHeader,
+} from "../../../src/record/batch.ts";
 import { decodeRecords } from "../../../src/record/records.ts";
 import { decompressed } from "../world/sim-codecs.ts";
 import type { ObservedLog } from "./observed-logs.ts";
@@ -31,6 +36,7 @@ export function coordinatorLogs(context: RunContext): readonly ObservedLog[] {
 export function* offsetsRecords({ batches }: ObservedLog): IterableIterator<OffsetsRecord> {
   for (const { bytes } of batches) {
     const header = readBatchHeader(bytes);
+    if (isControl(header)) continue;
     const section = decompressed(
       compressionOf(header) ?? "none",
       bytes.subarray(BATCH_HEADER_BYTES),

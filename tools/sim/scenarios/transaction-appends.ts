@@ -97,7 +97,7 @@ export const permissionOfOldCoordinator = scenario(
     const producer = await separateCoordinator(story, "ledger", { flow: 1 });
     await producer.must("AddPartitionsToTxn", producer.raw.add(PARTITION));
     story.mute([CONTROLLER], [LEADER, COORDINATOR]);
-    await moveCoordinator(story, [6, 5, 7]);
+    await moveCoordinator(story, [6, 7]);
     await producer.twin("aborter", ONLY_CONTROLLER).abort();
     await story.until("the marker is written", () => story.logEnd(LEADER) === 1);
     const late = producer.twin("late", { ...ONLY_CONTROLLER, patienceMs: 0 });

@@ -1,5 +1,7 @@
 /** Parsers for options and arguments. Each error says which values are allowed. */
+
 import { InvalidArgumentError } from "commander";
+import { isoTime } from "../base/iso-time.ts";
 
 /** Parses an integer from `least` to `most`, inclusive. */
 export function integer(least: number, most: number): (text: string) => number {
@@ -48,20 +50,6 @@ export type StartPosition =
   | { readonly type: "end" }
   | { readonly type: "offset"; readonly offset: number }
   | { readonly type: "timestamp"; readonly timestampMs: number };
-
-/**
- * Returns ms since 1970, or NaN for an invalid time. That includes 31 February, which `Date.parse`
- * accepts as a day in March. A time without a zone is UTC, like every time that is printed.
- */
-export function isoTime(text: string): number {
-  const day = text.slice(0, 10);
-  const midnightMs = Date.parse(day);
-  if (Number.isNaN(midnightMs) || !new Date(midnightMs).toISOString().startsWith(day)) {
-    return Number.NaN;
-  }
-  const isZoned = text === day || /(?:Z|[+-]\d{2}:?\d{2})$/i.test(text);
-  return Date.parse(isZoned ? text : `${text}Z`);
-}
 
 /** `beginning`, `end`, an offset, `@milliseconds` or an ISO-8601 time. */
 export function startPosition(text: string): StartPosition {

@@ -1,5 +1,7 @@
 /** What commands print: results on standard output, everything else on standard error. */
+
 import stringWidth from "string-width";
+import { count, printable } from "../inspect/wording.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
 import { ERRORS, type ErrorCode, OttlaError, toOttlaError } from "../model/errors.ts";
 import { paint, type Style } from "./colour.ts";
@@ -53,19 +55,7 @@ export function note(text: string): void {
   process.stderr.write(`${lines.join("\n")}\n`);
 }
 
-export function count(value: number, what: string): string {
-  return `${value} ${what}${value === 1 ? "" : "s"}`;
-}
-
-/**
- * Clients choose their own names, so a name must not be able to move the cursor, break a line or
- * reverse the text. The escapes are also valid in JSON strings.
- */
-export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  });
-}
+export { count, printable };
 
 export type Cell = string | number | { readonly text: string | number; readonly style: Style };
 

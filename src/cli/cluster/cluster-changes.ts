@@ -1,52 +1,11 @@
-/** Changes between two snapshots of a cluster, and the distribution of its replicas. */
+/** Changes between two snapshots of a cluster. */
+
 import type { ClusterDescription, TopicDescription } from "../../client/index.ts";
+import { stateOf } from "../../inspect/cluster-tally.ts";
 import { LeaderTracker } from "../dev/leader-watch.ts";
-
-/** One broker's totals over all partitions. */
-export interface BrokerTally {
-  leaders: number;
-  replicas: number;
-  inSync: number;
-}
-
-export interface PartitionTally {
-  readonly byBroker: ReadonlyMap<number, BrokerTally>;
-  readonly partitionsCount: number;
-  readonly underReplicatedCount: number;
-  /** Partitions without a leader. */
-  readonly offlineCount: number;
-}
 
 /** Leader changes beyond this number are counted instead of listed. */
 const LEADERS_LISTED = 8;
-
-export function tally(topics: readonly TopicDescription[]): PartitionTally {
-  const byBroker = new Map<number, BrokerTally>();
-  const of = (id: number): BrokerTally => {
-    const known = byBroker.get(id) ?? { leaders: 0, replicas: 0, inSync: 0 };
-    byBroker.set(id, known);
-    return known;
-  };
-  let partitionsCount = 0;
-  let underReplicatedCount = 0;
-  let offlineCount = 0;
-  for (const { partitions } of topics) {
-    for (const { isr, leader, replicas } of partitions) {
-      partitionsCount++;
-      if (isr.length < replicas.length) underReplicatedCount++;
-      if (leader < 0) offlineCount++;
-      else of(leader).leaders++;
-      for (const id of replicas) of(id).replicas++;
-      for (const id of isr) of(id).inSync++;
-    }
-  }
-  return { byBroker, partitionsCount, underReplicatedCount, offlineCount };
-}
-
-export function stateOf(broker: ClusterDescription["brokers"][number]): string {
-  if (broker.fenced) return "fenced";
-  return broker.inControlledShutdown ? "shutting down" : "alive";
-}
 
 export class ClusterChanges {
   readonly #leaders = new LeaderTracker();

@@ -1,9 +1,10 @@
 /** `ottla cluster describe --watch`: the current state of the cluster and its recent changes. */
 import type { Admin, ClusterDescription, TopicDescription } from "../../client/index.ts";
+import { tally } from "../../inspect/cluster-tally.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import type { OutputFormat } from "../output.ts";
 import { printable, writeJson, writeLine } from "../output.ts";
-import { ClusterChanges, tally } from "./cluster-changes.ts";
+import { ClusterChanges } from "./cluster-changes.ts";
 import { printCluster, withLag } from "./print-cluster.ts";
 
 /** How long to wait for an unresponsive broker before trying another one. */

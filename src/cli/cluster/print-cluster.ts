@@ -1,17 +1,16 @@
 /** How `cluster describe` shows a cluster. */
 import type { ClusterDescription, QuorumMember } from "../../client/index.ts";
+import {
+  type BrokerTally,
+  lagOf,
+  type PartitionTally,
+  stateOf,
+} from "../../inspect/cluster-tally.ts";
 import { type Cell, formatTable, writeLine } from "../output.ts";
-import { type BrokerTally, type PartitionTally, stateOf } from "./cluster-changes.ts";
 
 /** The longest column comes last, so that a narrow terminal wraps only that column. */
 const PLACES = ["Broker", "Rack", "State", "Epoch", "Endpoints"] as const;
 const SPREAD = ["Broker", "Rack", "State", "Epoch", "Leaders", "Replicas", "InSync"] as const;
-
-/** How many metadata log entries each member is behind the leader. */
-function lagOf(member: QuorumMember, quorum: NonNullable<ClusterDescription["quorum"]>): number {
-  const leader = quorum.voters.find(({ id }) => id === quorum.leaderId);
-  return Math.max(0, (leader?.matchIndex ?? quorum.commitIndex) - member.matchIndex);
-}
 
 /** As `--output json` shows it. */
 export function withLag({ quorum, ...cluster }: ClusterDescription) {

@@ -1,5 +1,6 @@
 /** Output of `group describe`: Kafka's columns, or one JSON object per line. */
 
+import { type GroupFacts, shownGroup } from "../../inspect/group-facts.ts";
 import {
   type Cell,
   formatTable,
@@ -9,7 +10,6 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
-import { type GroupFacts, shownGroup } from "./group-facts.ts";
 
 export type DescribeView = "offsets" | "verbose" | "members" | "state";
 

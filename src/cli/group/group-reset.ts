@@ -1,7 +1,10 @@
 /** `ottla group reset-offsets`, with Kafka's options. It is a dry run without --execute. */
 import { type Command, Option } from "commander";
-import type { Admin, GroupOffset, TopicDescription, TopicPartition } from "../../client/index.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import type { Admin } from "../../client/index.ts";
+import { shownGroup } from "../../inspect/group-facts.ts";
+import { resetOffsets } from "../../inspect/reset-offsets.ts";
+import type { PlannedOffset, ResetTarget } from "../../inspect/reset-plan.ts";
+import { toOttlaError } from "../../model/errors.ts";
 import { collect, integer } from "../arguments.ts";
 import {
   type ClusterOptions,
@@ -19,19 +22,9 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
-import { keyOf, logOffsets, metadataIn, shownGroup } from "./group-facts.ts";
 import { type GroupOption, namedGroups, withGroups } from "./group-option.ts";
-import { type FileOffset, formatOffsetLine, readOffsetsFile } from "./offsets-file.ts";
-import {
-  datetime,
-  duration,
-  type PlannedOffset,
-  planOffset,
-  type ResetPartition,
-  type ResetTarget,
-  type TopicScope,
-  topicScope,
-} from "./reset-plan.ts";
+import { formatOffsetLine, readOffsetsFile } from "./offsets-file.ts";
+import { datetime, duration, topicScope } from "./reset-plan.ts";
 
 interface ResetOptions extends ClusterOptions, OutputOptions, GroupOption {
   readonly topic?: readonly string[];
@@ -147,18 +140,10 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
   await withAdmin(options, async (admin) => {
     const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
     const resetOne = async (groupId: string): Promise<readonly MovedOffset[]> => {
-      await checkEmpty(admin, groupId);
-      const committed = await admin.listGroupOffsets(groupId);
-      const wanted =
-        file ?? (scopes === undefined ? allOf(groupId, committed) : inScope(scopes, topics));
-      const plan = await planOf(admin, { wanted, committed, topics, target });
-      if (options.execute) {
-        await admin.alterGroupOffsets(
-          groupId,
-          plan.map(({ newOffset: offset, partition, topic }) => ({ topic, partition, offset })),
-        );
-      }
-      return plan.map((each) => ({ groupId, ...each }));
+      const execute = options.execute === true;
+      const wanted = { groupId, topics, scopes, offsets: file, target, execute };
+      const plan = await resetOffsets(admin, wanted).catch(inTermsOfFlags);
+      return plan.map(({ newLag: _newLag, ...each }) => ({ groupId, ...each }));
     };
     const [only] = named;
     if (only !== undefined && named.length === 1) {
@@ -178,6 +163,13 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
     }
     await print(moved, options);
   });
+}
+
+function inTermsOfFlags(thrown: unknown): never {
+  const { code, field, message } = toOttlaError(thrown);
+  if (code !== "INVALID_REQUEST") throw thrown;
+  if (field === "to") throw new UsageError(`--shift-by: ${message}`);
+  throw field === "topics" ? new UsageError(`--all-topics: ${message}; specify --topic`) : thrown;
 }
 
 async function emptyGroups(admin: Admin): Promise<readonly string[]> {
@@ -209,97 +201,6 @@ function targetOf(options: ResetOptions): ResetTarget | undefined {
     );
   }
   return target === "file" ? undefined : target;
-}
-
-/** Fails before planning, although the broker checks this too. A missing group counts as empty. */
-async function checkEmpty(admin: Admin, groupId: string): Promise<void> {
-  try {
-    const [group] = await admin.describeGroups([groupId]);
-    if (group === undefined || group.state === "Empty") return;
-    throw new OttlaError(
-      "NON_EMPTY_GROUP",
-      `group ${shownGroup(groupId)} is ${group.state} and has members (${group.members.length}); its offsets can be reset only while it has none`,
-      { field: "group" },
-    );
-  } catch (thrown) {
-    if (toOttlaError(thrown).code !== "GROUP_ID_NOT_FOUND") throw thrown;
-  }
-}
-
-function allOf(groupId: string, committed: readonly GroupOffset[]): readonly TopicPartition[] {
-  if (committed.length > 0) return committed;
-  throw new UsageError(
-    `--all-topics: group ${shownGroup(groupId)} has no committed offsets; specify --topic`,
-  );
-}
-
-function inScope(
-  scopes: readonly TopicScope[],
-  topics: ReadonlyMap<string, TopicDescription>,
-): readonly TopicPartition[] {
-  const wanted = new Map<string, TopicPartition>();
-  for (const { partitions, topic } of scopes) {
-    const all = topics.get(topic)?.partitions.map(({ partition }) => partition) ?? [];
-    for (const partition of partitions ?? (all.length > 0 ? all : [0])) {
-      wanted.set(keyOf({ topic, partition }), { topic, partition });
-    }
-  }
-  return [...wanted.values()];
-}
-
-interface Planning {
-  readonly wanted: readonly (TopicPartition & Partial<Pick<FileOffset, "offset" | "place">>)[];
-  readonly committed: readonly GroupOffset[];
-  readonly topics: ReadonlyMap<string, TopicDescription>;
-  readonly target: ResetTarget | undefined;
-}
-
-async function planOf(admin: Admin, planning: Planning): Promise<readonly PlannedOffset[]> {
-  const { committed, target, topics, wanted } = planning;
-  const metadataOf = metadataIn(topics);
-  for (const one of wanted) {
-    const count = topics.get(one.topic)?.partitions.length;
-    if (metadataOf(one) !== undefined) continue;
-    const where = one.place === undefined ? "" : `${one.place}: `;
-    const message =
-      count === undefined
-        ? `topic ${one.topic} does not exist`
-        : `topic ${one.topic} has no partition ${one.partition}; its partitions are 0 to ${count - 1}`;
-    throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", where + message, { field: "topic" });
-  }
-  const logs = await logOffsets(admin, wanted, metadataOf);
-  const times = await atTimestamp(admin, wanted, target);
-  const currents = new Map(committed.map((each) => [keyOf(each), each.offset]));
-  return wanted.map((one) => {
-    const log = logs.get(keyOf(one));
-    if (log === undefined) {
-      const message = `the leader of ${one.topic}-${one.partition} is not responding`;
-      throw new OttlaError("LEADER_NOT_AVAILABLE", message);
-    }
-    const current = currents.get(keyOf(one)) ?? -1;
-    const partition: ResetPartition = {
-      topic: one.topic,
-      partition: one.partition,
-      committed: current < 0 ? null : current,
-      logStart: log.start,
-      logEnd: log.end,
-      atTimestamp: times.get(keyOf(one)) ?? null,
-    };
-    return planOffset(partition, target ?? { type: "offset", offset: one.offset ?? 0 });
-  });
-}
-
-async function atTimestamp(
-  admin: Admin,
-  partitions: readonly TopicPartition[],
-  target: ResetTarget | undefined,
-): Promise<ReadonlyMap<string, number>> {
-  if (target?.type !== "timestamp") return new Map();
-  const { timestampMs } = target;
-  const found = await admin.listOffsets(
-    partitions.map(({ partition, topic }) => ({ topic, partition, offset: { timestampMs } })),
-  );
-  return new Map(found.flatMap((each) => (each.offset < 0 ? [] : [[keyOf(each), each.offset]])));
 }
 
 async function print(plan: readonly MovedOffset[], options: ResetOptions): Promise<void> {

@@ -1,6 +1,8 @@
 /** `ottla group ...`: consumer groups, with the options and columns of Kafka's tools. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Admin, GroupState, MissingGroups, TopicPartition } from "../../client/index.ts";
+import { explainGroup } from "../../inspect/group-explain.ts";
+import { groupFacts, keyOf, shownGroup } from "../../inspect/group-facts.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
 import { collect } from "../arguments.ts";
 import {
@@ -22,8 +24,6 @@ import {
 } from "../output.ts";
 import { watch } from "../watch.ts";
 import { type DescribeView, printGroups } from "./group-describe.ts";
-import { explainGroup } from "./group-explain.ts";
-import { groupFacts, keyOf, shownGroup } from "./group-facts.ts";
 import { type GroupOption, namedGroups, withGroups } from "./group-option.ts";
 import { registerReset } from "./group-reset.ts";
 import { topicScope } from "./reset-plan.ts";

@@ -1,6 +1,6 @@
 /** Decides where each partition ends for `--until` and `--exit-at-end`. */
 import type { PartitionOffset, TopicPartition } from "../../client/index.ts";
-import { keyOf } from "../group/group-facts.ts";
+import { keyOf } from "../../inspect/group-facts.ts";
 import type { UntilPosition } from "./positions.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;

@@ -1,6 +1,7 @@
 /** `ottla topic ...` */
 import type { Command } from "commander";
 import type { ConfigEntry, ResourceConfig, TopicDescription } from "../../client/index.ts";
+import { fetchUsage, totalUsage, type UsageOf } from "../../inspect/topic-usage.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import { collect, configs, integer, recordsBefore, replicaAssignment } from "../arguments.ts";
 import {
@@ -19,7 +20,7 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
-import { fetchUsage, formatSize, totalUsage, type UsageOf } from "./topic-usage.ts";
+import { formatSize } from "./topic-usage.ts";
 
 type Options = ClusterOptions & OutputOptions;
 

@@ -1,13 +1,11 @@
 import { describe, expect, it, test } from "vitest";
 import { parseOffsetsFile } from "../../../src/cli/group/offsets-file.ts";
+import { datetime, duration, topicScope } from "../../../src/cli/group/reset-plan.ts";
 import {
-  datetime,
-  duration,
   planOffset,
   type ResetPartition,
   type ResetTarget,
-  topicScope,
-} from "../../../src/cli/group/reset-plan.ts";
+} from "../../../src/inspect/reset-plan.ts";
 
 function plan(target: ResetTarget, change: Partial<ResetPartition> = {}) {
   const partition = {

@@ -1,7 +1,7 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
-import type { GroupDescription, GroupMemberDescription } from "../../client/index.ts";
-import { count, printable } from "../output.ts";
+import type { GroupDescription, GroupMemberDescription } from "../client/index.ts";
 import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
+import { count, printable } from "./wording.ts";
 
 export type FindingKind =
   | "no-members"

@@ -1,6 +1,6 @@
 /** What transactions change about a group's lag: markers do not count, and open transactions block. */
-import type { Admin, OffsetQuery, TopicPartition } from "../../client/index.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import type { Admin, OffsetQuery, TopicPartition } from "../client/index.ts";
+import { toOttlaError } from "../model/errors.ts";
 
 /** The oldest open transaction of a partition. Consumers that read committed wait at its start. */
 export interface BlockingTransaction {

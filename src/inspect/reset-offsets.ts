@@ -1,0 +1,141 @@
+/** Plans an offset reset for a group, and commits it on request. */
+import type { Admin, GroupOffset, TopicDescription, TopicPartition } from "../client/index.ts";
+import { OttlaError, toOttlaError } from "../model/errors.ts";
+import { keyOf, logOffsets, metadataIn, shownGroup } from "./group-facts.ts";
+import {
+  type PlannedOffset,
+  planOffset,
+  type ResetPartition,
+  type ResetTarget,
+  type TopicScope,
+} from "./reset-plan.ts";
+
+export interface WantedOffset extends TopicPartition {
+  readonly offset?: number;
+  /** Where the user named the partition, for errors. */
+  readonly place?: string;
+}
+
+export interface Reset {
+  readonly groupId: string;
+  /** All topics of the cluster. */
+  readonly topics: ReadonlyMap<string, TopicDescription>;
+  /** Default: every partition with a committed offset. */
+  readonly scopes?: readonly TopicScope[] | undefined;
+  /** Replaces `scopes` and `target`. */
+  readonly offsets?: readonly WantedOffset[] | undefined;
+  readonly target: ResetTarget | undefined;
+  readonly execute: boolean;
+}
+
+export interface ResetOffset extends PlannedOffset {
+  readonly newLag: number;
+}
+
+/** Rejects with NON_EMPTY_GROUP, or with INVALID_REQUEST whose field is `to` or `topics`. */
+export async function resetOffsets(admin: Admin, reset: Reset): Promise<readonly ResetOffset[]> {
+  const { groupId, offsets, scopes, target, topics } = reset;
+  await checkEmpty(admin, groupId);
+  const committed = await admin.listGroupOffsets(groupId);
+  const wanted =
+    offsets ?? (scopes === undefined ? allOf(groupId, committed) : inScope(scopes, topics));
+  const plan = await planOf(admin, { wanted, committed, topics, target });
+  if (reset.execute) {
+    await admin.alterGroupOffsets(
+      groupId,
+      plan.map(({ newOffset: offset, partition, topic }) => ({ topic, partition, offset })),
+    );
+  }
+  return plan;
+}
+
+/** Fails before planning, although the broker checks this too. A missing group counts as empty. */
+async function checkEmpty(admin: Admin, groupId: string): Promise<void> {
+  try {
+    const [group] = await admin.describeGroups([groupId]);
+    if (group === undefined || group.state === "Empty") return;
+    throw new OttlaError(
+      "NON_EMPTY_GROUP",
+      `group ${shownGroup(groupId)} is ${group.state} and has members (${group.members.length}); its offsets can be reset only while it has none`,
+      { field: "group" },
+    );
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "GROUP_ID_NOT_FOUND") throw thrown;
+  }
+}
+
+function allOf(groupId: string, committed: readonly GroupOffset[]): readonly TopicPartition[] {
+  if (committed.length > 0) return committed;
+  const message = `group ${shownGroup(groupId)} has no committed offsets`;
+  throw new OttlaError("INVALID_REQUEST", message, { field: "topics" });
+}
+
+function inScope(
+  scopes: readonly TopicScope[],
+  topics: ReadonlyMap<string, TopicDescription>,
+): readonly TopicPartition[] {
+  const wanted = new Map<string, TopicPartition>();
+  for (const { partitions, topic } of scopes) {
+    const all = topics.get(topic)?.partitions.map(({ partition }) => partition) ?? [];
+    for (const partition of partitions ?? (all.length > 0 ? all : [0])) {
+      wanted.set(keyOf({ topic, partition }), { topic, partition });
+    }
+  }
+  return [...wanted.values()];
+}
+
+interface Planning {
+  readonly wanted: readonly WantedOffset[];
+  readonly committed: readonly GroupOffset[];
+  readonly topics: ReadonlyMap<string, TopicDescription>;
+  readonly target: ResetTarget | undefined;
+}
+
+async function planOf(admin: Admin, planning: Planning): Promise<readonly ResetOffset[]> {
+  const { committed, target, topics, wanted } = planning;
+  const metadataOf = metadataIn(topics);
+  for (const one of wanted) {
+    const count = topics.get(one.topic)?.partitions.length;
+    if (metadataOf(one) !== undefined) continue;
+    const where = one.place === undefined ? "" : `${one.place}: `;
+    const message =
+      count === undefined
+        ? `topic ${one.topic} does not exist`
+        : `topic ${one.topic} has no partition ${one.partition}; its partitions are 0 to ${count - 1}`;
+    throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", where + message, { field: "topic" });
+  }
+  const logs = await logOffsets(admin, wanted, metadataOf);
+  const times = await atTimestamp(admin, wanted, target);
+  const currents = new Map(committed.map((each) => [keyOf(each), each.offset]));
+  return wanted.map((one) => {
+    const log = logs.get(keyOf(one));
+    if (log === undefined) {
+      const message = `the leader of ${one.topic}-${one.partition} is not responding`;
+      throw new OttlaError("LEADER_NOT_AVAILABLE", message);
+    }
+    const current = currents.get(keyOf(one)) ?? -1;
+    const partition: ResetPartition = {
+      topic: one.topic,
+      partition: one.partition,
+      committed: current < 0 ? null : current,
+      logStart: log.start,
+      logEnd: log.end,
+      atTimestamp: times.get(keyOf(one)) ?? null,
+    };
+    const planned = planOffset(partition, target ?? { type: "offset", offset: one.offset ?? 0 });
+    return { ...planned, newLag: Math.max(0, log.end - planned.newOffset) };
+  });
+}
+
+async function atTimestamp(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+  target: ResetTarget | undefined,
+): Promise<ReadonlyMap<string, number>> {
+  if (target?.type !== "timestamp") return new Map();
+  const { timestampMs } = target;
+  const found = await admin.listOffsets(
+    partitions.map(({ partition, topic }) => ({ topic, partition, offset: { timestampMs } })),
+  );
+  return new Map(found.flatMap((each) => (each.offset < 0 ? [] : [[keyOf(each), each.offset]])));
+}

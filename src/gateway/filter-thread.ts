@@ -1,0 +1,21 @@
+/** The entry point of the filter thread. It answers each job in turn. */
+import { parentPort } from "node:worker_threads";
+import { compileFilter, type FilterInput } from "./filter-expression.ts";
+
+export interface FilterJob {
+  readonly expression: string;
+  readonly records: readonly FilterInput[];
+}
+
+export type FilterAnswer = { readonly matches: readonly boolean[] } | { readonly invalid: string };
+
+function answer({ expression, records }: FilterJob): FilterAnswer {
+  try {
+    return { matches: records.map(compileFilter(expression)) };
+  } catch (thrown) {
+    return { invalid: (thrown as Error).message };
+  }
+}
+
+parentPort?.on("message", (job: FilterJob) => parentPort?.postMessage(answer(job)));
+parentPort?.postMessage("ready");

@@ -1,0 +1,27 @@
+/** The limits of one broker's gateway. docs/http-api.md states them. */
+const MIB = 1024 * 1024;
+
+export const GATEWAY_LIMITS = {
+  /** Pooled producers and admin clients. */
+  clientsCount: 256,
+  clientIdleMs: 60_000,
+  /** How long a record may take to be acknowledged, including retries. */
+  deliveryMs: 25_000,
+  /** Paged reads in progress. */
+  readsCount: 32,
+  /** Partitions in one read, so that its cursor fits into a header. */
+  partitionsCount: 1_000,
+  /** A page ends with the record that takes it to this size. */
+  pageBytes: 4 * MIB,
+  /** Records that one read holds while it merges partitions. */
+  readMemoryBytes: 32 * MIB,
+  /** How long a read waits for a leader that delivers nothing. */
+  leaderWaitMs: 10_000,
+  /** The scan budget of one page. */
+  scanCount: 100_000,
+  scanBytes: 64 * MIB,
+  scanMs: 3_000,
+  /** How long a filter may take for one chunk of records. */
+  filterMs: 2_000,
+  filterHeapMb: 256,
+} as const;

@@ -1,0 +1,54 @@
+/** Writes plain records through the gateway, independent of the client's protocol. */
+import type { Caller } from "../broker/caller.ts";
+import type { Bytes, RecordMetadata } from "../client/index.ts";
+import { partitionOfKey } from "../client/producer/core/murmur2.ts";
+import { OttlaError, toOttlaError } from "../model/errors.ts";
+import type { Acks, Gateway } from "./gateway.ts";
+
+export interface PlainRecord {
+  readonly key: Bytes;
+  readonly value: Bytes;
+  readonly headers?: readonly { readonly key: string; readonly value: Bytes }[] | undefined;
+  readonly partition?: number | undefined;
+  readonly timestamp?: number | undefined;
+}
+
+export interface ProduceRequest {
+  readonly caller: Caller;
+  readonly topic: string;
+  readonly records: readonly PlainRecord[];
+  readonly acks: Acks;
+}
+
+/** The event loop also sends heartbeats, so it is released after this many records. */
+const SLICE_COUNT = 2_000;
+
+/**
+ * Returns each record's place or error, in the order of the request. Records of one partition are
+ * written in that order. If it rejects, as for an unknown topic or partition, nothing was written.
+ */
+export async function produceRecords(
+  gateway: Gateway,
+  { acks, caller, records, topic }: ProduceRequest,
+): Promise<readonly (RecordMetadata | OttlaError)[]> {
+  const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
+  const stray = records.find(({ partition = 0 }) => partition >= count);
+  if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
+  return await gateway.withProducer(caller, acks, async (producer) => {
+    const sends: Promise<RecordMetadata | OttlaError>[] = [];
+    for (const { headers, key, partition: given, timestamp, value } of records) {
+      // The shared producer may not know yet of partitions that were just added.
+      const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
+      const sent = producer.send({ topic, key, value, headers, timestamp, partition });
+      if (sends.push(sent.catch(toOttlaError)) % SLICE_COUNT === 0) {
+        await gateway.ports.timers.yield();
+      }
+    }
+    return await Promise.all(sends);
+  });
+}
+
+export function noSuchPartition(topic: string, partition: number, count: number): OttlaError {
+  const message = `topic ${topic} has no partition ${partition}; its partitions are 0 to ${count - 1}`;
+  return new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message, { field: "partition" });
+}

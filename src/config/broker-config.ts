@@ -29,7 +29,7 @@ export interface BrokerConfig {
   readonly rack: string | null;
   /** `log.dirs`; one of them also holds the metadata log. */
   readonly logDirs: readonly string[];
-  /** `listeners`: PLAINTEXT (Kafka clients), GRPC (clients), INTERNAL (brokers), HTTP (metrics, health); names are free. */
+  /** `listeners`: PLAINTEXT (Kafka clients), GRPC (clients), INTERNAL (brokers), HTTP (metrics, health, `http.apis`); names are free. */
   readonly listeners: readonly Listener[];
   /** `advertised.listeners`; defaults to `listeners`. */
   readonly advertisedListeners: readonly Listener[];

@@ -13,6 +13,7 @@ import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
 import { DEFAULT_DIFFERENCES } from "./keys/default-differences.ts";
 import { BROKER_CONFIGS_GROUPS } from "./keys/groups.ts";
+import { BROKER_CONFIGS_HTTP } from "./keys/http.ts";
 import { BROKER_CONFIGS_LOG } from "./keys/log.ts";
 import { BROKER_CONFIGS_OTTLA } from "./keys/ottla.ts";
 import { BROKER_CONFIGS_SECURITY } from "./keys/security.ts";
@@ -79,6 +80,7 @@ const INTEGER_BOUNDS: Readonly<Record<"short" | "int" | "long", bigint>> = {
 
 export const BROKER_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTables("broker", [
   BROKER_CONFIGS_OTTLA,
+  BROKER_CONFIGS_HTTP,
   BROKER_CONFIGS_SERVER,
   BROKER_CONFIGS_LOG,
   BROKER_CONFIGS_GROUPS,

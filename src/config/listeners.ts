@@ -199,14 +199,12 @@ export function brokerListeners(
   if (!listeners.some(({ name }) => controllerNames.includes(name))) {
     checkInterBrokerName(listeners, given.interBrokerName);
   }
-  for (const protocol of ["INTERNAL", "HTTP"] as const) {
-    const names = listeners.filter((listener) => listener.protocol === protocol);
-    if (names.length > 1) {
-      const given = names.map((listener) => listener.name).join(", ");
-      refuse("listeners", given, `one listener of protocol ${protocol}`);
-    }
+  const internal = listeners.filter(({ protocol }) => protocol === "INTERNAL");
+  if (internal.length > 1) {
+    const names = internal.map(({ name }) => name).join(", ");
+    refuse("listeners", names, "one listener of protocol INTERNAL");
   }
-  const found = listeners.find(({ protocol }) => protocol === "INTERNAL");
+  const [found] = internal;
   if (found !== undefined) return { listeners, interBroker: found };
   if (!given.standalone) {
     const [name] = controllerNames;

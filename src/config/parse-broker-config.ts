@@ -7,6 +7,7 @@ import type { BrokerId, ClusterId } from "../model/ids.ts";
 import type { BrokerConfig, Listener, VoterAddress } from "./broker-config.ts";
 import { BROKER_CONFIG_KEYS, knownConfig, splitList, validateConfigValue } from "./definitions.ts";
 import { groupsConfig } from "./groups-config.ts";
+import { checkHttpApis, isListenerApisKey } from "./http-config.ts";
 import { isForeignKey, refuseZooKeeper } from "./keys/foreign.ts";
 import {
   advertisedListeners,
@@ -59,6 +60,7 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
       !properties.has("controller.quorum.voters") &&
       !properties.has("controller.quorum.bootstrap.servers"),
   });
+  checkHttpApis({ listeners, properties });
   const bootstrapServers = parseBootstrapServers(properties);
   const votersText =
     bootstrapServers.length > 0 ? undefined : properties.get("controller.quorum.voters");
@@ -247,5 +249,7 @@ function atLeast(key: string, number: (key: string) => number, least: number): n
 
 /** Keys that are set but have no effect. The broker logs them at startup. */
 export function keysWithoutEffect(properties: ReadonlyMap<string, string>): readonly string[] {
-  return [...properties.keys()].filter((key) => BROKER_CONFIG_KEYS.get(key)?.effect !== true);
+  return [...properties.keys()].filter(
+    (key) => BROKER_CONFIG_KEYS.get(key)?.effect !== true && !isListenerApisKey(key),
+  );
 }

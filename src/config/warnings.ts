@@ -1,7 +1,10 @@
 /** What a broker logs about a configuration that it accepts. No warning contains a secret. */
+
 import type { BrokerConfig } from "./broker-config.ts";
 import { type ConfigScope, configKeys } from "./definitions.ts";
+import { httpApisOf, isListenerApisKey } from "./http-config.ts";
 import { consequenceOf } from "./keys/consequences.ts";
+import { isLoopback } from "./quorum-bootstrap.ts";
 
 export interface ConfigWarning {
   readonly message: string;
@@ -33,6 +36,15 @@ export function configWarnings({
       fields: { listeners: listeners.map(({ name }) => name) },
     });
   }
+  for (const listener of listeners) {
+    if (listener.protocol !== "HTTP" || isLoopback(listener.host)) continue;
+    const apis = httpApisOf({ properties }, listener);
+    if (apis.length === 0) continue;
+    warnings.push({
+      message: "every client that reaches this listener may use its HTTP APIs without a login",
+      fields: { listener: listener.name, apis },
+    });
+  }
   return warnings;
 }
 
@@ -44,7 +56,7 @@ export function unsupportedSettings(
   const keysByConsequence = new Map<string, string[]>();
   for (const [key, value] of settings) {
     const definition = configKeys(scope).get(key);
-    if (definition?.effect === true) continue;
+    if (definition?.effect === true || isListenerApisKey(key)) continue;
     if (value.trim().toLowerCase() === (definition?.kafkaDefault ?? "").toLowerCase()) continue;
     const consequence = consequenceOf(key);
     if (consequence === undefined) continue;

@@ -3,14 +3,19 @@
  * This is the only file that knows all the parts.
  */
 
+import { join } from "node:path";
 import { NodeByteStreams } from "../adapters/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
+import { PACKAGE_ROOT } from "../adapters/package-root.ts";
 import { registerProcessMetrics } from "../adapters/process-metrics.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
+import type { ApiContext } from "../api/http/exchange.ts";
+import { HTTP_LIMITS } from "../api/http/limits.ts";
 import { startHttpServer } from "../api/http/server.ts";
 import { KafkaServer } from "../api/kafka/server.ts";
 import { Broker } from "../broker/broker.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
+import { httpApisOf } from "../config/http-config.ts";
 import { configNumber } from "../config/values.ts";
 import { toOttlaError } from "../model/errors.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
@@ -18,6 +23,7 @@ import { refuseNewerDirectory } from "../storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
+import { GatewayHost } from "./gateway-host.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
 import { checkMachine } from "./preflight.ts";
 import { onStopSignals } from "./stop-signals.ts";
@@ -95,7 +101,9 @@ class RunningBroker {
 
   static async start(ports: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
-    const broker = await Broker.start(ports, config);
+    const gateway = new GatewayHost(ports, config);
+    const broker = await Broker.start({ ...ports, network: gateway.network }, config);
+    gateway.attach(broker);
     const opened: OpenListener[] = [];
     try {
       const sources = { properties: config.properties };
@@ -104,10 +112,10 @@ class RunningBroker {
       leaveFilesToLogs(ports, config);
       const kafka = new KafkaServer({ broker, ports, streams, config });
       for (const listener of config.listeners) {
-        const server = await openListener({ broker, ports, config, listener, kafka });
+        const server = await openListener({ broker, ports, config, listener, kafka, gateway });
         if (server !== undefined) opened.push(server);
       }
-      return new RunningBroker(broker, opened);
+      return new RunningBroker(broker, [...opened, gateway]);
     } catch (thrown) {
       await Promise.all(opened.map((server) => server.close()));
       await broker.shutdown({ controlled: false });
@@ -154,7 +162,7 @@ function leaveFilesToLogs({ logger, meter }: NodePorts, { listeners }: BrokerCon
       "the open files limit restricts the number of client connections: raise ulimit -n";
     logger.warn(message, { connectionsCount: most });
   }
-  // The HTTP listener is exempt: it has few connections and serves the health checks.
+  // HTTP listeners are exempt: they have their own limit and serve the health checks.
   const bounded = listeners.filter(
     ({ protocol }) => protocol === "PLAINTEXT" || protocol === "GRPC",
   );
@@ -177,24 +185,46 @@ interface OpenListener {
   close(): Promise<void>;
 }
 
-/** Returns undefined for the inter-broker listener, which the broker opens itself. */
-async function openListener(options: {
+interface ListenerParts {
   readonly broker: Broker;
   readonly ports: NodePorts;
   readonly config: BrokerConfig;
   readonly listener: Listener;
   readonly kafka: KafkaServer;
-}): Promise<OpenListener | undefined> {
+  readonly gateway: GatewayHost;
+}
+
+/** Returns undefined for the inter-broker listener, which the broker opens itself. */
+async function openListener(options: ListenerParts): Promise<OpenListener | undefined> {
   switch (options.listener.protocol) {
     case "PLAINTEXT":
       return options.kafka.listen(options.listener);
     case "GRPC":
       return startGrpcServer(options);
     case "HTTP":
-      return startHttpServer(options);
+      return startHttpServer({ ...options, apis: apiContextOf(options) });
     case "INTERNAL":
       return undefined;
   }
+}
+
+/** Returns undefined for a listener that serves only metrics and health checks. */
+function apiContextOf(parts: ListenerParts): ApiContext | undefined {
+  const { broker, config, gateway, listener, ports } = parts;
+  const names = httpApisOf(config, listener);
+  if (names.length === 0) return undefined;
+  ports.logger.info("the HTTP APIs are enabled", { listener: listener.name, apis: names });
+  return {
+    names,
+    listenerName: listener.name,
+    broker,
+    ports,
+    config,
+    limits: HTTP_LIMITS,
+    version: version(),
+    consoleDirectory: join(PACKAGE_ROOT, "dist", "console"),
+    gateway: () => gateway.load(),
+  };
 }
 
 type StopReason = NodeJS.Signals | "parent";

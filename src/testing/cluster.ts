@@ -2,6 +2,7 @@ import { rmSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describeValue, invalidArgument } from "../client/arguments.ts";
+import { HTTP_APIS } from "../config/http-config.ts";
 import { BrokerProcess } from "../main/broker-process.ts";
 import {
   freePorts,
@@ -116,6 +117,7 @@ export class Cluster implements AsyncDisposable {
         votersCount,
         logDirs: [join(brokerDirectory, "data")],
       });
+      properties.set("http.apis", HTTP_APIS.join());
       if (options.autoCreateTopics === true) properties.set("auto.create.topics.enable", "true");
       const own = { ...options.properties, ...options.brokerProperties?.[broker.id] };
       for (const [key, value] of Object.entries(own)) properties.set(key, String(value));
@@ -137,6 +139,20 @@ export class Cluster implements AsyncDisposable {
   /** The Kafka protocol `host:port` of every broker, running or not. */
   get kafkaBootstrapServers(): readonly string[] {
     return [...this.#members.values()].map(({ broker }) => `${LOOPBACK}:${broker.kafkaPort}`);
+  }
+
+  /** The origin of the first running broker's HTTP API, such as `http://127.0.0.1:10002`. */
+  get httpUrl(): string {
+    return this.httpUrlOf(this.brokerIds.find((id) => this.isRunning(id)) ?? 1);
+  }
+
+  /** The web console of the first running broker. */
+  get consoleUrl(): string {
+    return `${this.httpUrl}/console/`;
+  }
+
+  httpUrlOf(id: BrokerId): string {
+    return `http://${LOOPBACK}:${this.#member(id).broker.httpPort}`;
   }
 
   get brokerIds(): readonly BrokerId[] {

@@ -1,4 +1,7 @@
-/** The HTTP server: Prometheus metrics, and health probes for supervisors and load balancers. */
+/**
+ * The HTTP server: Prometheus metrics, health probes for supervisors and load balancers, and the
+ * APIs that `http.apis` names. No code of an API is loaded before its first request.
+ */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { BrokerHealth } from "../../broker/broker-api.ts";
@@ -6,12 +9,17 @@ import type { Listener } from "../../config/broker-config.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { Apis } from "./apis.ts";
+import { boundConnections } from "./connections.ts";
+import type { ApiContext } from "./exchange.ts";
+import { HTTP_LIMITS } from "./limits.ts";
 
 const HEADERS_TIMEOUT_MS = 5_000;
-const REQUEST_TIMEOUT_MS = 10_000;
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
-const HEADER_BYTES = 8 * 1024;
-const CONNECTIONS_COUNT = 256;
+const PROBE_REQUESTS = { requestTimeout: 10_000, maxHeaderSize: 8 * 1024 };
+/** An API request may have a large body, and a cursor in both its URL and `Last-Event-ID`. */
+const API_REQUESTS = { requestTimeout: 60_000, maxHeaderSize: 32 * 1024 };
+const PROBE_PATH = /^\/(?:metrics|health\/(?:live|ready|caught-up))(?:\?|$)/;
 /** By default Node checks for timed-out requests only every 30 s. */
 const LATE_CHECK_MS = 5_000;
 /** How long in-flight responses may take once the server closes. */
@@ -30,6 +38,8 @@ export interface HttpServerOptions {
   readonly broker: { health(): BrokerHealth; caughtUp(): BrokerHealth };
   readonly ports: Ports & { readonly meter: MetricsSource };
   readonly listener: Pick<Listener, "host" | "port">;
+  /** Default: none. */
+  readonly apis?: ApiContext | undefined;
 }
 
 export interface HttpServer {
@@ -40,29 +50,44 @@ export interface HttpServer {
 
 /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const { broker, listener, ports } = options;
-
+  const { apis: context, broker, listener, ports } = options;
+  let apis: Promise<Apis> | undefined;
+  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    if (context === undefined || PROBE_PATH.test(request.url ?? "")) {
+      cutOffWhenSlow(response, ports);
+      return await answer(request, response, { broker, ports });
+    }
+    apis ??= import("./apis.ts").then((module) => new module.Apis(context));
+    await (await apis).serve(request, response);
+  };
   const server = createServer(
     {
+      ...(context === undefined ? PROBE_REQUESTS : API_REQUESTS),
       headersTimeout: HEADERS_TIMEOUT_MS,
-      requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
-      maxHeaderSize: HEADER_BYTES,
       connectionsCheckingInterval: LATE_CHECK_MS,
     },
     (request, response) => {
-      cutOffWhenSlow(response, ports);
-      answer(request, response, { broker, ports }).catch((error: unknown) => {
+      serve(request, response).catch((error: unknown) => {
         ports.logger.error("an HTTP request failed", { url: request.url, error });
         if (response.headersSent) response.destroy();
         else send(response, 500, "the broker failed; its log has the cause\n");
       });
     },
   );
-  server.maxConnections = CONNECTIONS_COUNT;
+  // A client that asks before it sends a body is told to continue only once the body is wanted.
+  server.on("checkContinue", (request, response) => server.emit("request", request, response));
+  boundConnections(server, (context?.limits ?? HTTP_LIMITS).connectionsCount);
   await listen(server, listener);
   server.on("error", (error) => ports.logger.warn("the HTTP listener failed", { error }));
-  return { port: (server.address() as AddressInfo).port, close: () => close(server) };
+  return {
+    port: (server.address() as AddressInfo).port,
+    close: async () => {
+      // A failure to load the APIs was logged with the request that needed them.
+      (await apis?.catch(() => undefined))?.endStreams();
+      await close(server);
+    },
+  };
 }
 
 /**
@@ -79,7 +104,7 @@ async function answer(
   response: ServerResponse,
   { broker, ports }: Pick<HttpServerOptions, "broker" | "ports">,
 ): Promise<void> {
-  // No route takes a body, so it is discarded.
+  // No probe takes a body, so it is discarded.
   request.resume();
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.setHeader("allow", "GET, HEAD");

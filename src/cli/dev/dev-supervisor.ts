@@ -4,6 +4,7 @@ import { constants } from "node:fs";
 import { access, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterUpgrade } from "../../client/index.ts";
+import { HTTP_APIS } from "../../config/http-config.ts";
 import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
 import {
   isPortFree,
@@ -193,6 +194,7 @@ export class DevSupervisor {
       logDirs: [join(this.#directoryOf(member.broker.id), "data")],
     });
     properties.set("auto.create.topics.enable", "true");
+    properties.set("http.apis", HTTP_APIS.join());
     return new Map([...properties, ...(this.#options.settings ?? [])]);
   }
 

@@ -163,6 +163,7 @@ function readyText(
     : "";
   const settings = new Map(options.set.map((text) => parseAssignment(text, "--set")));
   const isAutoCreated = settings.get("auto.create.topics.enable")?.toLowerCase() !== "false";
+  const hasConsole = settings.get("http.apis")?.includes("console") ?? true;
   const hints = [
     ...(isAutoCreated ? [] : [`${command} topic create greetings${server}`]),
     `echo 'hello, world' | ${command} produce greetings${server}`,
@@ -173,7 +174,7 @@ function readyText(
 ${paint("good", "Ready")} after ${(tookMs / 1000).toFixed(1)} s: ${servers.length} ${brokers} on ${servers.join(", ")}; data in ${options.data}.
 Kafka clients connect to ${kafka.join(", ")}.
 HTTP (/metrics, /health/ready) is on ${ready.httpAddresses.join(", ")}.
-In another terminal:
+${hasConsole ? `The console is at http://${ready.httpAddresses[0]}/console/\n` : ""}In another terminal:
 
 ${hints.map((hint) => `  ${paint("command", hint)}`).join("\n")}
 

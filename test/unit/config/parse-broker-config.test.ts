@@ -106,10 +106,10 @@ describe("parseBrokerConfig", () => {
     [{ "inter.broker.listener.name": "GRPC" }, "protocol INTERNAL, but GRPC is GRPC"],
     [
       {
-        listeners: "INTERNAL://:9392,HTTP://:9292,METRICS://:9293",
-        "listener.security.protocol.map": "METRICS:HTTP",
+        listeners: "INTERNAL://:9392,HTTP://:9292,PEERS://:9293",
+        "listener.security.protocol.map": "PEERS:INTERNAL",
       },
-      "one listener of protocol HTTP",
+      "one listener of protocol INTERNAL",
     ],
     [{ listeners: "GRPC://:9192,INTERNAL://:9192" }, "each address once"],
     [{ listeners: "GRPC://:9192,GRPC://:9193" }, "GRPC appears twice"],

@@ -8,8 +8,12 @@ const int = z.int();
 const int32 = z.int().min(0).max(2_147_483_647);
 const timeMs = int.describe("Milliseconds since the Unix epoch");
 const brokerIds = z.array(int);
-const flag = z.stringbool();
-const whole = (min: number, max: number) => z.coerce.number().int().min(min).max(max);
+const flag = z.stringbool("expected true or false");
+const whole = (min: number, max: number) => {
+  const expected = `expected an integer of ${min} to ${max}`;
+  const digits = z.string(expected).regex(/^\d{1,16}$/, expected);
+  return digits.transform(Number).pipe(z.int(expected).min(min, expected).max(max, expected));
+};
 
 // ---------------------------------------------------------------- Errors and paging
 
@@ -34,6 +38,13 @@ const search = z.string().max(255).default("").describe("Part of the name, in an
 const page = { total: int.describe("Matching items on all pages"), offset: int, limit: int };
 
 export const PageQuery = z.strictObject(paging);
+
+const id = z
+  .string()
+  .optional()
+  .describe('Replaces the id in the path, which cannot be "", . or ..');
+export const IdQuery = z.strictObject({ id });
+export const IdPageQuery = z.strictObject({ id, ...paging });
 
 // ---------------------------------------------------------------- Cluster
 
@@ -109,6 +120,7 @@ export const Cluster = z.object({
     topics: int.describe("Without internal topics"),
     partitions: int,
     underReplicatedPartitions: int,
+    underMinIsrPartitions: int,
     offlinePartitions: int,
   }),
   problems: z.array(Problem),
@@ -232,34 +244,58 @@ export const NewPartitions = z.strictObject({
 });
 export type NewPartitions = z.infer<typeof NewPartitions>;
 
+/** `DELETE /api/v1/topics/{topic}/records` */
+export const DeleteRecordsQuery = z.strictObject({
+  before: z
+    .union([z.literal("end"), whole(0, Number.MAX_SAFE_INTEGER)], "expected an offset or end")
+    .describe("Records below this offset are deleted; end deletes all"),
+  partition: whole(0, 2_147_483_647).optional().describe("Default: all, which needs before=end"),
+});
+
+export const DeletedRecords = z.object({
+  partitions: z.array(z.object({ partition: int, logStartOffset: int })),
+});
+export type DeletedRecords = z.infer<typeof DeletedRecords>;
+
 // ---------------------------------------------------------------- Records
 
 export const Encoding = z.enum(["text", "json", "base64"]);
 export type Encoding = z.infer<typeof Encoding>;
 
 const headerEncoding = z.enum(["text", "base64"]);
+const headerValue = z.union([z.string(), z.null(), z.strictObject({ base64: z.string() })]);
+const ignored = "Ignored, so that a record that was read can be sent again";
 const payload = z.unknown().describe("A string, any JSON value, or null for none");
 
 /** `POST /api/v1/topics/{topic}/records` takes one of these, a list of them, or NDJSON. */
-export const NewRecord = z.object({
+export const NewRecord = z.strictObject({
   key: payload.optional(),
-  value: payload,
+  value: payload.refine(
+    (value) => value !== undefined,
+    "expected a value, or null for a tombstone",
+  ),
   keyEncoding: Encoding.optional().describe("Default: text for a string, otherwise json"),
   valueEncoding: Encoding.optional().describe("Default: text for a string, otherwise json"),
   headers: z
-    .union([
-      z.record(z.string(), z.string().nullable()),
-      z.array(
-        z.object({
-          key: z.string(),
-          value: z.string().nullable(),
-          encoding: headerEncoding.optional(),
-        }),
-      ),
-    ])
+    .union(
+      [
+        z.record(z.string(), headerValue),
+        z.array(
+          z.strictObject({
+            key: z.string(),
+            value: headerValue,
+            encoding: headerEncoding.optional(),
+          }),
+        ),
+      ],
+      'expected an object of strings, or a list of {"key","value"} with strings',
+    )
     .optional(),
   partition: int32.optional().describe("Default: chosen by the key's murmur2 hash"),
-  timestamp: timeMs.optional(),
+  timestamp: timeMs.min(-1).optional(),
+  topic: z.string().optional().describe(ignored),
+  offset: int.optional().describe(ignored),
+  sizeBytes: int.optional().describe(ignored),
 });
 export type NewRecord = z.infer<typeof NewRecord>;
 
@@ -459,12 +495,23 @@ export type ResetPlan = z.infer<typeof ResetPlan>;
 export const TransactionsQuery = z.strictObject({
   ...paging,
   search,
-  state: z.string().max(64).optional().describe("Ongoing, PrepareCommit, CompleteAbort, ..."),
+  state: z
+    .enum([
+      "Empty",
+      "Ongoing",
+      "PrepareCommit",
+      "PrepareAbort",
+      "CompleteCommit",
+      "CompleteAbort",
+      "PrepareEpochFence",
+      "Dead",
+    ])
+    .optional(),
 });
 
 /**
  * `GET /api/v1/transactions/{id}`. `POST /api/v1/transactions/{id}/abort` aborts the open
- * transaction, fences its producer and answers 204.
+ * transaction, as its timeout would, and answers 204.
  */
 export const Transaction = z.object({
   transactionalId: z.string(),

@@ -1,0 +1,151 @@
+/**
+ * Admits a listener's API requests and hands each to the API that owns its path. Every API is
+ * loaded at its first request, so a broker pays only for those that are used.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { type HttpApi, httpAllowedHosts } from "../../config/http-config.ts";
+import { toOttlaError } from "../../model/errors.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
+import { errorBody, HttpError, shown, statusOf } from "./errors.ts";
+import { type ApiContext, Exchange, type Usage } from "./exchange.ts";
+
+interface Mount {
+  /** It is served if the listener has one of these. */
+  readonly apis: readonly HttpApi[];
+  readonly paths: RegExp;
+  /** Where to begin, for the message of a 404. */
+  readonly entry: string;
+  readonly load: () => Promise<{ serve(exchange: Exchange): Promise<void> }>;
+}
+
+/** The first mount that matches gets the request. */
+const MOUNTS: readonly Mount[] = [
+  {
+    apis: ["records", "admin"],
+    paths: /^\/api\/v1(?:\/|$)/,
+    entry: "/api/v1",
+    load: () => import("./v1/api.ts"),
+  },
+  {
+    apis: ["console"],
+    paths: /^\/(?:$|console(?:\/|$))/,
+    entry: "/console/",
+    load: () => import("./console-files.ts"),
+  },
+];
+
+/** Nginx's status for a client that left before the response. It appears only in the metrics. */
+const CLIENT_CLOSED = 499;
+/** How long a client may go on sending a body that was refused. */
+const DISCARD_MS = 2_000;
+
+/** The listeners of one broker share its memory, so they share the limits on it. */
+const USAGES = new WeakMap<Ports, Usage>();
+
+export class Apis {
+  readonly #context: ApiContext;
+  readonly #mounts: readonly Mount[];
+  readonly #loaded = new Map<Mount, ReturnType<Mount["load"]>>();
+  readonly #hosts: readonly string[];
+  readonly #exchanges = new Set<Exchange>();
+  readonly #usage: Usage;
+
+  constructor(context: ApiContext) {
+    const { config, names } = context;
+    this.#context = context;
+    this.#mounts = MOUNTS.filter(({ apis }) => apis.some((api) => names.includes(api)));
+    const listeners = [...config.listeners, ...config.advertisedListeners];
+    this.#hosts = [...httpAllowedHosts(config), ...listeners.map(({ host }) => host.toLowerCase())];
+    const usage = USAGES.get(context.ports);
+    this.#usage = usage ?? { streamsCount: 0, bodiesBytes: 0 };
+    if (usage !== undefined) return;
+    USAGES.set(context.ports, this.#usage);
+    context.ports.meter.onCollect((set) =>
+      set("ottla_http_event_streams", {}, this.#usage.streamsCount),
+    );
+  }
+
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { clock, meter } = this.#context.ports;
+    const startedMs = clock.monotonicMs();
+    const exchange = new Exchange(request, response, this.#context, this.#usage);
+    // A pipelined response that waits for its turn gets no event when the connection closes.
+    const abort = (): void => exchange.abort();
+    const { socket } = request;
+    socket.setMaxListeners(0).once("close", abort);
+    if (socket.destroyed) abort();
+    for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
+    response.setHeader("cache-control", "no-store");
+    this.#exchanges.add(exchange);
+    try {
+      await this.#dispatch(exchange);
+    } catch (thrown) {
+      await this.#refuse(exchange, thrown);
+    } finally {
+      socket.off("close", abort);
+      this.#exchanges.delete(exchange);
+      exchange.release();
+      const { route } = exchange;
+      const status = response.headersSent ? response.statusCode : CLIENT_CLOSED;
+      meter.count("ottla_http_requests_total", { route, status }, 1);
+      const seconds = (clock.monotonicMs() - startedMs) / 1_000;
+      if (!exchange.isStream)
+        meter.observe("ottla_http_request_duration_seconds", { route }, seconds);
+    }
+  }
+
+  /** Ends the event streams, whose clients then reconnect to another broker. */
+  endStreams(): void {
+    for (const { isStream, response } of this.#exchanges) if (isStream) response.destroy();
+  }
+
+  async #dispatch(exchange: Exchange): Promise<void> {
+    const { broker, method, path, request, response } = exchange;
+    const { requestsCount } = this.#context.limits;
+    if (this.#exchanges.size > requestsCount) {
+      response.setHeader("connection", "close");
+      const message = `the listener is serving ${requestsCount} requests, which is its limit; try again`;
+      throw new HttpError(429, "LIMIT_EXCEEDED", message);
+    }
+    // A listener on every interface is advertised under a host that only the metadata has.
+    const { endpoints = [] } = broker.image().brokers.get(broker.brokerId) ?? {};
+    checkHost(request.headers, [
+      ...this.#hosts,
+      ...endpoints.map(({ host }) => host.toLowerCase()),
+    ]);
+    checkOrigin(method, request.headers);
+    const mount = this.#mounts.find(({ paths }) => paths.test(path));
+    if (mount === undefined) {
+      const entries = this.#mounts.map(({ entry }) => entry).join(", ");
+      const message = `the path ${shown(path)} does not exist; this listener serves ${entries}, /metrics and /health/ready`;
+      throw new HttpError(404, "INVALID_REQUEST", message, "path");
+    }
+    const loaded = this.#loaded.get(mount) ?? mount.load();
+    this.#loaded.set(mount, loaded);
+    await (await loaded).serve(exchange);
+  }
+
+  async #refuse(exchange: Exchange, thrown: unknown): Promise<void> {
+    const { request, response, route, signal } = exchange;
+    const { logger, timers } = this.#context.ports;
+    if (signal.aborted) return;
+    const error = toOttlaError(thrown);
+    if (error.code === "UNKNOWN_SERVER_ERROR") {
+      logger.error("an HTTP request failed", { route, error: thrown });
+    }
+    if (response.headersSent) {
+      if (!response.writableEnded) response.destroy();
+      return;
+    }
+    if (!request.complete) {
+      // Closing at once would reset the connection, and the client could lose the response.
+      const late = timers.after(DISCARD_MS, () => request.complete || request.socket.destroy());
+      request.resume().once("close", () => late.cancel());
+    }
+    const status = statusOf(error);
+    if (status === 429 || status === 503) response.setHeader("retry-after", "1");
+    await exchange.sendJson(status, JSON.stringify(errorBody(error)));
+  }
+}

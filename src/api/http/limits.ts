@@ -1,0 +1,25 @@
+/** The limits of the HTTP listeners. docs/http-api.md states them. */
+const MIB = 1024 * 1024;
+
+export interface HttpLimits {
+  /** Of one listener. At the limit, the connection that has been idle longest is closed. */
+  readonly connectionsCount: number;
+  /** API requests in progress on one listener. The other connections remain for health checks. */
+  readonly requestsCount: number;
+  /** Event streams of the broker. They count as requests too. */
+  readonly streamsCount: number;
+  readonly bodyBytes: number;
+  /** The bodies of the broker's requests in progress. */
+  readonly bodiesBytes: number;
+  /** Records in one produce request. */
+  readonly recordsCount: number;
+}
+
+export const HTTP_LIMITS: HttpLimits = {
+  connectionsCount: 512,
+  requestsCount: 384,
+  streamsCount: 128,
+  bodyBytes: 8 * MIB,
+  bodiesBytes: 64 * MIB,
+  recordsCount: 50_000,
+};

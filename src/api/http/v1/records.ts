@@ -1,0 +1,156 @@
+/** The routes that write, read and follow records. */
+import { z } from "zod";
+import { isoTime } from "../../../base/iso-time.ts";
+import { decodeCursor, encodeCursor } from "../../../gateway/cursor.ts";
+import type { Gateway } from "../../../gateway/gateway.ts";
+import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
+import { readPage } from "../../../gateway/read.ts";
+import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
+import { tailRecords } from "../../../gateway/tail.ts";
+import { OttlaError } from "../../../model/errors.ts";
+import { errorBody, invalid } from "../errors.ts";
+import { type ServerEvent, sendEvents } from "../event-stream.ts";
+import type { Exchange } from "../exchange.ts";
+import { bodyText, JSON_TYPE } from "../json-body.ts";
+import {
+  NewRecord,
+  ProduceQuery,
+  ProduceResponse,
+  RecordPage,
+  RecordsQuery,
+  TailEvent,
+} from "./contract.ts";
+import { recordsOfJson, recordsOfLines } from "./record-input.ts";
+import { type OutputEncoding, recordsJson } from "./record-output.ts";
+import { type Route, route, SENT } from "./route.ts";
+
+type Query = z.output<typeof RecordsQuery>;
+
+const NDJSON_TYPE = "application/x-ndjson";
+const ACKS = { all: "all", 1: 1, 0: 0 } as const;
+const DEFAULT_LIMIT = 100;
+/** The event loop also sends heartbeats, so it is released after this many records. */
+const SLICE_COUNT = 2_000;
+
+export const RECORD_ROUTES: readonly Route[] = [
+  route({
+    method: "POST",
+    path: "/topics/{topic}/records",
+    api: "records",
+    name: "produce",
+    summary: "Write records. The status is 207 if only some were written",
+    query: ProduceQuery,
+    accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
+    response: ProduceResponse,
+    handle: async ({ exchange, gateway, params: { topic }, query }) => {
+      const records = await recordsIn(exchange);
+      const request = { caller: exchange.caller, topic, records, acks: ACKS[query.acks] };
+      const sent = await produceRecords(gateway, request);
+      const errors = sent.filter((each) => each instanceof OttlaError);
+      if (errors.length > 0 && errors.length === sent.length) throw errors[0];
+      const results = sent.map((each) => {
+        if (each instanceof OttlaError) return errorBody(each);
+        return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
+      });
+      const response: ProduceResponse = { topic, failed: errors.length, results };
+      await exchange.sendJson(errors.length === 0 ? 200 : 207, JSON.stringify(response));
+      return SENT;
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/topics/{topic}/records",
+    api: "records",
+    name: "read",
+    summary: "Read a page of records, or follow the topic with Accept: text/event-stream",
+    query: RecordsQuery,
+    response: RecordPage,
+    events: TailEvent,
+    handle: async ({ exchange, gateway, params: { topic }, query }) => {
+      const { caller, signal } = exchange;
+      const { encoding, isolation } = query;
+      const partitions = query.partition?.split(",").map(Number);
+      const filter = query.filter?.trim() || undefined;
+      const request = { caller, signal, topic, partitions, filter, isolation };
+      if (exchange.accepts("text/event-stream")) {
+        const start = tailStart(query, exchange.request.headers["last-event-id"]);
+        await sendEvents(exchange, tailEvents(gateway, { ...request, start }, encoding));
+        return SENT;
+      }
+      const { last, limit = last ?? DEFAULT_LIMIT, order = "oldest" } = query;
+      const start = startOf(query) ?? { type: order === "oldest" ? "beginning" : "end" };
+      const { cursor, records, ...page } = await readPage(gateway, {
+        ...request,
+        start,
+        order,
+        limit,
+      });
+      const rest = JSON.stringify({ cursor: encodeCursor(cursor), ...page }).slice(1);
+      await exchange.sendJson(200, `{"records":${recordsJson(records, encoding)},${rest}`);
+      return SENT;
+    },
+  }),
+];
+
+/** Every record is validated before the first is sent. */
+async function recordsIn(exchange: Exchange): Promise<readonly PlainRecord[]> {
+  const { limits, ports } = exchange.context;
+  const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE]);
+  const parse = exchange.mediaType === JSON_TYPE ? recordsOfJson : recordsOfLines;
+  const records: PlainRecord[] = [];
+  for (const record of parse(text, limits.recordsCount)) {
+    if (records.push(record) % SLICE_COUNT === 0) await ports.timers.yield();
+  }
+  return records;
+}
+
+async function* tailEvents(
+  gateway: Gateway,
+  request: ReadRequest,
+  encoding: OutputEncoding,
+): AsyncGenerator<ServerEvent> {
+  for await (const { cursor, records, scanned } of tailRecords(gateway, request)) {
+    const data = `{"records":${recordsJson(records, encoding)},"scanned":${scanned}}`;
+    yield { event: "records", id: encodeCursor(cursor), data };
+  }
+}
+
+/** A browser reconnects with the same URL, so the id of its last event replaces the URL's start. */
+function tailStart(query: Query, lastEventId: string | string[] | undefined): ReadStart {
+  if (query.order === "newest")
+    throw invalid("order", query.order, "a live tail reads oldest first");
+  if (query.limit !== undefined) throw invalid("limit", query.limit, "a live tail has no limit");
+  if (lastEventId) return { type: "cursor", cursor: decodeCursor(String(lastEventId)) };
+  return startOf(query) ?? { type: "end" };
+}
+
+/** A cursor replaces the other starts, so that a client can append it to its first URL. */
+function startOf(query: Query): ReadStart | undefined {
+  const { cursor, from, last, offset, time } = query;
+  if (cursor !== undefined) return { type: "cursor", cursor: decodeCursor(cursor) };
+  const names = (["from", "last", "offset", "time"] as const).filter(
+    (name) => query[name] !== undefined,
+  );
+  const [, second] = names;
+  if (second !== undefined) {
+    const message = `${names.join(" and ")} each name a start; give only one`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: second });
+  }
+  if (from !== undefined) return { type: from };
+  if (last !== undefined) return { type: "last", count: last };
+  if (offset !== undefined) return { type: "offset", offset };
+  return time === undefined ? undefined : { type: "time", timestampMs: timeOf(time) };
+}
+
+function timeOf(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  // The `+` of a zone arrives as a space unless the client escaped it.
+  const iso = text.replace(/ (?=\d\d:?\d\d$)/, "+");
+  const timestampMs = /^\d{4}-\d\d-\d\d(?:T.+)?$/.test(iso) ? isoTime(iso) : Number.NaN;
+  if (timestampMs >= 0) return timestampMs;
+  throw invalid(
+    "time",
+    text,
+    "expected ISO-8601 such as 2026-01-31T12:00:00Z, or ms since the Unix epoch",
+  );
+}

@@ -1,0 +1,55 @@
+/**
+ * Connects a broker process to the gateway. Every broker answers the calls that other brokers
+ * forward, but it loads a gateway of its own only when one of its APIs needs it.
+ */
+import { ForwardedCalls } from "../api/grpc/forwarded-calls.ts";
+import { assert } from "../base/assert.ts";
+import type { Broker } from "../broker/broker.ts";
+import type { BrokerConfig } from "../config/broker-config.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import type { PeerHandlers, PeerNetwork } from "../ports/peer-network.ts";
+import type { Ports } from "../ports/ports.ts";
+
+export class GatewayHost {
+  /** The network for the broker: its listener also accepts the gateway channel. */
+  readonly network: PeerNetwork;
+  readonly #ports: Ports;
+  readonly #config: BrokerConfig;
+  #attached: { readonly broker: Broker; readonly calls: ForwardedCalls } | undefined;
+  #gateway: Promise<Gateway> | undefined;
+
+  constructor(ports: Ports, config: BrokerConfig) {
+    this.#ports = ports;
+    this.#config = config;
+    const { network } = ports;
+    this.network = {
+      open: (to, channel) => network.open(to, channel),
+      listen: (address, handlers) =>
+        network.listen(address, { ...handlers, gateway: this.#accept }),
+    };
+  }
+
+  attach(broker: Broker): void {
+    const calls = new ForwardedCalls({ broker, ports: this.#ports, config: this.#config });
+    this.#attached = { broker, calls };
+  }
+
+  load(): Promise<Gateway> {
+    assert(this.#attached !== undefined, "listeners open after the broker has started");
+    const { broker } = this.#attached;
+    const { interBrokerListenerName } = this.#config;
+    const options = { broker, ports: this.#ports, interBrokerListenerName, accept: this.#accept };
+    this.#gateway ??= import("../gateway/gateway.ts").then(({ Gateway }) => new Gateway(options));
+    return this.#gateway;
+  }
+
+  async close(): Promise<void> {
+    (await this.#gateway)?.close();
+  }
+
+  /** A broker listens while it still recovers its logs. The caller retries a call from then. */
+  readonly #accept: NonNullable<PeerHandlers["gateway"]> = (stream) => {
+    if (this.#attached === undefined) stream.close();
+    else this.#attached.calls.accept(stream);
+  };
+}

@@ -1,0 +1,263 @@
+/** `/api/v1` against a real cluster. Requests go to one broker, and partitions lie on all three. */
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import * as contract from "../../src/api/http/v1/contract.ts";
+import { Consumer, Producer } from "../../src/client/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { callApi, openTail } from "../support/http-api.ts";
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  const properties = {
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+  };
+  cluster = await startCluster({ properties });
+});
+afterAll(() => cluster.stop());
+
+const api = (request: string, body?: unknown, headers?: Record<string, string>) =>
+  callApi(cluster.httpUrl, request, body, headers);
+const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
+const valuesOf = ({ records }: { records: readonly contract.TopicRecord[] }) =>
+  records.map(({ value }) => value);
+const numbers = (from: number, to: number) =>
+  Array.from({ length: to - from }, (_, at) => from + at);
+/** Record `n` has the timestamp `BASE_MS + n` and lies in partition `n % 3`. */
+const BASE_MS = Date.now() - 60_000;
+const numbered = (from: number, to: number) =>
+  numbers(from, to).map((n) => ({ value: { n }, partition: n % 3, timestamp: BASE_MS + n }));
+const ns = (page: Parameters<typeof valuesOf>[0]) =>
+  valuesOf(page).map((each) => (each as { n: number }).n);
+
+async function newTopic(
+  name: string,
+  partitions = 3,
+  records?: unknown,
+  configs = {},
+): Promise<string> {
+  expect(await api("POST /topics", { name, partitions, configs })).toMatchObject({ status: 201 });
+  const path = `/topics/${name}/records`;
+  if (records !== undefined)
+    expect(await api(`POST ${path}`, records)).toMatchObject({ status: 200 });
+  return path;
+}
+
+async function allPages(path: string): Promise<number[]> {
+  const found: number[] = [];
+  for (let cursor = "", done = false; !done; ) {
+    const page = contract.RecordPage.parse((await api(`GET ${path}${cursor}`)).json);
+    found.push(...ns(page));
+    [cursor, done] = [`&cursor=${page.cursor}`, page.done];
+  }
+  return found;
+}
+
+describe("writing records", () => {
+  test("keeps every digit, null, empty and binary, and accepts what it returns", async () => {
+    const value = '{"id":9007199254740993,"2":1.10,"1":1e400}';
+    const body = `[{"key":"a","value":${value}},{"key":"","value":null,"headers":{"h":"ü","n":null}},
+      {"value":"/wA=","valueEncoding":"base64"},{"value":""},{"value":"null"}]`;
+    const path = await newTopic("exact", 1, body);
+    const read = await api(`GET ${path}`);
+    expect(read.text).toContain(`"value":${value},"valueEncoding":"json"`);
+    expect(read.json.records.slice(1)).toMatchObject([
+      {
+        key: "",
+        value: null,
+        headers: [
+          { key: "h", value: "ü" },
+          { key: "n", value: null },
+        ],
+      },
+      { key: null, value: "/wA=", valueEncoding: "base64" },
+      { value: "", valueEncoding: "text" },
+      { value: "null", valueEncoding: "text" },
+    ]);
+    const { records } = (await api(`GET ${path}?encoding=text`)).json;
+    const copy = await newTopic("exact-copy", 1, records);
+    expect((await api(`GET ${copy}?encoding=text`)).json.records).toEqual(records);
+  });
+
+  test("puts a key into the partition that the SDK chooses, with any acks", async () => {
+    const path = await newTopic("keyed", 6);
+    await using producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
+    const records = numbers(0, 20).map((n) => ({ key: `key-${n}`, value: "v" }));
+    const expected = (await producer.sendBatch("keyed", records)).map(({ partition }) => ({
+      partition,
+    }));
+    for (const acks of ["all", "1", "0"]) {
+      const { json } = await api(`POST ${path}?acks=${acks}`, records);
+      expect(contract.ProduceResponse.parse(json).results).toMatchObject(expected);
+    }
+    await eventually(async () => expect((await api("GET /topics/keyed")).json.records).toBe(80));
+  });
+
+  test("writes nothing if a line is invalid, and reports a refused record by itself", async () => {
+    const path = await newTopic("strict", 2, undefined, { "max.message.bytes": 2_000 });
+    const ndjson = { "content-type": "application/x-ndjson" };
+    const bad = await api(`POST ${path}`, '{"value":1}\n{"key":"a"}\n', ndjson);
+    expect(bad).toMatchObject({ status: 400, json: { error: { field: "line 2.value" } } });
+    expect((await api(`POST ${path}`, [{ value: 1 }, { value: 1, partition: 2 }])).status).toBe(
+      404,
+    );
+    expect((await api(`POST ${path}`, '\ufeff{"value":1}\r\n\r\n{"value":2}', ndjson)).status).toBe(
+      200,
+    );
+    const large = { value: "x".repeat(3_000), partition: 1 };
+    expect((await api(`POST ${path}`, large)).status).toBe(413);
+    expect(await api(`POST ${path}`, [{ value: 3, partition: 0 }, large])).toMatchObject({
+      status: 207,
+      json: { failed: 1, results: [{ partition: 0 }, { error: { code: "MESSAGE_TOO_LARGE" } }] },
+    });
+    expect(valuesOf((await api(`GET ${path}`)).json).toSorted()).toEqual(["1", "2", "3"]);
+  });
+});
+
+describe("reading records", () => {
+  let path: string;
+  beforeAll(async () => {
+    path = await newTopic("numbers", 3, numbered(0, 900));
+  });
+
+  test("pages through all partitions by time, in both orders", async () => {
+    expect(await allPages(`${path}?limit=250`)).toEqual(numbers(0, 900));
+    expect(await allPages(`${path}?limit=400&order=newest`)).toEqual(numbers(0, 900).reverse());
+  });
+
+  test.each([
+    ["last=4", [896, 897, 898, 899]],
+    ["last=2&order=newest", [899, 898]],
+    ["from=end", []],
+    ["partition=1&offset=10&limit=2", [31, 34]],
+    ["partition=1&offset=10&limit=2&order=newest", [31, 28]],
+    [`time=${BASE_MS + 500}&limit=2`, [500, 501]],
+    [`time=${new Date(BASE_MS + 500).toISOString()}&limit=2&order=newest`, [500, 499]],
+    [`filter=${encodeURIComponent("value.n % 400 == 7")}`, [7, 407, 807]],
+    [`last=1&filter=${encodeURIComponent("value.n < 50 && partition == 0")}`, [48]],
+  ])("starts as %s says", async (query, expected) => {
+    expect(ns((await api(`GET ${path}?${query}`)).json)).toEqual(expected);
+  });
+
+  test.each([
+    ["limit=0", 400, "limit"],
+    ["form=beginning", 400, "form"],
+    ["from=end&last=1", 400, "last"],
+    ["time=2026-02-31", 400, "time"],
+    ["cursor=x", 400, "cursor"],
+    ["cursor=1ow.another.0", 404, "cursor"],
+    ["partition=3", 404, "partition"],
+    ["filter=process.exit()", 400, "filter"],
+  ])("refuses %s", async (query, status, field) => {
+    const answer = await api(`GET ${path}?${query}`);
+    expect([answer.status, contract.ErrorResponse.parse(answer.json).error.field]).toEqual([
+      status,
+      field,
+    ]);
+  });
+
+  test("ends a page at its size, and loses nothing", async () => {
+    const records = numbers(0, 12).map((n) => ({ value: { n, pad: "x".repeat(600_000) } }));
+    const large = await newTopic("large", 1, records);
+    expect((await api(`GET ${large}`)).json).toMatchObject({ done: false });
+    expect(await allPages(`${large}?order=newest`)).toEqual(numbers(0, 12).reverse());
+  });
+
+  test("stops a filter that runs away, and then runs the next one", async () => {
+    const trap = await newTopic("trap", 1, { value: `${"a".repeat(60)}!` });
+    const filtered = (filter: string) => api(`GET ${trap}?filter=${encodeURIComponent(filter)}`);
+    const runaway = filtered('text.matches("^(a+)+$")');
+    expect((await fetch(`${cluster.httpUrl}/health/ready`)).status).toBe(200);
+    expect((await runaway).json.error.message).toContain("simplify");
+    expect((await filtered('text.endsWith("!")')).json.records).toHaveLength(1);
+  });
+
+  test("a tail follows new partitions, and fails when its topic is deleted", async () => {
+    const live = await newTopic("live", 3, numbered(0, 5));
+    using tail = await openTail(cluster.httpUrl, `${live}?last=2`);
+    expect((await api("POST /topics/live/partitions", { partitions: 4 })).status).toBe(204);
+    await api(`POST ${live}`, { value: { n: 5 }, partition: 3 });
+    await eventually(() => expect(ns(tail)).toEqual([3, 4, 5]));
+    expect((await api("DELETE /topics/live")).status).toBe(204);
+    await tail.ended;
+    expect(tail.failures).toMatchObject([{ code: "UNKNOWN_TOPIC_OR_PARTITION" }]);
+  });
+});
+
+describe("administration", () => {
+  test("lists, describes and changes topics", async () => {
+    await newTopic("admin-b", 3, numbered(0, 6), { "retention.ms": 86_400_000 });
+    await newTopic("admin-a", 1);
+    expect((await api("POST /topics", { name: "admin-a" })).status).toBe(409);
+    const page = contract.TopicPage.parse((await api("GET /topics?search=ADMIN&offset=1")).json);
+    expect(page).toMatchObject({
+      total: 2,
+      topics: [{ name: "admin-b", partitions: 3, records: 6 }],
+    });
+    const deleted = await api("DELETE /topics/admin-b/records?partition=2&before=1");
+    expect(deleted.json).toEqual({ partitions: [{ partition: 2, logStartOffset: 1 }] });
+    const listed = await api("GET /topics/admin-b/partitions?offset=2");
+    const [partition] = contract.PartitionPage.parse(listed.json).partitions;
+    expect(partition).toMatchObject({ partition: 2, logStartOffset: 1, highWatermark: 2 });
+    expect(partition?.replicaSizes.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3]);
+    const configs = { "retention.ms": null, "cleanup.policy": "compact" };
+    const changed = contract.Settings.parse(
+      (await api("PATCH /topics/admin-b/configs", { configs })).json,
+    );
+    expect(changed.configs.filter(({ overridden }) => overridden)).toMatchObject([
+      { key: "cleanup.policy", value: "compact", defaultValue: "delete" },
+    ]);
+    expect((await api("GET /topics/missing")).status).toBe(404);
+  });
+
+  test("describes the cluster and any of its brokers", async () => {
+    const described = contract.Cluster.parse((await api("GET /cluster")).json);
+    expect(described).toMatchObject({
+      problems: [],
+      bootstrap: { grpc: cluster.bootstrapServers },
+    });
+    for (const { traffic } of described.brokers) expect(traffic?.recordsIn).toBeGreaterThan(0);
+    const { logDirs } = contract.LogDirs.parse((await api("GET /brokers/3/log-dirs")).json);
+    expect(logDirs.map(({ path }) => path)).toEqual(cluster.logDirsOf(3));
+    const { configs } = contract.Settings.parse((await api("GET /brokers/2/configs")).json);
+    expect(configs.find(({ key }) => key === "node.id")?.value).toBe("2");
+  });
+
+  test("shows a group's lag, and resets it only on request and without members", async () => {
+    await newTopic("billed", 3, numbered(0, 9));
+    const reset = (body: object) => api("POST /groups/a%2Fb/reset-offsets", body);
+    const toOne = { to: { type: "offset", offset: 1 }, topics: [{ topic: "billed" }] };
+    const plan = contract.ResetPlan.parse((await reset(toOne)).json);
+    expect(plan.offsets[0]).toMatchObject({ currentOffset: null, newOffset: 1, newLag: 2 });
+    expect((await api("GET /groups/a%2Fb")).status).toBe(404);
+    await reset({ ...toOne, execute: true });
+    const group = contract.Group.parse((await api("GET /groups/-?id=a/b")).json);
+    expect(group).toMatchObject({
+      lag: 6,
+      findings: [{ kind: "no-members" }, { kind: "waiting" }],
+    });
+    expect(group.lagMs).toBeGreaterThan(59_000);
+    const { groups } = contract.GroupPage.parse((await api("GET /groups?state=Empty")).json);
+    expect(groups).toMatchObject([{ groupId: "a/b", lag: 6, topics: ["billed"] }]);
+    const consumer = new Consumer({ bootstrapServers: cluster.bootstrapServers, groupId: "a/b" });
+    await consumer.subscribe({ topics: ["billed"] });
+    expect((await reset({ to: { type: "earliest" } })).json.error.code).toBe("NON_EMPTY_GROUP");
+    await consumer.close();
+    expect((await api("DELETE /groups/a%2Fb")).status).toBe(204);
+  });
+});
+
+test("a tail resumes on another broker when its own dies, and misses nothing", async () => {
+  const path = await newTopic("failover");
+  using before = await openTail(cluster.httpUrlOf(1), path);
+  await api(`POST ${path}`, numbered(0, 30));
+  await eventually(() => expect(before.records).toHaveLength(30));
+  await cluster.killBroker(1);
+  await before.ended;
+  expect((await api(`POST ${path}`, numbered(30, 60))).status).toBe(200);
+  using after = await openTail(cluster.httpUrlOf(3), path, before.lastEventId);
+  await eventually(() => expect(after.records).toHaveLength(30));
+  expect([...ns(before), ...ns(after)].sort((left, right) => left - right)).toEqual(numbers(0, 60));
+  const { problems } = contract.Cluster.parse((await api("GET /cluster")).json);
+  expect(problems.map(({ kind }) => kind)).toEqual(["broker-fenced", "under-replicated"]);
+});

@@ -96,13 +96,15 @@ function generate(name, source) {
   const code = readFileSync(`${draft}.js`, "utf8");
   const read = code
     .replace(/\br\.([us]int64)\(\)/g, "$$$1(r)")
+    .replace(/\br\.([us]int64)s\(/g, "$$packed(r, $$$1, ")
     .replace(/\$util\.Long \? \$util\.Long\.fromBits\(0, ?0, ?(?:true|false)\) : 0/g, "0");
-  if (/\br\.\w*64\(|\$util\.Long/.test(read)) {
+  if (/\br\.\w*64s?\(|\$util\.Long/.test(read)) {
     throw new Error(`${name}: a kind of 64-bit field that would be read as an object`);
   }
   const runtime = 'import $protobuf from "protobufjs/minimal.js";\n';
   if (!read.includes(runtime)) throw new Error(`${name}: the generated import has changed`);
-  const helpers = 'import { sint64 as $sint64, uint64 as $uint64 } from "./int64.js";\n';
+  const helpers =
+    'import { packed as $packed, sint64 as $sint64, uint64 as $uint64 } from "./int64.js";\n';
   writeFileSync(`${draft}.js`, read.replace(runtime, runtime + helpers));
   // The emitted declarations fetch `Long` as CommonJS does; numbers are forced, so nothing uses it.
   const declarations = readFileSync(`${draft}.d.ts`, "utf8");

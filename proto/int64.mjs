@@ -43,3 +43,11 @@ export function sint64(reader) {
   const magnitude = (high >>> 1) * TWO_32 + (((low >>> 1) | ((high & 1) << 31)) >>> 0);
   return negative ? -magnitude - 1 : magnitude;
 }
+
+/** Appends the items of a packed repeated field to `list`. */
+export function packed(reader, read, list) {
+  const end = reader.uint32() + reader.pos;
+  if (end > reader.len) throw new RangeError("a list runs over the end of its message");
+  while (reader.pos < end) list.push(read(reader));
+  if (reader.pos > end) throw new RangeError("a 64-bit integer runs over the end of its list");
+}

@@ -206,14 +206,9 @@ function decodeOffsetsQuestion(bytes: Buffer): OffsetsQuestion {
     partitions: (partitions ?? []).map((each) => ({
       topicId: each.topicId ?? "",
       partition: each.partition ?? 0,
-      offsets: numbersOf(each.offsets),
+      offsets: each.offsets ?? [],
     })),
   };
-}
-
-/** protobufjs decodes a packed list of 64-bit integers to `Long` objects, whatever its type says. */
-function numbersOf(list: readonly number[] | null | undefined): number[] {
-  return (list ?? []).map(Number);
 }
 
 function encodeOffsetsAnswer({ id, partitions }: OffsetsAnswer): Buffer {
@@ -234,8 +229,8 @@ function decodeOffsetsAnswer(bytes: Buffer): OffsetsAnswer {
       partition: each.partition ?? 0,
       logStartOffset: each.logStartOffset ?? 0,
       highWatermark: each.highWatermark ?? 0,
-      timestamps: numbersOf(each.timestamps),
-      ...(each.skippedCounts?.length ? { skippedCounts: numbersOf(each.skippedCounts) } : {}),
+      timestamps: each.timestamps ?? [],
+      ...(each.skippedCounts?.length ? { skippedCounts: each.skippedCounts } : {}),
       ...(each.unstableCount ? { unstableCount: each.unstableCount } : {}),
     })),
   };

@@ -492,7 +492,7 @@ export const ERRORS = {
     53,
     false,
     "FAILED_PRECONDITION",
-    "Transactions need metadata.version 2. Run `ottla cluster upgrade`.",
+    "Send the transactional id with a transactional batch.",
   ),
   THROTTLING_QUOTA_EXCEEDED: row(
     89,

@@ -62,8 +62,9 @@ export function producerState(context: RunContext): Invariant {
         if (batch.producerId < 0) continue;
         if (batch.baseSequence < 0) {
           // A marker that raises the epoch leaves a state without batches.
-          if (batch.producerEpoch !== last.get(batch.producerId)?.producerEpoch) {
-            last.delete(batch.producerId);
+          for (const batches of [last, left]) {
+            const isRaised = batch.producerEpoch !== batches.get(batch.producerId)?.producerEpoch;
+            if (isRaised) batches.delete(batch.producerId);
           }
           continue;
         }

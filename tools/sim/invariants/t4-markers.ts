@@ -77,6 +77,9 @@ export function markers(context: RunContext): Invariant {
     onWritten(log, batch, index, restored) {
       if (restored || !isTransactionalBatch(batch)) return;
       checkCoordinatorEpoch(log, batch, index);
+      // A deposed leader lacks its successor's markers, and what it appends is never committed.
+      const newest = partitionByKey(context.newestImage(), log.key);
+      if (batch.leaderEpoch !== newest?.leaderEpoch) return;
       const before = transactions.below(log, batch.baseOffset, batch.leaderEpoch);
       const epoch = before.open.get(batch.producerId)?.producerEpoch ?? batch.producerEpoch;
       const step = batch.producerEpoch - epoch;

@@ -126,7 +126,8 @@ async function listTransactions(
 ): Promise<ottla.v1.ListTransactionsResponse.$Properties> {
   const { error, transactions, unknownStates } = broker.listTransactions({
     states: checkCount("states", request.states),
-    producerIds: checkCount("producer_ids", request.producerIds),
+    // protobufjs decodes a packed list of 64-bit integers as Long objects.
+    producerIds: checkCount("producer_ids", request.producerIds).map(Number),
   });
   throwIf(error);
   if (unknownStates.length > 0) {

@@ -35,7 +35,12 @@ it("the programs in examples/ type-check", () => {
   expectToCompile(join(ROOT, "examples"));
 });
 
-const PAGES = ["docs/sdk.md", "docs/sdk-consumer.md", "docs/sdk-observability.md"];
+const PAGES = [
+  "docs/sdk.md",
+  "docs/sdk-consumer.md",
+  "docs/sdk-observability.md",
+  "docs/transactions.md",
+];
 
 it.each(PAGES)("the snippets in %s type-check", (page) => {
   const examples = [...textOf(page).matchAll(/^```ts\n(.*?)^```$/gms)].map(

@@ -24,7 +24,7 @@ describe("an option that is unsafe to ignore", () => {
     { "security.protocol": "sasl_ssl" },
     { "ssl.ca.location": "ca.pem" },
     { "sasl.username": "alice" },
-    { transactionalId: "tx" },
+    { "transactional.id": "tx" },
     { "transactional.id": "tx" },
     { idempotent: true, acks: 1 },
     { createPartitioner: () => 0 },

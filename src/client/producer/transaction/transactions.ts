@@ -218,13 +218,10 @@ export class Transactions<Key, Value> {
   }
 
   #aborted(cause: OttlaError | undefined): OttlaError {
-    const { transactionalId, transactionTimeoutMs } = this.#parts.options;
-    const isRefused =
-      cause?.code === "INVALID_TXN_STATE" || cause?.code === "INVALID_PRODUCER_EPOCH";
-    const hint = isRefused
-      ? `; it may have been open for longer than transactionTimeoutMs (${transactionTimeoutMs})`
-      : "";
-    const message = `the transaction of ${transactionalId} was aborted: ${cause?.message}${hint}`;
+    const { transactionTimeoutMs } = this.#parts.options;
+    const isLate = cause?.code === "INVALID_TXN_STATE" || cause?.code === "INVALID_PRODUCER_EPOCH";
+    const hint = isLate ? ` (transactionTimeoutMs is ${transactionTimeoutMs})` : "";
+    const message = `the transaction was aborted: ${cause?.message}${hint}`;
     return new OttlaError("TRANSACTION_ABORTED", message, { cause });
   }
 }

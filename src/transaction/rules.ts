@@ -34,11 +34,15 @@ export function initStep(
  *   Empty            fenced           decide          fenced            invalid
  *   CompleteAbort    repeat           decide          invalid           invalid
  *   CompleteCommit   invalid          decide          repeat            invalid
+ *
+ * Kafka's Java producer can send a commit ahead of the transaction's batches, and sends them before it
+ * retries. So a commit of nothing is invalid only the second time, and the first gets `retry`.
  */
 export function endStep(
   transaction: Transaction,
   request: EndTransaction,
-): "wait" | "decide" | "repeat" | TransactionError {
+  wasAskedToRetry: boolean,
+): "retry" | "wait" | "decide" | "repeat" | TransactionError {
   const { previous, state } = transaction;
   const raisesEpoch = request.transactionVersion === 2;
   if (raisesEpoch && state !== "Empty" && isSameProducer(request, previous)) {
@@ -50,6 +54,7 @@ export function endStep(
   if (!raisesEpoch) {
     return state === "Empty" ? nothingOpen(request) : repeatStep(transaction, request);
   }
+  if (request.commit && !wasAskedToRetry) return "retry";
   if (isCompleting(transaction)) return "wait";
   // A write of the producer may still be in flight, and the new epoch fences it.
   return request.commit ? nothingOpen(request) : "decide";

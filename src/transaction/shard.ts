@@ -21,6 +21,7 @@ import { refused, refusedAbort, refusedDescription, refusedProducer } from "./re
 import { endStep, initStep, producerError, unknownProducer } from "./rules.ts";
 import {
   isCompleting,
+  isSameProducer,
   keyOf,
   LAST_PRODUCER_EPOCH,
   type MarkerIdentity,
@@ -57,6 +58,8 @@ interface Entry extends Logged, Timed {
   readonly transactionalId: string;
   /** The calls that wait for the markers, in order of arrival. */
   held: Held[];
+  /** The last producer that committed nothing and was asked to retry. */
+  askedToRetry: ProducerIdentity | undefined;
 }
 
 interface HeldCall extends Call {
@@ -294,6 +297,7 @@ export class TransactionShard implements StateMachine {
       key: encodeKey(transactionalId),
       sequence: 0,
       held: [],
+      askedToRetry: undefined,
       deadlineMs: NEVER,
       queuedMs: NEVER,
     };
@@ -378,10 +382,15 @@ export class TransactionShard implements StateMachine {
   }
 
   #end(call: HeldCall, entry: Entry, request: EndTransaction, now: Now): void {
-    const step = endStep(entry, request);
+    const step = endStep(entry, request, isSameProducer(request, entry.askedToRetry));
     const { commit, transactionVersion } = request;
     if (typeof step !== "string") this.#refuse(call, step);
-    else if (step === "wait") this.#hold(call, entry, (at) => this.#end(call, entry, request, at));
+    else if (step === "retry") {
+      entry.askedToRetry = entry.producer;
+      const message = `no write of the transaction of ${entry.transactionalId} has arrived yet`;
+      this.#refuseAtOnce(call, { code: "CONCURRENT_TRANSACTIONS", message });
+    } else if (step === "wait")
+      this.#hold(call, entry, (at) => this.#end(call, entry, request, at));
     else if (step === "repeat") this.#log.answerConfirmed(call, producerOf(entry));
     else if (this.#decide(entry, { commit, cause: "producer", transactionVersion }, now)) {
       this.#log.answer(call, entry.sequence, producerOf(entry));

@@ -46,6 +46,8 @@ describe("ending a transaction", () => {
     f.commitLog();
     f.failOver();
     expect(f.state).toBe(state);
+    // The first commit of nothing is asked to retry.
+    if (commit && epoch === 1) f.end(at(epoch), commit);
     const result = f.settled(f.end(at(epoch), commit));
     expect(result.error?.code ?? result.producerEpoch).toBe(want);
   });
@@ -61,6 +63,16 @@ describe("ending a transaction", () => {
       expect(f.logged(f.end(producer, commit, 1))).toEqual(ok(0));
       expect(f.logged(f.end(producer, !commit, 1)).error?.code).toBe("INVALID_TXN_STATE");
       f.writeMarkers();
+    }
+  });
+
+  test("a commit that overtakes its transaction's first write can be retried", () => {
+    const f = new ShardFixture();
+    f.logged(f.init());
+    for (const epoch of [0, 1]) {
+      expect(f.logged(f.end(at(epoch), true)).error?.code).toBe("CONCURRENT_TRANSACTIONS");
+      f.settled(f.add(at(epoch), 0));
+      expect(f.logged(f.end(at(epoch), true))).toEqual(ok(epoch + 1));
     }
   });
 

@@ -40,9 +40,8 @@ export interface WriteMarker extends TopicPartition {
 
 export interface MarkerResult {
   /**
-   * Undefined once the marker is below the high watermark. After INVALID_PRODUCER_EPOCH or
-   * TRANSACTION_COORDINATOR_FENCED the partition has seen something newer, and the coordinator stops
-   * sending this marker. It retries after any other error.
+   * Undefined once the marker is below the high watermark. After INVALID_PRODUCER_EPOCH the partition
+   * has seen a newer producer, and the coordinator drops the marker. It retries after any other error.
    */
   readonly error: ItemError | undefined;
 }

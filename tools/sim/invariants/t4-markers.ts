@@ -15,6 +15,7 @@ import {
   describeBatch,
   type Invariant,
   logStart,
+  partitionByKey,
   type RunContext,
 } from "../cluster/run-context.ts";
 

@@ -3,6 +3,7 @@ import { bitFlip } from "./bit-flip.ts";
 import { brokenDiskAtStart } from "./broken-disk-at-start.ts";
 import { cleanFlag } from "./clean-flag.ts";
 import { clockJump } from "./clock-jump.ts";
+import { compactedTransactions } from "./compacted-transactions.ts";
 import { commitThatNobodyHas, coordinatorDiesInARebalance } from "./coordinator-dies.ts";
 import { corruptedSnapshot } from "./corrupted-snapshot.ts";
 import { cleaningBelowHighWatermark, crashAmidACleaning } from "./crash-amid-a-cleaning.ts";
@@ -129,6 +130,7 @@ export const SCENARIOS: readonly Scenario[] = [
   commitThatNobodyHas,
   crashAmidACleaning,
   cleaningBelowHighWatermark,
+  compactedTransactions,
   ...GOLDEN,
   reassignmentUnderDeaths,
   reassignmentGivenUp,

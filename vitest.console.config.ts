@@ -5,9 +5,8 @@ export default defineConfig({
   test: {
     include: ["test/console/**/*.test.ts"],
     pool: "forks",
-    // The files share one cluster and one browser through a module, so they run in one process.
-    maxWorkers: 1,
-    isolate: false,
+    // A cluster and a browser keep two cores busy.
+    fileParallelism: false,
     setupFiles: ["test/support/own-environment.ts"],
     testTimeout: 180_000,
     hookTimeout: 180_000,

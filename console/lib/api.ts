@@ -1,7 +1,7 @@
 /** Requests to `/api/v1` of the broker that serves the page. */
 import { signal } from "@preact/signals";
 import type { ErrorResponse } from "./contract.ts";
-import { type Query, queryString } from "./router.ts";
+import { fitsInPath, type Query, queryString } from "./router.ts";
 
 const TIMEOUT_MS = 45_000;
 
@@ -28,9 +28,16 @@ export function path(parts: TemplateStringsArray, ...values: readonly (string | 
   return String.raw(parts, ...values.map((value) => encodeURIComponent(value)));
 }
 
+/** The path of a group or transaction. A browser cannot send "", "." or ".." as a segment. */
+export function idPath(collection: "groups" | "transactions", id: string, action = ""): string {
+  if (fitsInPath(id)) return `/${collection}/${encodeURIComponent(id)}${action}`;
+  return `/${collection}/-${action}${queryString({ id })}`;
+}
+
 export async function get<T>(target: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
   const signals = [AbortSignal.timeout(TIMEOUT_MS), ...(signal ? [signal] : [])];
-  return bodyOf(await request(target + queryString(query), { signal: AbortSignal.any(signals) }));
+  const [route, own] = target.split("?");
+return bodyOf(await request(route + queryString(query, own), { signal: AbortSignal.any(signals) }));
 }
 
 export async function send<T = undefined>(

@@ -48,8 +48,10 @@ export const topicHref = (name: string, tab?: string, query?: Query): string =>
   href(tab === undefined ? ["topics", name] : ["topics", name, tab], query);
 
 /** Browsers remove `.` and `..` from a path, so such ids and the empty id go into the query. */
+export const fitsInPath = (id: string): boolean => !/^\.{0,2}$/.test(id);
+
 export const groupHref = (id: string): string =>
-  /^\.{0,2}$/.test(id) ? href(["groups"], { id }) : href(["groups", id]);
+  fitsInPath(id) ? href(["groups", id]) : href(["groups"], { id });
 
 export function navigate(to: string, { replace = false } = {}): void {
   const url = new URL(to, location.href);

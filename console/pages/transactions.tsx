@@ -1,6 +1,6 @@
 /** Transactional producers, and the transaction that each has open. */
 import type { VNode } from "preact";
-import { path, send } from "../lib/api.ts";
+import { idPath, send } from "../lib/api.ts";
 import { cluster, ottla } from "../lib/cluster.ts";
 import type { Transaction, TransactionPage } from "../lib/contract.ts";
 import { count, dateTime, duration, number, shownId, UNKNOWN } from "../lib/format.ts";
@@ -152,7 +152,7 @@ function List(): VNode {
 }
 
 function Detail({ id }: { id: string }): VNode {
-  const resource = useApi<Transaction>(path`/transactions/${id}`);
+  const resource = useApi<Transaction>(idPath("transactions", id));
   if (param("dialog") === "abort") return <Abort id={id} />;
   return (
     <Dialog kind="drawer" title={shownId(id)} onClose={() => setParams({ id: null })}>
@@ -211,7 +211,7 @@ function Detail({ id }: { id: string }): VNode {
 
 function Abort({ id }: { id: string }): VNode {
   async function run(): Promise<string> {
-    await send("POST", path`/transactions/${id}/abort`);
+    await send("POST", idPath("transactions", id, "/abort"));
     return `Aborted the transaction of ${shownId(id)}.`;
   }
   return (
@@ -223,7 +223,7 @@ function Abort({ id }: { id: string }): VNode {
       run={run}
     >
       <Notice tone="warn">
-        The transaction's records are discarded, and its producer is fenced and must start again.
+        Consumers that read committed records will never see the transaction's records, and its producer's commit fails.
       </Notice>
     </ActionDialog>
   );

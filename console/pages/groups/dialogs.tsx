@@ -1,7 +1,7 @@
 /** The dialogs that change a group. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { path, send } from "../../lib/api.ts";
+import { idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Options } from "../../lib/command-line.ts";
 import type { Group, OffsetReset, ResetPlan } from "../../lib/contract.ts";
@@ -52,7 +52,7 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
   const [type, setType] = useState<Target>("earliest");
   const [amount, setAmount] = useState("");
   const [to, flag] = positionOf(type, amount) ?? [];
-  const target = path`/groups/${group.groupId}/reset-offsets`;
+  const target = idPath("groups", group.groupId, "/reset-offsets");
   const reset =
     to && ({ to, topics: topic === "" ? undefined : [{ topic }] } satisfies OffsetReset);
   const active = group.members.length > 0;
@@ -184,7 +184,7 @@ export function DeleteGroup({ group }: { group: Group }): VNode {
   const { groupId } = group;
   const [typed, setTyped] = useState("");
   async function run(): Promise<string> {
-    await send("DELETE", path`/groups/${groupId}`);
+    await send("DELETE", idPath("groups", groupId));
     return `Deleted group ${shownId(groupId)}.`;
   }
   return (

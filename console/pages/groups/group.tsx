@@ -1,6 +1,6 @@
 /** One group: whether it makes progress, its lag and its members. */
 import type { VNode } from "preact";
-import { isNotFound, path } from "../../lib/api.ts";
+import { idPath, isNotFound } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Group, GroupMember, GroupState } from "../../lib/contract.ts";
 import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
@@ -39,7 +39,7 @@ export function GroupStateBadge({ state }: { state: GroupState }): VNode {
 }
 
 export function GroupView({ id }: { id: string }): VNode {
-  const resource = useApi<Group>(path`/groups/${id}`, pageQuery(), 2000);
+  const resource = useApi<Group>(idPath("groups", id), pageQuery(), 2000);
   const group = resource.value;
   const showsMembers = param("tab") === "members";
   if (isNotFound(resource.error)) {

@@ -48,7 +48,7 @@ export function Export({
     let [exported, scanned, bytes] = [0, 0, 0];
     let page: RecordPage | undefined;
     while (!page?.done && exported < Number(limit) && bytes < MAX_FILE_BYTES) {
-      const position = page ? { cursor: page.cursor, partition: null } : startOf(forward);
+      const position = page ? { cursor: page.cursor } : startOf(forward);
       const query = {
         ...scopeOf(forward),
         ...position,

@@ -45,12 +45,8 @@ export function useRecords(topic: string, selection: Selection): RecordList {
     setProgress(state);
     for (let requests = 1; state.loading; requests++) {
       const position = state.cursor === undefined ? startOf(selection) : { cursor: state.cursor };
-      // A cursor holds its partitions.
-      const scope = {
-        ...scopeOf(selection),
-        ...(state.cursor === undefined ? {} : { partition: null }),
-      };
-      const query = { ...scope, ...position, limit: wanted - state.records.length };
+      
+      const query = { ...scopeOf(selection), ...position, limit: wanted - state.records.length };
       try {
         const page = await get<RecordPage>(path`/topics/${topic}/records`, query, signal);
         const records = [...state.records, ...page.records];

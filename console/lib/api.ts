@@ -37,7 +37,9 @@ export function idPath(collection: "groups" | "transactions", id: string, action
 export async function get<T>(target: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
   const signals = [AbortSignal.timeout(TIMEOUT_MS), ...(signal ? [signal] : [])];
   const [route, own] = target.split("?");
-return bodyOf(await request(route + queryString(query, own), { signal: AbortSignal.any(signals) }));
+  return bodyOf(
+    await request(route + queryString(query, own), { signal: AbortSignal.any(signals) }),
+  );
 }
 
 export async function send<T = undefined>(

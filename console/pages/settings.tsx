@@ -44,7 +44,7 @@ const COLUMNS: readonly Column<Setting>[] = [
         <span class="mono" title={value}>
           {printable(value)}
         </span>{" "}
-        <span class="soft small">{readable(key, value)}</span>
+        <span class="soft small">{readable(key, value)?.replace(/.+/, "($&)")}</span>
       </>
     ),
   },

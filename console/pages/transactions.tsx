@@ -223,7 +223,8 @@ function Abort({ id }: { id: string }): VNode {
       run={run}
     >
       <Notice tone="warn">
-        Consumers that read committed records will never see the transaction's records, and its producer's commit fails.
+        Consumers that read committed records will never see the transaction's records, and its
+        producer's commit fails.
       </Notice>
     </ActionDialog>
   );

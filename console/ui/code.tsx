@@ -53,7 +53,21 @@ export function Code(props: {
 
 /** The command line that does the same as the page or dialog around it. */
 export function Command({ line }: { line: string }): VNode {
-  return <Code kind="command" label="command" text={line} />;
+  // A browser would otherwise break a line after a dash within an option.
+  const parts = printable(line).split(/(?<= )(-[a-z-]+)/);
+  return (
+    <Code kind="command" label="command" text={line}>
+      {parts.map((part, index) =>
+        index % 2 === 0 ? (
+          part
+        ) : (
+          <span key={index} class="option">
+            {part}
+          </span>
+        ),
+      )}
+    </Code>
+  );
 }
 
 async function copy(text: string): Promise<boolean> {

@@ -24,7 +24,7 @@ export function Dialog({ title, kind, onClose = closeDialog, children }: DialogP
   useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
-    dialog?.querySelector<HTMLElement>("input, select, textarea")?.focus();
+    (dialog?.querySelector<HTMLElement>("input, select, textarea") ?? dialog)?.focus();
     // Closing returns the focus to the control that opened the dialog.
     return () => dialog?.close();
   }, []);
@@ -33,6 +33,7 @@ export function Dialog({ title, kind, onClose = closeDialog, children }: DialogP
       ref={element}
       class={`dialog ${kind ?? ""}`}
       aria-labelledby={id}
+      tabIndex={-1}
       onCancel={onClose}
       {...{ closedby: kind === "drawer" ? "any" : "closerequest" }}
     >

@@ -68,14 +68,15 @@ export interface Stat {
   readonly label: string;
   readonly value: ComponentChildren;
   readonly unit?: string;
+  readonly hint?: string;
   readonly tone?: Tone | undefined;
 }
 
 export function Stats({ stats }: { stats: readonly Stat[] }): VNode {
   return (
-    <dl class="card stats">
-      {stats.map(({ label, value, unit, tone }) => (
-        <div key={label}>
+    <dl class={stats.length === 4 ? "card stats pairs" : "card stats"}>
+      {stats.map(({ label, value, unit, tone, hint }) => (
+        <div key={label} title={hint}>
           <dt>{label}</dt>
           <dd data-tone={tone}>
             {value}

@@ -28,10 +28,10 @@ export function Notice(props: {
 }
 
 /** A bar beside a figure, to compare the rows of a table. */
-export function Meter(props: { value: number; max: number; tone?: Tone }): VNode {
+export function Meter(props: { value: number; max: number }): VNode {
   const percent = props.value <= 0 ? 0 : Math.max(4, (100 * props.value) / props.max);
   return (
-    <span class="meter wide-only" data-tone={props.tone ?? "accent"}>
+    <span class="meter wide-only">
       <i style={{ width: `${Math.min(percent, 100)}%` }} />
     </span>
   );

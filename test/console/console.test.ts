@@ -46,7 +46,7 @@ afterEach(async () => {
   expect(defects).toEqual([]);
 });
 
-const origin = (broker = 1): string => `http://127.0.0.1:${cluster.portsOf(broker).httpPort}`;
+const origin = (broker = 1): string => cluster.httpUrlOf(broker);
 const open = (path: string): Promise<unknown> => page.goto(`${origin()}/console/${path}`);
 const shows = (text: string | RegExp, within: Page | Locator = page): Promise<void> =>
   within.getByText(text).first().waitFor();
@@ -192,7 +192,7 @@ describe("topics", () => {
     expect(await field("Value").inputValue()).toBe("3600000");
     await field("Value").fill("7200000");
     await submit("Save");
-    await shows("7200000 2 h");
+    await shows("7200000 (2 h)");
     await expectAccessible();
     expect(await runShownCommand(page)).toMatch(/retention.ms +DYNAMIC_TOPIC_CONFIG.* 7200000/);
     await link("Edit retention.ms").click();

@@ -64,7 +64,9 @@ export async function openShop(bootstrapServers: readonly string[]): Promise<() 
       new Consumer({ bootstrapServers, clientId, groupId: "billing", autoOffsetReset: "earliest" }),
   );
   await Promise.all(consumers.map((consumer) => consumer.subscribe({ topics: ["orders"] })));
-  const runs = consumers.map((consumer) => consumer.run({ eachMessage: async () => {} }));
+  const runs = consumers.map((consumer) =>
+    consumer.run({ eachMessage: () => {}, onError: () => {} }),
+  );
   await Promise.all([admin.close(), producer.close()]);
   return async () => {
     await Promise.all([...consumers.map((consumer) => consumer.close()), ...runs]);

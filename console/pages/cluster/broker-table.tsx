@@ -48,7 +48,12 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
             </>
           ),
         },
-        { title: "State", width: 6.5, cell: (broker) => <BrokerState broker={broker} /> },
+        {
+          title: "State",
+          width: 8,
+          narrowWidth: 5.75,
+          cell: (broker) => <BrokerState broker={broker} />,
+        },
         {
           title: "Address",
           wideOnly: true,
@@ -73,7 +78,8 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
         },
         {
           title: "In sync",
-          width: 6.5,
+          width: 8,
+          narrowWidth: 5.5,
           number: true,
           cell: ({ inSyncReplicas, replicas }) => (
             <>

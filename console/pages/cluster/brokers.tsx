@@ -18,7 +18,7 @@ const BACK = { label: "Brokers", href: href(["brokers"]) };
 const SLOW_REFRESH_MS = 10_000;
 
 export function BrokersSection(): VNode {
-  const resource = useCluster(2000);
+  const resource = useCluster();
   const [, id] = segments();
   if (id !== undefined && resource.value !== undefined) {
     const broker = resource.value.brokers.find((each) => String(each.id) === id);
@@ -107,7 +107,7 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }):
           { title: "Lag", width: 6.5, number: true, cell: ({ lag }) => number(lag) },
           {
             title: "Last contact",
-            width: 14,
+            width: 9,
             number: true,
             wideOnly: true,
             cell: ({ lastContactMs: ms }) => (ms < 0 ? "Never" : `${duration(ms)} ago`),

@@ -55,18 +55,28 @@ function Health({ cluster, current }: { cluster: Cluster; current: boolean }): V
       <strong>{severe ? "The cluster needs attention." : "The cluster is degraded."}</strong>
       <ul>
         {problems.map(({ sentence, topics }) => (
-          <li key={sentence} class="row">
-            {sentence}
-            {topics.map((topic) => (
-              <a key={topic} href={topicHref(topic, "partitions")}>
-                {topic}
-              </a>
-            ))}
-          </li>
+          <li key={sentence}>{withLinks(sentence, topics)}</li>
         ))}
       </ul>
     </Notice>
   );
+}
+
+/** Links each topic where the sentence lists it. */
+function withLinks(sentence: string, topics: readonly string[]): (string | VNode)[] {
+  const start = topics.length === 0 ? -1 : sentence.indexOf(` of ${topics.join(", ")}`);
+  if (start < 0) return [sentence];
+  const links = topics.flatMap((topic, index) => [
+    index === 0 ? " of " : ", ",
+    <a key={topic} href={topicHref(topic, "partitions")}>
+      {topic}
+    </a>,
+  ]);
+  return [
+    sentence.slice(0, start),
+    ...links,
+    sentence.slice(start + ` of ${topics.join(", ")}`.length),
+  ];
 }
 
 function Totals({ cluster: { brokers, counts } }: { cluster: Cluster }): VNode {
@@ -82,7 +92,11 @@ function Totals({ cluster: { brokers, counts } }: { cluster: Cluster }): VNode {
           tone: alive < brokers.length ? "warn" : undefined,
         },
         { label: "Topics", value: number(counts.topics) },
-        { label: "Partitions", value: number(counts.partitions) },
+        {
+          label: "Partitions",
+          value: number(counts.partitions),
+          hint: "Includes the partitions of internal topics",
+        },
         { label: "Under-replicated", value: number(behind), tone: behind > 0 ? "warn" : undefined },
         { label: "Offline", value: number(offline), tone: offline > 0 ? "bad" : undefined },
       ]}

@@ -1,10 +1,11 @@
 /** The cluster's addresses, and a first program for each kind of client. */
 import type { VNode } from "preact";
+import { isNotFound, path } from "../../lib/api.ts";
 import { useCluster } from "../../lib/cluster.ts";
 import type { Cluster, TopicPage } from "../../lib/contract.ts";
 import type { Token } from "../../lib/json-text.ts";
 import { useApi } from "../../lib/resource.ts";
-import { hrefWith, param, setParams } from "../../lib/router.ts";
+import { href, hrefWith, param, setParams } from "../../lib/router.ts";
 import { Code, Tokens } from "../../ui/code.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Card, Page, Tabs } from "../../ui/layout.tsx";
@@ -14,6 +15,8 @@ import { CLIENTS, type Client } from "./snippets.ts";
 
 /** A client needs only a few addresses to discover the other brokers. */
 const ADDRESSES_COUNT = 3;
+/** The programs write a record, so they use none of the cluster's topics until the user picks one. */
+const SAMPLE_TOPIC = "greetings";
 const PROTOCOLS = { kafka: "Kafka protocol", grpc: "gRPC", http: "HTTP" } as const;
 const SYNTAX =
   /(^# .*)|("[^"\n]*"|'[^'\n]*')|(\b(?:import|const|await|new|for|of|while|if|is|not|try|var|func|package)\b|^from\b)|[\w.-]+|./gm;
@@ -33,7 +36,8 @@ export function ConnectPage(): VNode {
 function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
   const names =
     useApi<TopicPage>("/topics", {}, Infinity).value?.topics.map(({ name }) => name) ?? [];
-  const topic = param("topic") ?? names[0] ?? "greetings";
+  const topic = param("topic") ?? SAMPLE_TOPIC;
+  const missing = isNotFound(useApi(path`/topics/${topic}`).error);
   const client = CLIENTS.find(({ id }) => id === param("client")) ?? (CLIENTS[0] as Client);
   const addresses = {
     kafka: bootstrap.kafka.slice(0, ADDRESSES_COUNT).join(","),
@@ -75,6 +79,12 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
             onChange={(name) => setParams({ topic: name })}
           />
         </div>
+        {missing && (
+          <Notice tone="info">
+            The topic {topic} does not exist.{" "}
+            <a href={href(["topics"], { dialog: "create", item: topic })}>Create it</a> first.
+          </Notice>
+        )}
         {addresses[client.protocol] === "" ? (
           <Notice tone="warn">
             This client needs a listener for {PROTOCOLS[client.protocol]}, and the brokers have

@@ -17,6 +17,8 @@ import { DeleteGroup, ResetOffsets } from "./dialogs.tsx";
 
 const BACK = { label: "Groups", href: href(["groups"]) };
 const LISTED_PARTITIONS = 50;
+/** The page refreshes, so the age of an event says more than its time. */
+const TIME_AND_AGE = /(?:at )?\d{4}-[\d-]+T[\d:.]+Z \(([^)]+ ago)\)/g;
 /** Findings that describe a group which works, and findings that need no action. */
 const GOOD_FINDINGS = ["done"];
 const PLAIN_FINDINGS = ["done", "waiting", "idle-members", "no-partitions"];
@@ -124,7 +126,7 @@ function Findings({ group: { findings } }: { group: Group }): VNode | null {
     <Notice tone={only(GOOD_FINDINGS) ? "good" : only(PLAIN_FINDINGS) ? "info" : "warn"}>
       <ul>
         {findings.map(({ sentence }, index) => (
-          <li key={index}>{printable(sentence)}</li>
+          <li key={index}>{printable(sentence.replace(TIME_AND_AGE, "$1"))}</li>
         ))}
       </ul>
     </Notice>
@@ -186,7 +188,7 @@ function Offsets({ group }: { group: Group }): VNode {
             cell: ({ lag }) => (
               <>
                 {number(lag)}
-                <Meter tone="warn" value={lag ?? 0} max={largest} />
+                <Meter value={lag ?? 0} max={largest} />
               </>
             ),
           },

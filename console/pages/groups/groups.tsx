@@ -107,7 +107,7 @@ function GroupTable({ page }: { page: GroupPage }): VNode {
             cell: ({ lag }) => (
               <>
                 {number(lag)}
-                <Meter tone="warn" value={lag ?? 0} max={largest} />
+                <Meter value={lag ?? 0} max={largest} />
               </>
             ),
           },

@@ -32,7 +32,7 @@ export function Preview({ payload }: { payload: Payload }): VNode {
 const COLUMNS: readonly Column<TopicRecord>[] = [
   {
     title: "Time",
-    width: 12,
+    width: 13,
     wideOnly: true,
     cell: ({ timestamp }) => <span class="soft">{dateTime(timestamp)}</span>,
   },
@@ -46,6 +46,7 @@ const COLUMNS: readonly Column<TopicRecord>[] = [
   {
     title: "Offset",
     width: 6,
+    narrowWidth: 5,
     number: true,
     cell: (record) => (
       <a
@@ -56,7 +57,12 @@ const COLUMNS: readonly Column<TopicRecord>[] = [
       </a>
     ),
   },
-  { title: "Key", width: 7.5, cell: (record) => <Preview payload={recordKey(record)} /> },
+  {
+    title: "Key",
+    width: 7.5,
+    narrowWidth: 5,
+    cell: (record) => <Preview payload={recordKey(record)} />,
+  },
   { title: "Value", cell: (record) => <Preview payload={recordValue(record)} /> },
   {
     title: "Size",

@@ -26,7 +26,7 @@ interface ViewProps {
 }
 
 export function Records({ topic }: { topic: Topic }): VNode {
-  const selection = currentSelection();
+  const selection = currentSelection(topic.partitions);
   const [version, setVersion] = useState(0);
   const reload = (): void => setVersion((old) => old + 1);
   // The tail shows new records by itself.
@@ -37,7 +37,7 @@ export function Records({ topic }: { topic: Topic }): VNode {
   return (
     <>
       <Card>
-        <Toolbar key={shown} topic={topic} selection={selection} reload={reload} />
+        <Toolbar topic={topic} selection={selection} reload={reload} />
         <View key={`${version} ${shown}`} topic={topic} selection={selection} reload={reload} />
       </Card>
       {selection.filter === undefined && (
@@ -103,6 +103,14 @@ function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
     selection.partition === undefined &&
     selection.at === undefined
   ) {
+    if ((topic.records ?? 0) > 0) {
+      return (
+        <Empty icon="records" tone="neutral" title="No committed records">
+          Records of open or aborted transactions, and records that compaction removed, are not
+          shown.
+        </Empty>
+      );
+    }
     return (
       <Empty
         icon="records"

@@ -20,11 +20,14 @@ export interface Selection {
   readonly live: boolean;
 }
 
-export function currentSelection(): Selection {
+/** The most partitions that the broker reads at once. A larger topic starts at partition 0. */
+const MAX_PARTITIONS = 1000;
+
+export function currentSelection(partitionsCount: number): Selection {
   return {
     from: STARTS.find(([start]) => start === param("from"))?.[0] ?? "newest",
     at: param("at") || undefined,
-    partition: param("partition") || undefined,
+    partition: param("partition") || (partitionsCount > MAX_PARTITIONS ? "0" : undefined),
     filter: param("filter") || undefined,
     live: param("live") !== undefined,
   };

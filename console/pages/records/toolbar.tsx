@@ -1,6 +1,6 @@
 /** Chooses the records to show: where to start, the partition and the filter. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { Topic } from "../../lib/contract.ts";
 import { dateTime } from "../../lib/format.ts";
 import { hrefWith, navigate, type Query } from "../../lib/router.ts";
@@ -25,9 +25,14 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
   const { from, live } = selection;
   const [filter, setFilter] = useState(selection.filter ?? "");
   const [partition, setPartition] = useState(selection.partition ?? "");
-  const [at, setAt] = useState(
-    from === "time" ? localTime(selection.at ?? "") : (selection.at ?? ""),
-  );
+  const shownAt = from === "time" ? localTime(selection.at ?? "") : (selection.at ?? "");
+  const [at, setAt] = useState(shownAt);
+  // The back button and links change the selection too.
+  useLayoutEffect(() => {
+    setFilter(selection.filter ?? "");
+    setPartition(selection.partition ?? "");
+    setAt(shownAt);
+  }, [selection.filter, selection.partition, shownAt]);
   const show = (changes: Query): void => {
     const position = from === "time" && at !== "" ? new Date(at).toISOString() : at;
     navigate(
@@ -112,7 +117,7 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           type="text"
           aria-label="Filter"
           title={FILTER_HELP}
-          placeholder={'value.total > 100 || text.contains("late")'}
+          placeholder="Filter, such as value.total > 100"
           spellcheck={false}
           autocapitalize="off"
           value={filter}

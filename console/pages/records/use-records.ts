@@ -45,7 +45,7 @@ export function useRecords(topic: string, selection: Selection): RecordList {
     setProgress(state);
     for (let requests = 1; state.loading; requests++) {
       const position = state.cursor === undefined ? startOf(selection) : { cursor: state.cursor };
-      
+
       const query = { ...scopeOf(selection), ...position, limit: wanted - state.records.length };
       try {
         const page = await get<RecordPage>(path`/topics/${topic}/records`, query, signal);

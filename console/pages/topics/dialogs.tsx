@@ -12,14 +12,14 @@ import type {
 } from "../../lib/contract.ts";
 import { count } from "../../lib/format.ts";
 import { parsePairs } from "../../lib/pairs.ts";
-import { href, navigate, topicHref } from "../../lib/router.ts";
+import { href, navigate, param, topicHref } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { readable } from "../settings.tsx";
 
 export function CreateTopic(): VNode {
-  const [name, setName] = useState("");
+  const [name, setName] = useState(param("item") ?? "");
   const [partitions, setPartitions] = useState("");
   const [replicas, setReplicas] = useState("");
   const [settings, setSettings] = useState("");

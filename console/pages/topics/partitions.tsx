@@ -26,7 +26,7 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
     <>
       <Card>
         <div class="toolbar">
-          <p class="row grow soft small">
+          <p class="row grow soft small wide-only">
             <span class="replica leader">Leader</span>
             <span class="replica">In sync</span>
             <span class="replica behind">Out of sync</span>

@@ -33,7 +33,13 @@ const COLUMNS: readonly Column<Topic>[] = [
     ),
   },
   { title: "Health", width: 12, wideOnly: true, cell: (topic) => <TopicHealth topic={topic} /> },
-  { title: "Partitions", width: 6, number: true, cell: ({ partitions }) => number(partitions) },
+  {
+    title: "Partitions",
+    width: 6,
+    narrowWidth: 4.75,
+    number: true,
+    cell: ({ partitions }) => number(partitions),
+  },
   {
     title: "Replicas",
     width: 7,
@@ -41,7 +47,13 @@ const COLUMNS: readonly Column<Topic>[] = [
     wideOnly: true,
     cell: ({ replicationFactor }) => replicationFactor,
   },
-  { title: "Records", width: 7.5, number: true, cell: ({ records }) => number(records) },
+  {
+    title: "Records",
+    width: 8,
+    narrowWidth: 5.5,
+    number: true,
+    cell: ({ records }) => number(records),
+  },
   {
     title: "Size",
     width: 7.5,

@@ -104,6 +104,12 @@ describe("the shell", () => {
     expect(sizes.length).toBeGreaterThan(3);
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(100_000);
     expect(await column(2)).toEqual(["Alive", "Alive", "Alive"]);
+    await expect
+      .poll(async () => {
+        await producer.send({ topic: "customers", key: "alice", value: "{}" });
+        return await page.locator(".chart-figure").textContent();
+      })
+      .toMatch(/^[1-9]\d* records\/s/);
     await expectAccessible();
   });
 
@@ -232,6 +238,22 @@ describe("records", () => {
   const ids = async (): Promise<number[]> =>
     (await column(VALUE)).map((text) => JSON.parse(text).id - 1000);
 
+  beforeAll(async () => {
+    await admin.createTopics([{ name: "odd", partitions: 1 }]);
+    for (const record of [
+      { key: MARKUP, value: MARKUP, headers: { [MARKUP]: `${MARKUP}\u202e` } },
+      { key: "", value: BIG_NUMBERS },
+      {
+        key: new Uint8Array([0xfe]),
+        value: new Uint8Array([0xff, 0, 0x41]),
+        headers: { raw: new Uint8Array([0x80]) },
+      },
+      { value: null },
+    ]) {
+      await producer.send({ topic: "odd", ...record });
+    }
+  });
+
   it("shows the newest first, loads older ones, and seeks by offset and by time", async () => {
     await open("topics/orders");
     await shows(/^100 records$/);
@@ -249,6 +271,7 @@ describe("records", () => {
     await page.getByLabel("Offset", { exact: true }).fill("17");
     await page.keyboard.press("Enter");
     await expect.poll(async () => (await column(OFFSET))[0]).toBe("17");
+    expect(await page.locator(":focus").getAttribute("aria-label")).toBe("Offset");
     const [time = ""] = (await column(1)).slice(10);
     const [id] = (await ids()).slice(10);
     await page.getByLabel("Start").selectOption("time");
@@ -273,19 +296,6 @@ describe("records", () => {
   });
 
   it("shows markup as text, keeps every digit, and tells null, empty and binary apart", async () => {
-    await admin.createTopics([{ name: "odd", partitions: 1 }]);
-    for (const record of [
-      { key: MARKUP, value: MARKUP, headers: { [MARKUP]: `${MARKUP}\u202e` } },
-      { key: "", value: BIG_NUMBERS },
-      {
-        key: new Uint8Array([0xfe]),
-        value: new Uint8Array([0xff, 0, 0x41]),
-        headers: { raw: new Uint8Array([0x80]) },
-      },
-      { value: null },
-    ]) {
-      await producer.send({ topic: "odd", ...record });
-    }
     await open("topics/odd?from=oldest");
     await expect
       .poll(() => column(VALUE))
@@ -474,14 +484,16 @@ describe("the other pages", () => {
       await button("Abort transaction").click();
       await shows("Aborted the transaction of ledger-1.");
     });
-    await expect(outcome).rejects.toMatchObject({ code: expect.stringMatching(/FENCED|EPOCH/) });
+    await expect(outcome).rejects.toMatchObject({ code: "TRANSACTION_ABORTED" });
     await ledger.close();
     await expect.poll(() => column(2)).toEqual(["Aborted"]);
   });
 
   it("gives snippets that reach this cluster", async () => {
-    await admin.createTopics([{ name: "greetings", partitions: 1 }]);
-    await open("connect?topic=greetings");
+    await open("connect");
+    await link("Create it").click();
+    await submit("Create topic");
+    await open("connect");
     await shows(`"${cluster.bootstrapServers.join(",")}"`);
     await expectAccessible();
     await link("Python").click();
@@ -514,6 +526,7 @@ describe("a broker that dies", () => {
     await other.page.goto(`${origin(2)}/console/`);
     await shows("The cluster is degraded.", other.page);
     await shows(/^Fenced$/, other.page);
+    await other.page.locator(".notice").getByRole("link", { name: "orders" }).waitFor();
     expect([...(await accessibilityViolations(other.page)), ...other.defects]).toEqual([]);
     await other.page.close();
     // This section's code is still on the broker.
@@ -525,7 +538,7 @@ describe("a broker that dies", () => {
     await page.getByText("does not answer").waitFor({ state: "detached" });
     await producer.send({ topic: "steady", value: "after" });
     await expect.poll(() => column(VALUE)).toEqual(["after", "during", "before"]);
-    await shows("warehouse", idle.page);
+    await shows("billing", idle.page);
     await idle.page.close();
   });
 });

@@ -9,14 +9,19 @@ import { run } from "./programs.ts";
 const INSTALLED = "/usr/local/go/bin/go";
 const BUILD_MS = 300_000;
 
+/** Builds a package of `clients/go` into the file `program`. */
+export async function buildGoProgram(goPackage: string, program: string): Promise<void> {
+  const go = existsSync(INSTALLED) ? INSTALLED : "go";
+  const build = [go, "build", "-mod=readonly", "-o", program, goPackage];
+  await run(build, { directory: join(PROGRAMS, "go"), timeoutMs: BUILD_MS });
+}
+
 export const franzGo: ClientFacts = {
   name: "franz-go",
   find: async ({ bootstrapServers, directory }) => {
     const program = join(directory, "franz-go");
-    const go = existsSync(INSTALLED) ? INSTALLED : "go";
     try {
-      const build = [go, "build", "-mod=readonly", "-o", program, "."];
-      await run(build, { directory: join(PROGRAMS, "go"), timeoutMs: BUILD_MS });
+      await buildGoProgram(".", program);
     } catch (thrown) {
       return { notRun: `Go cannot build it: ${String(thrown).slice(0, 300)}` };
     }

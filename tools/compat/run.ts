@@ -15,10 +15,14 @@ import { franzGo } from "./franz-go.ts";
 import { checkGrpcurl, GRPCURL } from "./grpcurl.ts";
 import { javaTools } from "./java-tools.ts";
 import { Judge } from "./judge.ts";
+import { kafkaConnect } from "./kafka-connect.ts";
+import { kafkaStreams } from "./kafka-streams.ts";
 import { kcat } from "./kcat.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
+import type { Suite } from "./suite.ts";
+import { TRANSACTION_SUITES } from "./transactions.ts";
 
 const CLIENTS: readonly ClientFacts[] = [
   kcat,
@@ -28,6 +32,8 @@ const CLIENTS: readonly ClientFacts[] = [
   franzGo,
   javaTools,
 ];
+/** They run last, because Streams and Connect kill brokers. */
+const SUITES: readonly Suite[] = [...TRANSACTION_SUITES, kafkaStreams, kafkaConnect];
 const START_MS = 120_000;
 
 const checks = new Checks();
@@ -43,7 +49,7 @@ function say(text: string): void {
 
 /** The names of the clients that start with one of `prefixes`. Throws if a prefix matches none. */
 function chosen(prefixes: readonly string[]): readonly string[] {
-  const names = [...CLIENTS.map(({ name }) => name), GRPCURL];
+  const names = [...CLIENTS.map(({ name }) => name), GRPCURL, ...SUITES.map(({ name }) => name)];
   const unknown = prefixes.filter((prefix) => !names.some((name) => name.startsWith(prefix)));
   if (unknown.length > 0) {
     const known = names.map((name) => `"${name}"`).join(", ");
@@ -91,6 +97,15 @@ async function main(names: readonly string[], directory: string): Promise<void> 
   if (names.includes(GRPCURL)) {
     const reason = await checkGrpcurl(world);
     if (reason !== undefined) notRun.push(`!!! ${GRPCURL} WAS NOT RUN: ${reason}`);
+  }
+  const kafkaServers = workshop.bootstrapServers;
+  const context = { ...workshop, ...world, cluster, kafkaServers };
+  for (const { name, install } of SUITES.filter((suite) => names.includes(suite.name))) {
+    say(name);
+    const runChecks = await install(context).catch((thrown: unknown) => {
+      notRun.push(`!!! ${name} WAS NOT RUN: ${String(thrown).slice(0, 300)}`);
+    });
+    await runChecks?.().catch((thrown: unknown) => checks.fail(name, String(thrown)));
   }
   for (const line of notRun) say(line);
 }

@@ -1,0 +1,36 @@
+/** The jars that an example's pom.xml lists, fetched by Maven into the cache. */
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { run } from "./programs.ts";
+
+const INSTALL_MS = 180_000;
+
+/** These JVMs run for seconds, so starting quickly matters more than compiling well. */
+export const JAVA: readonly string[] = [
+  "java",
+  "-XX:TieredStopAtLevel=1",
+  "-XX:+UseSerialGC",
+  "-Xmx512m",
+  "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+];
+
+export function examplePath(example: string, file: string): string {
+  return join(PACKAGE_ROOT, "examples", example, file);
+}
+
+/** Returns the class path. Rejects if the JDK, Maven or a jar is missing. */
+export async function installJars(example: string, cacheDirectory: string): Promise<string> {
+  await run(["javac", "-version"]);
+  const pom = examplePath(example, "pom.xml");
+  const digest = createHash("sha256").update(readFileSync(pom)).digest("hex").slice(0, 12);
+  const directory = join(cacheDirectory, `${example}-${digest}`);
+  const done = join(directory, "done");
+  if (!existsSync(done)) {
+    const copy = ["dependency:copy-dependencies", `-DoutputDirectory=${directory}`];
+    await run(["mvn", "-q", "-B", "-f", pom, ...copy], { timeoutMs: INSTALL_MS });
+    writeFileSync(done, "");
+  }
+  return join(directory, "*");
+}

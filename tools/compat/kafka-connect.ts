@@ -1,0 +1,77 @@
+/** Runs examples/kafka-connect. The topic must hold each line of the file once, in order. */
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import { eventually } from "../support/eventually.ts";
+import { runWithKills } from "./exactly-once.ts";
+import { examplePath, installJars, JAVA } from "./jars.ts";
+import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
+
+const EXAMPLE = "kafka-connect";
+const WORKER = "org.apache.kafka.connect.cli.ConnectDistributed";
+
+const lineOf = (index: number): string => `line ${index}`;
+
+async function freePort(): Promise<number> {
+  const server = createServer();
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const { port } = server.address() as AddressInfo;
+  await new Promise((resolve) => server.close(resolve));
+  return port;
+}
+
+/** Retries, because a worker refuses requests until it has started and joined its group. */
+async function createConnector(url: string): Promise<void> {
+  const request = {
+    method: "PUT",
+    headers: { "content-type": "application/json" },
+    body: readFileSync(examplePath(EXAMPLE, "file-source.json"), "utf8"),
+  };
+  let answer = "";
+  await eventually("the worker accepts the connector", async () => {
+    try {
+      const response = await fetch(`${url}/connectors/file-source/config`, request);
+      answer = await response.text();
+      if (response.ok) return true;
+    } catch (thrown) {
+      answer = String(thrown);
+    }
+    await new Promise((resolve) => setTimeout(resolve, 250));
+    return false;
+  }).catch((thrown: unknown) => {
+    throw new Error(`${thrown}; its last answer: ${answer}`);
+  });
+}
+
+async function copyFile(context: SuiteContext, jars: string): Promise<readonly string[]> {
+  const { admin, directory, kafkaServers } = context;
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const settings = readFileSync(examplePath(EXAMPLE, "worker.properties"), "utf8");
+  // In a properties file, the last value of a name wins.
+  const addresses = `bootstrap.servers=${kafkaServers}\nlisteners=${url}\n`;
+  writeFileSync(join(directory, "worker.properties"), settings + addresses);
+  await admin.createTopics([{ name: "file-lines", partitions: 1, replicationFactor: 3 }]);
+  const { inputs, records } = await runWithKills(context, {
+    command: [...JAVA, "-cp", jars, WORKER, "worker.properties"],
+    options: { directory },
+    output: "file-lines",
+    outputsPerInput: 1,
+    configure: () => createConnector(url),
+    feed: async (index) => appendFileSync(join(directory, "input.txt"), `${lineOf(index)}\n`),
+  });
+  return difference(
+    "file-lines",
+    records.map(({ value }) => String(value)),
+    Array.from({ length: inputs }, (_, index) => lineOf(index)),
+  );
+}
+
+export const kafkaConnect: Suite = {
+  name: "Kafka Connect",
+  install: async (context) => {
+    const jars = await installJars(EXAMPLE, context.cacheDirectory);
+    const name =
+      "Kafka Connect: copies a file exactly once while brokers and the worker are killed";
+    return () => check(context, name, () => copyFile(context, jars));
+  },
+};

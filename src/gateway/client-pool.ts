@@ -30,7 +30,7 @@ export class ClientPool {
 
   /**
    * Runs `work` with the client of `key`. A key must always stand for one kind of client. Rejects
-   * with LIMIT_EXCEEDED if the pool is full and every client is in use.
+   * with THROTTLING_QUOTA_EXCEEDED if the pool is full and every client is in use.
    */
   async use<Kind extends Client, Result>(
     key: string,
@@ -61,7 +61,7 @@ export class ClientPool {
       const unused = [...this.#entries].find(([, { usersCount }]) => usersCount === 0);
       if (unused === undefined) {
         const message = `the broker is serving ${clientsCount} callers, which is its limit; try again`;
-        throw new OttlaError("LIMIT_EXCEEDED", message);
+        throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
       }
       this.#remove(unused[0]);
     }

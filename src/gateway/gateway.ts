@@ -93,12 +93,12 @@ export class Gateway {
     return new Consumer({ ...options, ...this.#clientOptions(caller) });
   }
 
-  /** Runs a read that holds records in memory. Rejects with LIMIT_EXCEEDED if too many do. */
+  /** Runs a read that holds records in memory. Rejects with THROTTLING_QUOTA_EXCEEDED if too many do. */
   async boundedRead<Result>(read: () => Promise<Result>): Promise<Result> {
     const { readsCount } = GATEWAY_LIMITS;
     if (this.#readsCount >= readsCount) {
       const message = `the broker is serving ${readsCount} reads, which is its limit; try again`;
-      throw new OttlaError("LIMIT_EXCEEDED", message);
+      throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.#readsCount++;
     try {

@@ -245,6 +245,31 @@ describe("administration", () => {
     await consumer.close();
     expect((await api("DELETE /groups/a%2Fb")).status).toBe(204);
   });
+
+  test("hides an open transaction's records, lists it and aborts it", async () => {
+    const path = await newTopic("paid", 1, { value: "plain" });
+    const { bootstrapServers } = cluster;
+    await using producer = new Producer({ bootstrapServers, transactionalId: "payer" });
+    const read = async (query: string) => valuesOf((await api(`GET ${path}?${query}`)).json);
+    const aborted = producer.transaction(async (transaction) => {
+      await transaction.send({ topic: "paid", value: "open" });
+      expect(await read("isolation=read_uncommitted")).toEqual(["plain", "open"]);
+      expect(await read("")).toEqual(["plain"]);
+      const listed = contract.TransactionPage.parse(
+        (await api("GET /transactions?state=Ongoing")).json,
+      );
+      expect(listed.transactions).toMatchObject([
+        { partitions: [{ topic: "paid", partition: 0 }] },
+      ]);
+      expect((await api("POST /transactions/payer/abort")).status).toBe(204);
+    });
+    await expect(aborted).rejects.toMatchObject({ code: "TRANSACTION_ABORTED" });
+    await eventually(async () =>
+      expect((await api("GET /transactions/payer")).json.state).toBe("CompleteAbort"),
+    );
+    // The log ends in an aborted record and a marker, which no read may wait for.
+    expect([await read(""), await read("order=newest")]).toEqual([["plain"], ["plain"]]);
+  });
 });
 
 test("a tail resumes on another broker when its own dies, and misses nothing", async () => {

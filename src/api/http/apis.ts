@@ -59,7 +59,7 @@ export class Apis {
     const listeners = [...config.listeners, ...config.advertisedListeners];
     this.#hosts = [...httpAllowedHosts(config), ...listeners.map(({ host }) => host.toLowerCase())];
     const usage = USAGES.get(context.ports);
-    this.#usage = usage ?? { streamsCount: 0, bodiesBytes: 0 };
+    this.#usage = usage ?? { streamsCount: 0, bodiesBytes: 0, responsesBytes: 0 };
     if (usage !== undefined) return;
     USAGES.set(context.ports, this.#usage);
     context.ports.meter.onCollect((set) =>
@@ -84,6 +84,7 @@ export class Apis {
     } catch (thrown) {
       await this.#refuse(exchange, thrown);
     } finally {
+      await exchange.flushed();
       socket.off("close", abort);
       this.#exchanges.delete(exchange);
       exchange.release();
@@ -107,7 +108,7 @@ export class Apis {
     if (this.#exchanges.size > requestsCount) {
       response.setHeader("connection", "close");
       const message = `the listener is serving ${requestsCount} requests, which is its limit; try again`;
-      throw new HttpError(429, "LIMIT_EXCEEDED", message);
+      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     // A listener on every interface is advertised under a host that only the metadata has.
     const { endpoints = [] } = broker.image().brokers.get(broker.brokerId) ?? {};
@@ -136,7 +137,7 @@ export class Apis {
       logger.error("an HTTP request failed", { route, error: thrown });
     }
     if (response.headersSent) {
-      if (!response.writableEnded) response.destroy();
+      if (!response.writableEnded) request.socket.destroy();
       return;
     }
     if (!request.complete) {
@@ -146,6 +147,7 @@ export class Apis {
     }
     const status = statusOf(error);
     if (status === 429 || status === 503) response.setHeader("retry-after", "1");
-    await exchange.sendJson(status, JSON.stringify(errorBody(error)));
+    // Sending fails only if the client has gone.
+    await exchange.sendJson(status, JSON.stringify(errorBody(error))).catch(() => undefined);
   }
 }

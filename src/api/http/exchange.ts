@@ -30,6 +30,7 @@ export interface ApiContext {
 export interface Usage {
   streamsCount: number;
   bodiesBytes: number;
+  responsesBytes: number;
 }
 
 /** A reader counts as slow if it takes less than this within `LIMITS.slowReaderMs`. */
@@ -49,6 +50,7 @@ export class Exchange {
   readonly #usage: Usage;
   readonly #ended = new AbortController();
   #bodyBytes = 0;
+  #responseBytes = 0;
 
   constructor(
     request: IncomingMessage,
@@ -94,13 +96,19 @@ export class Exchange {
     this.#ended.abort(ENDED);
   }
 
-  /** Called once, when the handler has finished. */
+  /** Resolves when the client has taken the whole response, or has been disconnected. */
+  async flushed(): Promise<void> {
+    if (!this.response.writableFinished && !this.signal.aborted) await this.#until("finish");
+  }
+
+  /** Called once, at the end. */
   release(): void {
+    this.#usage.responsesBytes -= this.#responseBytes;
     this.#usage.bodiesBytes -= this.#bodyBytes;
     if (this.isStream) this.#usage.streamsCount--;
   }
 
-  /** Rejects with LIMIT_EXCEEDED as soon as the declared or the received size shows an excess. */
+  /** Rejects as soon as the declared or the received size shows an excess. */
   async body(): Promise<Buffer> {
     const { request, response } = this;
     this.#checkBody(Number(request.headers["content-length"] ?? 0));
@@ -120,12 +128,12 @@ export class Exchange {
     return Buffer.concat(chunks);
   }
 
-  /** Counts this request as an event stream. Throws LIMIT_EXCEEDED. */
+  /** Counts this request as an event stream. Throws THROTTLING_QUOTA_EXCEEDED. */
   reserveStream(): void {
     const { streamsCount } = this.context.limits;
     if (this.#usage.streamsCount >= streamsCount) {
       const message = `the broker has ${streamsCount} open event streams, which is its limit; close one or use another broker`;
-      throw new HttpError(429, "LIMIT_EXCEEDED", message);
+      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.#usage.streamsCount++;
     this.isStream = true;
@@ -133,6 +141,7 @@ export class Exchange {
 
   async send(status: number, headers: OutgoingHttpHeaders, body: Buffer | string): Promise<void> {
     const bytes = typeof body === "string" ? Buffer.from(body) : body;
+    if (bytes.length > WRITE_BYTES) this.#holdResponse(bytes.length);
     this.response.writeHead(status, { "content-length": bytes.length, ...headers });
     if (bytes.length > WRITE_BYTES) await this.write(bytes);
     this.response.end(bytes.length > WRITE_BYTES ? undefined : bytes);
@@ -150,23 +159,36 @@ export class Exchange {
   async write(bytes: Buffer): Promise<void> {
     for (let at = 0; at < bytes.length; at += WRITE_BYTES) {
       this.signal.throwIfAborted();
-      if (!this.response.write(bytes.subarray(at, at + WRITE_BYTES))) await this.#drained();
+      if (!this.response.write(bytes.subarray(at, at + WRITE_BYTES))) await this.#until("drain");
     }
   }
 
-  #drained(): Promise<void> {
-    const { response, signal } = this;
+  #until(event: "drain" | "finish"): Promise<void> {
+    const { request, response, signal } = this;
     return new Promise((resolve) => {
-      const slow = this.context.ports.timers.after(LIMITS.slowReaderMs, () => response.destroy());
+      const slow = this.context.ports.timers.after(LIMITS.slowReaderMs, () =>
+        request.socket.destroy(),
+      );
       const settle = (): void => {
         slow.cancel();
-        response.off("drain", settle);
+        response.off(event, settle);
         signal.removeEventListener("abort", settle);
         resolve();
       };
-      response.on("drain", settle);
+      response.on(event, settle);
       signal.addEventListener("abort", settle);
     });
+  }
+
+  /** The result of a write is never refused, because the write has already happened. */
+  #holdResponse(bytes: number): void {
+    const { responsesBytes } = this.context.limits;
+    if (this.method === "GET" && this.#usage.responsesBytes >= responsesBytes) {
+      const message = `clients have not read ${responsesBytes} bytes of responses; try again`;
+      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
+    }
+    this.#responseBytes += bytes;
+    this.#usage.responsesBytes += bytes;
   }
 
   #checkBody(moreBytes: number): void {
@@ -177,7 +199,7 @@ export class Exchange {
     }
     if (this.#usage.bodiesBytes + moreBytes > bodiesBytes) {
       const message = `the bodies of the requests in progress would exceed ${bodiesBytes} bytes; try again`;
-      throw new HttpError(429, "LIMIT_EXCEEDED", message);
+      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
   }
 }

@@ -11,6 +11,8 @@ export interface HttpLimits {
   readonly bodyBytes: number;
   /** The bodies of the broker's requests in progress. */
   readonly bodiesBytes: number;
+  /** Large responses that clients have not read yet. */
+  readonly responsesBytes: number;
   /** Records in one produce request. */
   readonly recordsCount: number;
 }
@@ -21,5 +23,6 @@ export const HTTP_LIMITS: HttpLimits = {
   streamsCount: 128,
   bodyBytes: 8 * MIB,
   bodiesBytes: 64 * MIB,
+  responsesBytes: 64 * MIB,
   recordsCount: 50_000,
 };

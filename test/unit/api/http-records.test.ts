@@ -1,0 +1,74 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { partsOf } from "../../../src/api/http/v1/json-spans.ts";
+import { recordsOfJson, recordsOfLines } from "../../../src/api/http/v1/record-input.ts";
+import { recordsJson } from "../../../src/api/http/v1/record-output.ts";
+import { recordToJson } from "../../../src/cli/records/record-json.ts";
+
+const SEEDED = { seed: 1, numRuns: 200 };
+const bytes = (value: unknown) => (value === null ? null : Buffer.from(value as string));
+const payload = fc.option(
+  fc.oneof(fc.uint8Array(), fc.string({ unit: "binary" }), fc.json()).map(bytes),
+);
+const stored = fc.record({
+  key: payload,
+  value: payload,
+  headers: fc.array(fc.record({ key: fc.string(), value: payload }), { maxLength: 3 }),
+});
+
+test("the parts of a list are its elements as they were written", () => {
+  const texts = fc.array(fc.jsonValue().map((value) => JSON.stringify(value, null, 1)));
+  const property = fc.property(texts, (each) => {
+    expect(partsOf(` [ ${each.join(" ,\n")} ]`)).toEqual(each);
+  });
+  fc.assert(property, SEEDED);
+});
+
+test("a record that was read, or that the command printed, is written with the same bytes", () => {
+  const property = fc.property(stored, (data) => {
+    const record = { topic: "t", partition: 1, offset: 2, timestamp: 3, ...data };
+    const printed = (["auto", "text", "base64"] as const).map((each) =>
+      recordsJson([record], each),
+    );
+    for (const text of [...printed, JSON.stringify(recordToJson(record))]) {
+      const [sent] = recordsOfJson(text, 1);
+      expect({
+        key: bytes(sent?.key),
+        value: bytes(sent?.value),
+        headers: sent?.headers?.map(({ key, value }) => ({ key, value: bytes(value) })),
+      }).toEqual(data);
+    }
+  });
+  fc.assert(property, SEEDED);
+});
+
+test("an embedded value with line breaks stays in one line", () => {
+  const record = { topic: "t", partition: 0, offset: 0, timestamp: 0, key: null, headers: [] };
+  const text = recordsJson([{ ...record, value: bytes('{\r\n"n": 1}') }], "auto");
+  expect(text).toContain('"value":{  "n": 1},');
+});
+
+test.each([
+  ['{"value":1,"\\u0076alue":12345678901234567890.0}', "12345678901234567890.0"],
+  ['{"value":"a\\\\","valueEncoding":"json"}', '"a\\\\"'],
+  ['{"value":{"base64":"AA=="}}', '{"base64":"AA=="}'],
+  ['{"value":{"__proto__":1}}', '{"__proto__":1}'],
+  ['{"value":false}', "false"],
+])("the value of %s is %s", (line, value) => {
+  expect([...recordsOfLines(line, 1)]).toMatchObject([{ value }]);
+});
+
+test.each([
+  ['{"n":1}', "value is missing; expected a value, or null for a tombstone"],
+  ['[{"value":1},{"value":1,"partion":0}]', "[1].partion is not known; expected key, value,"],
+  ['{"value":1,"partition":-1}', "partition is -1; expected"],
+  ['{"value":"a!","valueEncoding":"base64"}', 'value is "a!"; expected standard base64'],
+  ['{"value":1,"valueEncoding":"text"}', "value is 1; expected a string for text"],
+  ['{"value":"\\ud800"}', "unpaired surrogates"],
+  ['{"value":1,"headers":{"a":1}}', "headers"],
+  ['{"value":1,"headers":{"__proto__":1}}', "headers"],
+  ['"text"', 'body is "text"; expected object'],
+  ["", "body is not valid JSON"],
+])("refuses %s", (body, message) => {
+  expect(() => [...recordsOfJson(body, 5)]).toThrow(message);
+});

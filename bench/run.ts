@@ -3,6 +3,7 @@
  * spread; brokers, client and LevelDB's own floor on the same machine, in the same run. With `--peers`
  * it measures Ottla beside Kafka and NATS, put under the same load (`peers/compare.ts`).
  */
+
 import { writeFileSync } from "node:fs";
 import { Command } from "commander";
 import { comparePeers } from "./peers/compare.ts";
@@ -14,6 +15,7 @@ import { coordinator } from "./workloads/coordinator.ts";
 import { failover } from "./workloads/failover.ts";
 import { idleMemory, memorySlope, startup } from "./workloads/footprint.ts";
 import { groups } from "./workloads/groups.ts";
+import { http } from "./workloads/http.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { throughput } from "./workloads/throughput.ts";
@@ -41,7 +43,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    "run only these: floor throughput clients validation latency startup memory failover groups commits coordinator slope cleaner; with --peers: start idle throughput consume latency memory kill, or growth, which is Ottla alone",
+    "run only these: floor throughput clients http validation latency startup memory failover groups commits coordinator slope cleaner; with --peers: start idle throughput consume latency memory kill, or growth, which is Ottla alone",
   )
   .option(
     "--kills <n>",
@@ -89,6 +91,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   floor: () => levelDbFloor(runs),
   throughput: () => throughput(runs),
   clients: () => clients(runs, options.baseline),
+  http: () => http(runs),
   validation: () => validation(runs),
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),

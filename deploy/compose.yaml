@@ -7,6 +7,9 @@
 # Inside the network `ottla`, bootstrap from broker-1:9192 (gRPC) or broker-1:9092 (Kafka). On the host,
 # use localhost:9192 or localhost:9092. The ..._HOST listeners serve the same protocols, but advertise
 # addresses that are reachable from the host.
+#
+# The console and the HTTP API are at http://localhost:9492. They have no login, so their port is
+# published on loopback only. Port 9292 serves only metrics and health checks.
 
 x-broker: &broker
   image: ${OTTLA_IMAGE:-ottla:latest}
@@ -30,8 +33,9 @@ x-broker: &broker
 
 x-environment: &environment
   OTTLA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:9392,2@broker-2:9392,3@broker-3:9392
-  OTTLA_LISTENERS: PLAINTEXT://:9092,PLAINTEXT_HOST://:19092,GRPC://:9192,GRPC_HOST://:19192,INTERNAL://:9392,HTTP://:9292
-  OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT_HOST:PLAINTEXT,GRPC_HOST:GRPC
+  OTTLA_LISTENERS: PLAINTEXT://:9092,PLAINTEXT_HOST://:19092,GRPC://:9192,GRPC_HOST://:19192,INTERNAL://:9392,HTTP://:9292,API://:9492
+  OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT_HOST:PLAINTEXT,GRPC_HOST:GRPC,API:HTTP
+  OTTLA_LISTENER_NAME_API_HTTP_APIS: records,admin,console
 
 services:
   # All three must start together, because no broker is ready until two of them are running.
@@ -44,11 +48,12 @@ services:
       OTTLA_ADVERTISED_LISTENERS: >-
         PLAINTEXT://broker-1:9092,PLAINTEXT_HOST://${OTTLA_HOST:-localhost}:${OTTLA_KAFKA_PORT_1:-9092},
         GRPC://broker-1:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_1:-9192},
-        INTERNAL://broker-1:9392
+        INTERNAL://broker-1:9392,API://localhost:${OTTLA_API_PORT_1:-9492}
     ports:
       - "${OTTLA_KAFKA_PORT_1:-9092}:19092"
       - "${OTTLA_GRPC_PORT_1:-9192}:19192"
       - "${OTTLA_HTTP_PORT_1:-9292}:9292"
+      - "127.0.0.1:${OTTLA_API_PORT_1:-9492}:9492"
     volumes: ["broker-1:/var/lib/ottla"]
 
   broker-2:
@@ -60,11 +65,12 @@ services:
       OTTLA_ADVERTISED_LISTENERS: >-
         PLAINTEXT://broker-2:9092,PLAINTEXT_HOST://${OTTLA_HOST:-localhost}:${OTTLA_KAFKA_PORT_2:-9093},
         GRPC://broker-2:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_2:-9193},
-        INTERNAL://broker-2:9392
+        INTERNAL://broker-2:9392,API://localhost:${OTTLA_API_PORT_2:-9493}
     ports:
       - "${OTTLA_KAFKA_PORT_2:-9093}:19092"
       - "${OTTLA_GRPC_PORT_2:-9193}:19192"
       - "${OTTLA_HTTP_PORT_2:-9293}:9292"
+      - "127.0.0.1:${OTTLA_API_PORT_2:-9493}:9492"
     volumes: ["broker-2:/var/lib/ottla"]
 
   broker-3:
@@ -76,11 +82,12 @@ services:
       OTTLA_ADVERTISED_LISTENERS: >-
         PLAINTEXT://broker-3:9092,PLAINTEXT_HOST://${OTTLA_HOST:-localhost}:${OTTLA_KAFKA_PORT_3:-9094},
         GRPC://broker-3:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_3:-9194},
-        INTERNAL://broker-3:9392
+        INTERNAL://broker-3:9392,API://localhost:${OTTLA_API_PORT_3:-9494}
     ports:
       - "${OTTLA_KAFKA_PORT_3:-9094}:19092"
       - "${OTTLA_GRPC_PORT_3:-9194}:19192"
       - "${OTTLA_HTTP_PORT_3:-9294}:9292"
+      - "127.0.0.1:${OTTLA_API_PORT_3:-9494}:9492"
     volumes: ["broker-3:/var/lib/ottla"]
 
   prometheus:

@@ -88,11 +88,12 @@ describe("three brokers by compose", () => {
     compose(project, ["ps", "-q", `broker-${id}`], environment);
 
   beforeAll(async () => {
-    const ports = await freePorts(9);
+    const ports = await freePorts(12);
     for (const id of [1, 2, 3]) {
       environment[`OTTLA_GRPC_PORT_${id}`] = String(ports[id - 1]);
       environment[`OTTLA_HTTP_PORT_${id}`] = String(ports[id + 2]);
       environment[`OTTLA_KAFKA_PORT_${id}`] = String(ports[id + 5]);
+      environment[`OTTLA_API_PORT_${id}`] = String(ports[id + 8]);
     }
     bootstrapServers = `localhost:${ports[0]}`;
     await compose(project, ["up", "-d", "--no-build"], environment);

@@ -312,6 +312,7 @@ export class ChaosCluster {
         this.ids.flatMap((id) => [
           [`OTTLA_GRPC_PORT_${id}`, "0"],
           [`OTTLA_HTTP_PORT_${id}`, "0"],
+          [`OTTLA_API_PORT_${id}`, "0"],
         ]),
       ) as Record<string, string>,
     });

@@ -57,7 +57,7 @@ export function composeOverlay(options: OverlayOptions): string {
       "log.dirs": DATA,
       "controller.quorum.voters": voters,
       "inter.broker.listener.name": "INTERNAL",
-      listeners: `PLAINTEXT://:${KAFKA_PORT},GRPC://:${GRPC_PORT},INTERNAL://:${INTERNAL_PORT},HTTP://:${HTTP_PORT}`,
+      listeners: `PLAINTEXT://:${KAFKA_PORT},GRPC://:${GRPC_PORT},INTERNAL://:${INTERNAL_PORT},HTTP://:${HTTP_PORT},API://:9492`,
       "advertised.listeners": `PLAINTEXT://${address}:${KAFKA_PORT},GRPC://${address}:${GRPC_PORT},INTERNAL://${address}:${INTERNAL_PORT},HTTP://${address}:${HTTP_PORT}`,
     };
     const preload = shim

@@ -2,6 +2,7 @@
  * What is written for others to run, held against the schemas of those who read it: the Compose
  * specification's and Kubernetes's own. What a schema cannot know is asserted beside it.
  */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Ajv2019 } from "ajv/dist/2019.js";
@@ -12,6 +13,7 @@ import { Service } from "kubernetes-models/v1/Service";
 import { describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { PACKAGE_ROOT } from "../../../src/adapters/package-root.ts";
+import { httpApisOf } from "../../../src/config/http-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { brokerEnvironment } from "../../../src/main/environment.ts";
 
@@ -78,12 +80,18 @@ describe("deploy/compose.yaml", () => {
         const inside = config.listeners.find((each) => each.name === name)?.port;
         expect(broker.ports).toContain(`${port}:${inside}`);
       }
+      // The APIs have no login, so only their own listener serves them, and only on loopback.
+      expect(httpApisOf(config, { name: "HTTP" })).toEqual([]);
+      expect(httpApisOf(config, { name: "API" })).toEqual(["records", "admin", "console"]);
+      expect(broker.ports.filter((each) => each.endsWith(":9492"))).toEqual([
+        `127.0.0.1:${9492 + index}:9492`,
+      ]);
       const { controlledShutdownMaxMs } = config;
       expect(Number.parseInt(broker.stop_grace_period, 10) * 1_000).toBeGreaterThan(
         controlledShutdownMaxMs,
       );
     }
-    expect(addresses.size).toBe(15);
+    expect(addresses.size).toBe(18);
   });
 });
 

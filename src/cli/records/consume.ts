@@ -7,6 +7,7 @@ import type {
   PartitionOffset,
   TopicPartition,
 } from "../../client/index.ts";
+import { keyOf } from "../../inspect/group-facts.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { integer, type StartPosition } from "../arguments.ts";
@@ -17,7 +18,6 @@ import {
   withCluster,
   withOutput,
 } from "../common.ts";
-import { keyOf } from "../group/group-facts.ts";
 import { beforeReaderless, note, UsageError, write } from "../output.ts";
 import { BatchPrinter } from "./batch-printer.ts";
 import {

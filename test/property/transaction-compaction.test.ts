@@ -8,6 +8,7 @@ import {
   type Batch,
   isControl,
   isTransactional,
+  lastOffset,
   placeBatch,
   readBatchHeader,
   withTransactional,
@@ -205,7 +206,7 @@ class Replicas {
 async function readCommitted(log: PartitionLog): Promise<FoundRecord[]> {
   const { aborted } = log;
   const stable = log.lastStableOffset(log.logEndOffset);
-  const batches = (await readDense(log)).filter(({ header }) => header.baseOffset < stable);
+  const batches = (await readDense(log)).filter(({ header }) => lastOffset(header) < stable);
   const hidden = aborted.match(batches.map(({ header }) => header));
   const shown = batches.filter(({ header }) => !isControl(header) && !hidden.has(header));
   return recordsOf(shown).filter(({ offset }) => offset >= log.logStartOffset);

@@ -154,6 +154,14 @@ describe("Admin", () => {
     listGroupOffsets: ["g", { ...call, partitions: [place] }],
     alterGroupOffsets: ["g", [{ ...place, offset: 1, leaderEpoch: 0, metadata: "" }], call],
     deleteGroupOffsets: ["g", [place], call],
+    listTransactions: [{ ...call, states: ["Ongoing"], producerIds: [1] }],
+    describeTransactions: [["id"], call],
+    abortTransaction: ["id", call],
+    describeProducers: [[place], call],
+    abortPartitionTransaction: [
+      { ...place, producerId: 1, producerEpoch: 0, coordinatorEpoch: 0 },
+      call,
+    ],
   };
 
   it("has no method that this file leaves out", () => {

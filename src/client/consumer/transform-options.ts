@@ -14,7 +14,7 @@ import type { BatchSizeOptions } from "./types.ts";
 
 interface TransformBase<OutKey, OutValue> extends BatchSizeOptions {
   /** A producer with a `transactionalId` that no other running instance uses. */
-  readonly producer: Producer<OutKey, OutValue>;
+  readonly producer: Pick<Producer<OutKey, OutValue>, "transaction" | "initTransactions">;
   /**
    * How long a transaction takes in messages after its first one, in ms. Its output is invisible
    * until it commits. Default 100.

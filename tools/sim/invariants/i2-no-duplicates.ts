@@ -2,12 +2,14 @@
  * I1 and I2 of the idempotent producer: in each log the sequences of one producer epoch follow one
  * another without gap, begin at 0, and none occurs twice, whatever was retried, across failover and
  * restart; I4: along a log the epochs of one producer id never fall. A producer that wrote to an
- * earlier topic of the same name continues at any sequence. So does a producer whose batches have all
- * been deleted, because sequences run on across classic transactions. Source: KIP-98, KIP-360.
+ * earlier topic of the same name continues at any sequence. So does a producer that the log has
+ * forgotten, because sequences run on across classic transactions. Source: KIP-98, KIP-360.
  */
 
+import { LIMITS } from "../../../src/model/limits.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
+import { isTransactionalBatch } from "../cluster/observed-transactions.ts";
 import { entryOf, newMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
@@ -24,6 +26,18 @@ interface Producer {
   epoch: number;
   /** By producer epoch its batches, in offset order. */
   readonly written: Map<number, ObservedBatch[]>;
+}
+
+/**
+ * Whether a transaction's first batch comes from a producer that the log may have expired. It expires
+ * none while it knows only a few.
+ */
+function mayBeForgotten(log: ObservedLog, before: ObservedBatch, batch: ObservedBatch): boolean {
+  if (!isTransactionalBatch(batch)) return false;
+  const since = log.batches.slice(log.indexOf(before.endOffset), log.indexOf(batch.baseOffset));
+  const ids = new Set(since.map(({ producerId }) => producerId));
+  // Its own id is there only if a marker has ended its last transaction.
+  return ids.has(batch.producerId) && ids.size > LIMITS.producersKeptCount;
 }
 
 export function noDuplicates(context: RunContext): Invariant {
@@ -85,6 +99,7 @@ export function noDuplicates(context: RunContext): Invariant {
             : batch.baseSequence
           : (before.baseSequence + before.recordsCount) % SEQUENCES;
       if (restored || batch.baseSequence === expected) return;
+      if (before !== undefined && mayBeForgotten(log, before, batch)) return;
       context.fail(
         "I2 each sequence once and in order",
         `${log.node} ${log.key} producer ${batch.producerId}/${batch.producerEpoch}: ${describeBatch(batch)} has sequence ${batch.baseSequence}, expected is ${expected}`,

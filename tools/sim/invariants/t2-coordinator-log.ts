@@ -124,7 +124,10 @@ export function coordinatorLog(context: RunContext): Invariant {
   return {
     onWritten(log, batch, index, restored) {
       if (restored) return;
-      if (isTransactionalBatch(batch)) checkPermitted(log, batch);
+      if (isTransactionalBatch(batch)) {
+        checkPermitted(log, batch);
+        return;
+      }
       if (topicOfKey(context.newestImage(), log.key) !== TRANSACTION_STATE_TOPIC) return;
       const known = logged.get(log.key, batch.leaderEpoch, batch.baseOffset);
       (known ?? takeRecords(log, batch, index)).holders.add(log.node);

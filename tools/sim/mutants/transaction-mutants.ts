@@ -266,4 +266,28 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "offsets-after-abort",
     seeds: "cluster",
   },
+  {
+    name: "forgotten-classic-producer-must-begin-at-0",
+    file: "src/replica/producer-states.ts",
+    find: "if (version === 2 || !mayContinue) throw",
+    replace: "if (version > 0 || !mayContinue) throw",
+    scenario: "forgotten-classic-producer",
+    seeds: "cluster",
+  },
+  {
+    name: "marker-ignores-the-leader-epoch",
+    file: "src/broker/transactions/marker-writer.ts",
+    find: " ?? epochRefusal(marker.leaderEpoch, leader);",
+    replace: ";",
+    scenario: "marker-of-an-earlier-leader-epoch",
+    seeds: "cluster",
+  },
+  {
+    name: "repeat-is-answered-unconfirmed",
+    file: "src/transaction/shard.ts",
+    find: "this.#log.answerConfirmed(call, producerOf(entry));",
+    replace: "this.#log.answer(call, 0, producerOf(entry));",
+    scenario: "old-coordinator-sees-a-repeat",
+    seeds: "cluster",
+  },
 ];

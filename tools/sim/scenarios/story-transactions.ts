@@ -197,19 +197,24 @@ export class StoryTransactor {
 /** As `TRANSACTIONAL`, with brokers 5, 6 and 7 for the transaction log; see `separateCoordinator`. */
 export const COORDINATOR_ASIDE = { ...TRANSACTIONAL, brokers: 7 } as const;
 
-/** Gives `__transaction_state` these replicas, and makes the first one the coordinator. */
-export async function moveCoordinator(story: Story, replicas: readonly BrokerId[]): Promise<void> {
-  const place = { topic: TRANSACTION_STATE_TOPIC, partition: 0 };
+export function moveCoordinator(story: Story, replicas: readonly BrokerId[]): Promise<void> {
+  return moveLeader(story, TRANSACTION_STATE_TOPIC, replicas);
+}
+
+/** Gives a topic's one partition these replicas, and makes the first one its leader. */
+export async function moveLeader(
+  story: Story,
+  topic: string,
+  replicas: readonly BrokerId[],
+): Promise<void> {
+  const place = { topic, partition: 0 };
   const state = () => topicByName(story.image, place.topic)?.partitions[0];
   const move = { partitions: [{ ...place, replicas }], allowReplicationFactorChange: true };
   story.clients.call(1, "reassign", (api) => api.controller("reassign-partitions", move, 5_000));
-  await story.until(
-    "the transaction log has moved",
-    () => state()?.replicas.join() === replicas.join(),
-  );
+  await story.until(`${topic} has moved`, () => state()?.replicas.join() === replicas.join());
   const election = { type: "preferred", partitions: [place] } as const;
   story.clients.call(1, "elect", (api) => api.controller("elect-leaders", election, 5_000));
-  await story.until("the coordinator has moved", () => coordinatorOf(story) === replicas[0]);
+  await story.until(`${topic} has its new leader`, () => state()?.leader === replicas[0]);
   await story.wait(100);
 }
 

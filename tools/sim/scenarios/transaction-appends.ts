@@ -1,9 +1,10 @@
 /** Transactions at a partition's leader: sequences, permission to append, and markers. */
-import { scenario } from "./story.ts";
+import { scenario, TOPIC } from "./story.ts";
 import {
   COORDINATOR_ASIDE,
   expectCommitted,
   moveCoordinator,
+  moveLeader,
   PARTITION,
   StoryTransactor,
   separateCoordinator,
@@ -163,6 +164,48 @@ export const markerOfOldCoordinator = scenario(
     await moveCoordinator(story, [6, 5, 7]);
     await untilMarked(story);
     await producer.send("aborted");
+    story.unmute([COORDINATOR], [LEADER]);
+    await story.wait(500);
+    await producer.abort();
+    await expectCommitted(story, ["m1"]);
+  },
+);
+
+export const forgottenClassicProducer = scenario(
+  "forgotten-classic-producer",
+  "a classic producer that the partition has forgotten continues at any sequence, and an overtaken batch is refused",
+  { ...TRANSACTIONAL, overrides: { producerIdExpirationMs: 500, retentionCheckIntervalMs: 200 } },
+  async (story) => {
+    const producer = await StoryTransactor.start(story, "ledger", { flow: 1 });
+    await producer.send("m1");
+    await producer.commit();
+    await untilMarked(story);
+    const others = Array.from({ length: 40 }, (_, index) => `plain ${index}`);
+    await story.produce(...others);
+    await story.wait(2_000);
+    await producer.must("AddPartitionsToTxn", producer.raw.add(PARTITION));
+    await producer.must("sequence 2", producer.produce(["second"], 2));
+    const outcome = await producer.outcome("sequence 1", producer.produce(["first"], 1));
+    story.expectEqual("it is refused", outcome, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    await producer.abort();
+    await expectCommitted(story, ["m1", ...others]);
+  },
+);
+
+export const markerOfAnEarlierLeaderEpoch = scenario(
+  "marker-of-an-earlier-leader-epoch",
+  "a delayed commit marker reaches a broker that leads again, during the producer's next transaction",
+  COORDINATOR_ASIDE,
+  async (story) => {
+    const producer = await separateCoordinator(story, "ledger", { flow: 1 });
+    await producer.send("m1");
+    story.mute([COORDINATOR], [LEADER]);
+    await producer.commit();
+    await story.wait(50);
+    await moveLeader(story, TOPIC, [B, LEADER, C]);
+    await untilMarked(story);
+    await producer.send("aborted");
+    await moveLeader(story, TOPIC, [LEADER, B, C]);
     story.unmute([COORDINATOR], [LEADER]);
     await story.wait(500);
     await producer.abort();

@@ -5,6 +5,7 @@ import {
   COORDINATOR_ASIDE,
   coordinatorOf,
   expectCommitted,
+  moveCoordinator,
   PARTITION,
   StoryTransactor,
   separateCoordinator,
@@ -227,6 +228,28 @@ export const transactionOfADeletedTopic = scenario(
     await settle(story, "the client learns of it", producer.raw.link.refresh([TOPIC]));
     await producer.send("m1");
     await producer.commit();
+    await expectCommitted(story, ["m1"]);
+  },
+);
+
+export const oldCoordinatorSeesARepeat = scenario(
+  "old-coordinator-sees-a-repeat",
+  "a replaced coordinator takes a classic commit for a repeat of the last one, and must not acknowledge it",
+  COORDINATOR_ASIDE,
+  async (story) => {
+    const producer = await separateCoordinator(story, "ledger", { flow: 1 });
+    await producer.send("m1");
+    await producer.commit();
+    await story.wait(500);
+    story.mute([1], [COORDINATOR]);
+    await moveCoordinator(story, FOLLOWERS);
+    const current = producer.twin("current", { bootstrapServers: ["broker-1:9092"] });
+    await current.must("AddPartitionsToTxn", current.raw.add(PARTITION));
+    await current.must("the send", current.produce(["aborted"], 1));
+    const misled = producer.twin("misled", { bootstrapServers: ["broker-5:9092"], patienceMs: 0 });
+    story.expect("it gets no success", (await misled.outcome("it", misled.raw.end(true))) !== "ok");
+    story.unmute([1], [COORDINATOR]);
+    await current.abort();
     await expectCommitted(story, ["m1"]);
   },
 );

@@ -1,7 +1,9 @@
 /** The scenarios of transactions. */
 import type { Scenario } from "./scenario.ts";
 import {
+  forgottenClassicProducer,
   markerDiesWithItsLeader,
+  markerOfAnEarlierLeaderEpoch,
   markerOfOldCoordinator,
   markerOvertakesPermission,
   openTransactionOutlivesExpiry,
@@ -17,6 +19,7 @@ import {
   epochsRunOut,
   lateEndTxn,
   nextTransactionWaits,
+  oldCoordinatorSeesARepeat,
   successorWritesTheMarkers,
   timeoutAfterFailover,
   transactionOfADeletedTopic,
@@ -34,6 +37,8 @@ export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
   unreachableCoordinator,
   markerDiesWithItsLeader,
   markerOfOldCoordinator,
+  forgottenClassicProducer,
+  markerOfAnEarlierLeaderEpoch,
   decisionDiesWithItsCoordinator,
   successorWritesTheMarkers,
   timeoutAfterFailover,
@@ -44,6 +49,7 @@ export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
   zombieProducer,
   epochsRunOut,
   transactionOfADeletedTopic,
+  oldCoordinatorSeesARepeat,
   pendingOffsets,
   laterOffsetRecordWins,
   offsetsAfterAbort,

@@ -1,0 +1,196 @@
+import { expect, test } from "vitest";
+import { NONE } from "../../../src/model/ids.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../src/model/internal-topics.ts";
+import {
+  type Batch,
+  placeBatch,
+  readBatchHeader,
+  withTransactional,
+  writeBatchHeader,
+} from "../../../src/record/batch.ts";
+import { buildMarker } from "../../../src/record/markers.ts";
+import { BatchBuilder } from "../../../src/record/records.ts";
+import { encodeKey, encodeValue } from "../../../src/transaction/records.ts";
+import type { StoredState } from "../../../src/transaction/transaction.ts";
+import {
+  bytesOf,
+  KEY,
+  partitionState,
+  play,
+  type Stage,
+  TOPIC,
+  TOPIC_ID,
+} from "../../../tools/sim/invariants/stage.ts";
+import { coordinatorLog } from "../../../tools/sim/invariants/t2-coordinator-log.ts";
+import { markers } from "../../../tools/sim/invariants/t4-markers.ts";
+import { stableOffset } from "../../../tools/sim/invariants/t8-stable-offset.ts";
+import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
+
+const producerId = 7;
+
+function data(base: number, producerEpoch = 0): Batch {
+  const producer = { id: producerId, epoch: producerEpoch, sequence: 0 };
+  const bytes = bytesOf({ base, epoch: 0, producer });
+  writeBatchHeader(bytes, withTransactional(readBatchHeader(bytes), true), crc32c);
+  return { bytes, header: readBatchHeader(bytes) };
+}
+
+function marker(baseOffset: number, committed: boolean, coordinatorEpoch = 0): Batch {
+  const made = buildMarker(
+    { producerId, producerEpoch: 0, committed, coordinatorEpoch },
+    0,
+    crc32c,
+  );
+  return placeBatch(made, { baseOffset, leaderEpoch: 0 });
+}
+
+async function write(stage: Stage, ...batches: readonly Batch[]): Promise<void> {
+  for (const { bytes } of batches) await stage.stored(1, bytes);
+}
+
+/** The stage has one partition, so it serves as the coordinator's log and as the data's. */
+async function logStates(
+  stage: Stage,
+  states: readonly StoredState[],
+  holders = [1, 2],
+  epochs = [0],
+) {
+  await stage.commit(
+    { type: "feature-level", name: "metadata.version", level: 2 },
+    { type: "topic", topicId: TOPIC_ID, name: TRANSACTION_STATE_TOPIC },
+    { type: "partition", topicId: TOPIC_ID, partition: 0, ...partitionState() },
+    {
+      type: "config",
+      resource: "topic",
+      name: TRANSACTION_STATE_TOPIC,
+      key: "min.insync.replicas",
+      value: "2",
+    },
+  );
+  for (const [baseOffset, state] of states.entries()) {
+    const producer = { producerId, producerEpoch: epochs[baseOffset] ?? 0 };
+    const value = encodeValue({
+      producer,
+      previous: undefined,
+      marker: state.startsWith("Prepare") ? { ...producer, transactionVersion: 1 } : undefined,
+      state,
+      timeoutMs: 1_000,
+      partitions: new Map([[KEY, { topic: TOPIC, topicId: TOPIC_ID, partition: 0 }]]),
+      startTimeMs: 0,
+      updateTimeMs: 0,
+    });
+    const builder = new BatchBuilder(200);
+    builder.append({ timestamp: 0, key: encodeKey("ledger"), value, headers: [] });
+    const none = { producerId: NONE, producerEpoch: NONE, baseSequence: NONE };
+    const bytes = builder.seal({ codec: "none", ...none, crc32c });
+    const placed = placeBatch(
+      { bytes, header: readBatchHeader(bytes) },
+      { baseOffset, leaderEpoch: 0 },
+    );
+    for (const id of holders) await stage.stored(id, placed.bytes);
+  }
+}
+
+test("T2: a decision that changes", async () => {
+  const story = (end: StoredState) => (stage: Stage) =>
+    logStates(stage, ["Empty", "Ongoing", "PrepareCommit", end]);
+  expect(await play(coordinatorLog, story("CompleteAbort"))).toMatch(/^T2/);
+  expect(await play(coordinatorLog, story("CompleteCommit"))).toBeUndefined();
+});
+
+test("T5: an epoch that falls", async () => {
+  const story = (epoch: number) => (stage: Stage) =>
+    logStates(stage, ["Empty", "Empty"], [1], [3, epoch]);
+  expect(await play(coordinatorLog, story(2))).toMatch(/^T5/);
+  expect(await play(coordinatorLog, story(4))).toBeUndefined();
+});
+
+test("T3: a marker whose decision is another one, or is not replicated", async () => {
+  const story = (committed: boolean, holders: number[]) => async (stage: Stage) => {
+    await logStates(stage, ["Empty", "Ongoing", "PrepareCommit"], holders);
+    await write(stage, marker(3, committed));
+  };
+  expect(await play(coordinatorLog, story(false, [1, 2]))).toMatch(/^T3.*not logged/);
+  expect(await play(coordinatorLog, story(true, [1]))).toMatch(/^T3.*not replicated/);
+  expect(await play(coordinatorLog, story(true, [1, 2]))).toBeUndefined();
+});
+
+test("T7: a batch of an epoch that has no open transaction", async () => {
+  const story = (epoch: number) => async (stage: Stage) => {
+    await logStates(stage, ["Empty", "Ongoing"]);
+    await write(stage, data(2, epoch));
+  };
+  expect(await play(coordinatorLog, story(1))).toMatch(/^T7/);
+  expect(await play(coordinatorLog, story(0))).toBeUndefined();
+});
+
+test("T4: a batch of the next epoch in an open transaction, unless its leader is deposed", async () => {
+  const story = (leaderEpoch: number) => async (stage: Stage) => {
+    await stage.cluster3(partitionState({ leaderEpoch }));
+    await write(stage, data(0), data(1, 1));
+  };
+  expect(await play(markers, story(0))).toMatch(/^T4/);
+  expect(await play(markers, story(1))).toBeUndefined();
+});
+
+test("T11: a marker of an earlier coordinator", async () => {
+  const story = (epoch: number) => (stage: Stage) =>
+    write(stage, marker(0, true, 2), marker(1, true, epoch));
+  expect(await play(markers, story(1))).toMatch(/^T11/);
+  expect(await play(markers, story(2))).toBeUndefined();
+});
+
+test("T15: a checkpoint without the open transaction, or without the abort", async () => {
+  const story =
+    (transactionStart: number | undefined, lastAbortOffset: number) => async (stage: Stage) => {
+      await write(stage, data(0), marker(1, false), data(2));
+      const producers = [{ producerId, epoch: 0, batches: [], transactionStart }];
+      await stage.checkpoint(1, 3, { producers, transactions: { lastAbortOffset } });
+    };
+  expect(await play(markers, story(undefined, 1))).toMatch(/^T15.*no open/);
+  expect(await play(markers, story(2, NONE))).toMatch(/^T15.*no abort/);
+  expect(await play(markers, story(2, 1))).toBeUndefined();
+});
+
+function served(lastStableOffset: number, isListed: boolean) {
+  return async (stage: Stage) => {
+    const batches = [data(0), marker(1, false)];
+    await write(stage, ...batches, data(2), data(3));
+    const place = { handle: 0, topic: TOPIC, partition: 0, offset: 0, currentLeaderEpoch: 0 };
+    const start = { ...place, maxBytes: 1_000, isolationLevel: "read_committed" } as const;
+    const offsets = { highWatermark: 4, lastStableOffset, logStartOffset: 0 };
+    const abortedTransactions = isListed ? [{ producerId, firstOffset: 0 }] : [];
+    const fetched = {
+      handle: 0,
+      error: undefined,
+      leader: undefined,
+      batches,
+      abortedTransactions,
+      ...offsets,
+    };
+    const where = { node: "broker-1", life: 1 };
+    stage.cluster.tell("onFetched", { where, key: KEY, start, image: stage.image }, fetched);
+  };
+}
+
+test("T8: a last stable offset that is not the oldest open transaction", async () => {
+  expect(await play(stableOffset, served(3, true))).toMatch(/^T8.*has no marker/);
+  expect(await play(stableOffset, served(1, true))).toMatch(/^T8.*the log has 2/);
+  expect(await play(stableOffset, served(2, true))).toBeUndefined();
+});
+
+test("T9: an aborted batch that is not listed", async () => {
+  expect(await play(stableOffset, served(2, false))).toMatch(/^T9/);
+});
+
+test("T10: a transaction that is open at the end", async () => {
+  const story =
+    (...batches: Batch[]) =>
+    async (stage: Stage) => {
+      await stage.cluster3();
+      await write(stage, ...batches);
+      stage.cluster.finish();
+    };
+  expect(await play(stableOffset, story(data(0)))).toMatch(/^T10/);
+  expect(await play(stableOffset, story(data(0), marker(1, true)))).toBeUndefined();
+});

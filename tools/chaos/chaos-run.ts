@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Prng } from "../../src/base/prng.ts";
 import { Admin } from "../../src/client/index.ts";
 import { HistoryWriter } from "../history/format.ts";
+import { ACCOUNTS, ACCOUNTS_TOPIC, BANK_RULE } from "./bank.ts";
 import { ChaosCluster } from "./cluster.ts";
 import { Crew, GROUP } from "./crew.ts";
 import type { FaultKind } from "./faults/fault-kind.ts";
@@ -145,7 +146,7 @@ async function play(
 ): Promise<Played> {
   const { cluster, history, prng, recordsPerSecond, say, sink } = on;
   const { bootstrapServers, kafkaServers } = cluster;
-  await createTopic(bootstrapServers);
+  await createTopics(bootstrapServers);
   const shared = { bootstrapServers, history, topic: TOPIC, partitionsCount: PARTITIONS };
   const load = new Load({
     ...shared,
@@ -192,15 +193,19 @@ async function play(
   const behind = await crew.groupComplaint();
   if (behind !== undefined) complaints.push(`the group was not given everything: ${behind}`);
   if (!(await crew.stop())) say("!!! some clients do not end");
+  say(await crew.auditFinally());
   if (!(await crew.readFinally())) say("!!! the final read is not complete");
   sink.close();
   complaints.push(...crew.complaints);
   return { faults, load, reads: crew.polled, complaints };
 }
 
-async function createTopic(bootstrapServers: readonly string[]): Promise<void> {
+async function createTopics(bootstrapServers: readonly string[]): Promise<void> {
   await using admin = new Admin({ bootstrapServers });
-  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: BROKERS }]);
+  await admin.createTopics([
+    { name: TOPIC, partitions: PARTITIONS, replicationFactor: BROKERS },
+    { name: ACCOUNTS_TOPIC, partitions: ACCOUNTS, replicationFactor: BROKERS },
+  ]);
 }
 
 function lineOf(number: number, result: FaultResult, load: Load): string {
@@ -232,9 +237,11 @@ function reportOf(
     kept: undefined,
   };
   // A group that skipped records has lost them for its program, as much as a log would have.
-  const skipped = complaints.filter((each) => each.startsWith("O5"));
-  if (skipped.length > 0) {
-    return { ...counts, verdict: "invalid", why: [...verdict.why, ...skipped] };
+  const violations = complaints.filter(
+    (each) => each.startsWith("O5") || each.startsWith(BANK_RULE),
+  );
+  if (violations.length > 0) {
+    return { ...counts, verdict: "invalid", why: [...verdict.why, ...violations] };
   }
   const why = [...verdict.why, ...complaints];
   const doubtful = verdict.verdict === "valid" && complaints.length > 0;

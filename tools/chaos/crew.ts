@@ -1,6 +1,7 @@
 /**
  * The simulator's client programs on the real network: consumers with manual assignment, group
- * members and an admin client. A client that ends restarts under a new name.
+ * members, an admin client and the bank's tellers and auditor. A client that ends restarts under a
+ * new name.
  */
 import type { Prng } from "../../src/base/prng.ts";
 import { clientEnvironment } from "../../src/client/environment.ts";
@@ -14,6 +15,7 @@ import { readAll } from "../sim/clients/final-read.ts";
 import { GroupLedger } from "../sim/clients/group-ledger.ts";
 import { consumeInGroup } from "../sim/clients/group-life.ts";
 import type { ConsumerPlan, GroupPlan } from "../sim/clients/workload-plan.ts";
+import { ACCOUNTS, ACCOUNTS_TOPIC, Bank, TELLERS } from "./bank.ts";
 import { connectStream } from "./tcp-connect.ts";
 import { sleep, until } from "./waiting.ts";
 
@@ -60,6 +62,7 @@ export class Crew {
   readonly #options: CrewOptions;
   readonly #shared: ClientShared;
   readonly #ledger: GroupLedger;
+  readonly #bank: Bank;
   /** What a client met that it must never meet. */
   readonly complaints: string[] = [];
   readonly #running: Promise<void>[] = [];
@@ -89,6 +92,7 @@ export class Crew {
       counts: { sent: 0, acknowledged: 0, polled: 0, unsettled: new Map() },
     };
     this.#ledger = new GroupLedger({ fail: complain }, [topic]);
+    this.#bank = new Bank(this.#shared);
   }
 
   /** Records that were read, by all readers together. */
@@ -106,6 +110,8 @@ export class Crew {
       this.#begin(`g${index + 1}`, (life) => consumeInGroup(shared, membership, life));
     }
     this.#begin("a1", (life) => this.#administer(life));
+    for (const teller of TELLERS) this.#begin(teller, (life) => this.#bank.transfer(teller, life));
+    this.#begin("auditor", (life) => this.#bank.audit(life));
   }
 
   /** Asks all to end; false if some did not within a minute. */
@@ -149,11 +155,19 @@ export class Crew {
     return caughtUp ? undefined : behind;
   }
 
+  /** Audits all transfers after `stop`, and returns their counts. */
+  async auditFinally(): Promise<string> {
+    await this.#bank.auditFinally(this.#life("final-auditor", () => false));
+    return this.#bank.summary;
+  }
+
   /** Reads everything from its beginning to its end; true once that was done. */
   async readFinally(): Promise<boolean> {
+    const accounts = { name: ACCOUNTS_TOPIC, partitionsCount: ACCOUNTS, keysCount: undefined };
+    const shared = { ...this.#shared, topics: [...this.#shared.topics, accounts] };
     for (let tries = 1; tries <= FINAL_READ_TRIES; tries++) {
       const life = this.#life(`f1.${tries}`, () => false);
-      if (await readAll(this.#shared, life)) return true;
+      if (await readAll(shared, life)) return true;
       await sleep(1_000);
     }
     return false;

@@ -1,5 +1,5 @@
-/** Something of everything that brokers count: records, groups, compaction, refusals. */
-import { Admin, Consumer, Producer } from "../../src/client/index.ts";
+/** Something of everything that brokers count: records, groups, transactions, compaction, refusals. */
+import { Admin, Consumer, OttlaError, Producer } from "../../src/client/index.ts";
 
 export const TOPICS = ["orders", "states"] as const;
 /** Comes and goes, so that the controller has something to commit. */
@@ -8,10 +8,13 @@ const GROUP = "billing";
 const PAUSE_MS = 50;
 /** Each so many turns the administrator asks for something, and for something that is refused. */
 const ADMIN_TURNS = 20;
+const ABORT_TURNS = 5;
+const ON_PURPOSE = new Error("the load aborts its transaction");
 
 export class LightLoad {
   readonly #admin: Admin;
   readonly #producer: Producer;
+  readonly #transactional: Producer;
   readonly #consumer: Consumer;
   #running: Promise<unknown> | undefined;
   #stopped = false;
@@ -23,6 +26,7 @@ export class LightLoad {
   private constructor(bootstrapServers: readonly string[]) {
     this.#admin = new Admin({ bootstrapServers });
     this.#producer = new Producer({ bootstrapServers });
+    this.#transactional = new Producer({ bootstrapServers, transactionalId: "payments" });
     this.#consumer = new Consumer({
       bootstrapServers,
       groupId: GROUP,
@@ -50,7 +54,7 @@ export class LightLoad {
       },
     ]);
     await load.#consumer.subscribe({ topics: [TOPICS[0]] });
-    load.#running = Promise.all([load.#produce(), load.#consume()]);
+    load.#running = Promise.all([load.#produce(), load.#transact(), load.#consume()]);
     // Whoever stops it hears of it.
     load.#running.catch(() => undefined);
     return load;
@@ -73,6 +77,7 @@ export class LightLoad {
       await this.#running;
     } finally {
       await this.#producer.close();
+      await this.#transactional.close();
       await this.#admin.close();
     }
   }
@@ -101,6 +106,22 @@ export class LightLoad {
         );
       }
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    }
+  }
+
+  async #transact(): Promise<void> {
+    for (let turn = 0; !this.#stopped; turn++) {
+      try {
+        await this.#transactional.transaction(async (transaction) => {
+          await transaction.send({ topic: TOPICS[0], key: `payment-${turn}`, value: "paid" });
+          await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+          if (turn % ABORT_TURNS === 0) throw ON_PURPOSE;
+        });
+      } catch (thrown) {
+        // Killing a broker may abort a transaction.
+        const isAborted = thrown instanceof OttlaError && thrown.code === "TRANSACTION_ABORTED";
+        if (thrown !== ON_PURPOSE && !isAborted) throw thrown;
+      }
     }
   }
 

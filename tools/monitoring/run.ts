@@ -37,6 +37,8 @@ const MUST_NOT_FIRE = [
   "OttlaUncleanLeaderElection",
   "OttlaSeveralActiveControllers",
   "OttlaReplicaOffline",
+  "OttlaTransactionOpenTooLong",
+  "OttlaTransactionHanging",
 ];
 /** Has data only when a leader was elected lately: after the kill. */
 const AFTER_FAULT = "annotation Leaders elected";

@@ -11,7 +11,7 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
   uid: "ottla-consumers",
   file: "consumers.json",
   title: "Ottla / Consumers and lag",
-  description: "Consumer groups, their lag and their progress.",
+  description: "Consumer groups, their lag and progress, and transactions.",
   variables: [CLUSTER, GROUP, TOPIC],
   panels: [
     row("At a glance"),
@@ -78,6 +78,62 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
         },
       ],
       { unit: "cps" },
+    ),
+    row("Transactions"),
+    lines(
+      "Committed and aborted transactions",
+      [
+        { expr: `sum(rate(ottla_transaction_commits_total{${C}}${RATE}))`, legend: "committed" },
+        {
+          expr: `sum by (cause) (rate(ottla_transaction_aborts_total{${C}}${RATE}))`,
+          legend: "aborted: {{cause}}",
+        },
+      ],
+      { unit: "cps" },
+    ),
+    lines(
+      "Open transactions",
+      [
+        { expr: `sum(ottla_transactions_open{${C}})`, legend: "open" },
+        { expr: `sum(ottla_transaction_markers_pending{${C}})`, legend: "pending markers" },
+      ],
+      { description: "Markers stay pending while their partition cannot accept acks=all writes." },
+    ),
+    lines(
+      "Transactional ids by coordinator",
+      [{ expr: `ottla_transactional_ids{${C}}`, legend: "{{instance}}" }],
+      { stacked: true },
+    ),
+    lines(
+      "Oldest open transaction",
+      [
+        { expr: `max(ottla_transaction_oldest_open_seconds{${C}})`, legend: "at coordinators" },
+        {
+          expr: `max(ottla_partition_open_transaction_max_age_seconds{${C}})`,
+          legend: "in partitions",
+        },
+      ],
+      { unit: "s", description: "A transaction that is old only in a partition is hanging." },
+    ),
+    lines(
+      "Open transaction age by topic",
+      [
+        {
+          expr: `max by (topic) (ottla_partition_open_transaction_age_seconds{${C}, topic=~"$topic"})`,
+          legend: "{{topic}}",
+        },
+      ],
+      { unit: "s" },
+    ),
+    lines(
+      "Last stable offset lag",
+      [
+        {
+          expr: `sum by (topic) (kafka_cluster_partition_laststableoffsetlag{${C}, topic=~"$topic"})`,
+          legend: "{{topic}}",
+        },
+      ],
+      { description: "Offsets that open transactions withhold from read_committed consumers." },
     ),
     row("Groups in detail"),
     lines("Members per group", [

@@ -185,3 +185,25 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
+
+  - name: ottla-transactions
+    rules:
+      - alert: OttlaTransactionOpenTooLong
+        expr: ottla_transaction_oldest_open_seconds > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A transaction that {{ $labels.instance }} coordinates has been open for {{ $value | humanizeDuration }}"
+          description: It blocks read_committed consumers of its partitions.
+          runbook: docs/runbook.md#ottlatransactionopentoolong
+      # The default transaction.max.timeout.ms is 15 minutes. Raise the threshold with that setting.
+      - alert: OttlaTransactionHanging
+        expr: ottla_partition_open_transaction_max_age_seconds > 1200
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A partition on {{ $labels.instance }} has had an open transaction for {{ $value | humanizeDuration }}"
+          description: It has outlived the maximum transaction timeout, and blocks read_committed consumers and compaction.
+          runbook: docs/runbook.md#ottlatransactionhanging

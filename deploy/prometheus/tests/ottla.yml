@@ -460,3 +460,62 @@ tests:
               summary: "Group late is 6m 40s behind"
               description: "This is the age of the oldest record that the group has not committed."
               runbook: "docs/runbook.md#ottlaconsumerlate"
+  - name: "a transaction that stays open until its timeout"
+    interval: 15s
+    input_series:
+      - series: 'ottla_transaction_oldest_open_seconds{instance="broker-1",job="ottla",cluster="ottla"}'
+        values: '0+15x60 0x40'
+      - series: 'ottla_transaction_oldest_open_seconds{instance="broker-2",job="ottla",cluster="ottla"}'
+        values: '45x100'
+      - series: 'ottla_partition_open_transaction_max_age_seconds{instance="broker-2",job="ottla",cluster="ottla"}'
+        values: '0+15x60 0x40'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: OttlaTransactionOpenTooLong
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaTransactionOpenTooLong
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "A transaction that broker-1 coordinates has been open for 8m 0s"
+              description: "It blocks read_committed consumers of its partitions."
+              runbook: "docs/runbook.md#ottlatransactionopentoolong"
+      - eval_time: 15m
+        alertname: OttlaTransactionHanging
+        exp_alerts: []
+      - eval_time: 17m
+        alertname: OttlaTransactionOpenTooLong
+        exp_alerts: []
+  - name: "a transaction that is open in a partition and unknown to the coordinators"
+    interval: 15s
+    input_series:
+      - series: 'ottla_transaction_oldest_open_seconds{instance="broker-1",job="ottla",cluster="ottla"}'
+        values: '0x120'
+      - series: 'ottla_partition_open_transaction_max_age_seconds{instance="broker-1",job="ottla",cluster="ottla"}'
+        values: '0+15x120'
+      - series: 'ottla_partition_open_transaction_max_age_seconds{instance="broker-2",job="ottla",cluster="ottla"}'
+        values: '3x120'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OttlaTransactionHanging
+        exp_alerts: []
+      - eval_time: 23m
+        alertname: OttlaTransactionHanging
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: broker-1
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "A partition on broker-1 has had an open transaction for 23m 0s"
+              description: "It has outlived the maximum transaction timeout, and blocks read_committed consumers and compaction."
+              runbook: "docs/runbook.md#ottlatransactionhanging"
+      - eval_time: 23m
+        alertname: OttlaTransactionOpenTooLong
+        exp_alerts: []

@@ -7,14 +7,20 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type * as Sdk from "../../src/client/index.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
 
 const run = promisify(execFile);
 
-export interface Release {
+/** A folder in test/release/fixtures. */
+export interface FixtureSet {
+  /** The folder's name. */
   readonly version: string;
-  readonly commit: string;
-  /** The highest `metadata.version` that the release supports. */
+  /** The highest `metadata.version` that the writing build supports. */
   readonly formatVersion: number;
+}
+
+export interface Release extends FixtureSet {
+  readonly commit: string;
 }
 
 /** Oldest first. Each has a folder in test/release/fixtures. */
@@ -22,11 +28,17 @@ export const RELEASES: readonly Release[] = [
   { version: "0.1.0", commit: "33b32d4bed45d4d3fd30c87dadc54f979684a392", formatVersion: 1 },
 ];
 
+/** Each format after the first has data from the build that introduced it, released or not. */
+export const FORMATS: readonly FixtureSet[] = Array.from(
+  { length: HIGHEST_METADATA_VERSION - 1 },
+  (_, index) => ({ version: `format-${index + 2}`, formatVersion: index + 2 }),
+);
+
 /** npm scripts and vitest both run in the root of the repository. */
 export const REPOSITORY: string = process.cwd();
 
-export function fixturesOf(release: Release): string {
-  return join(REPOSITORY, "test", "release", "fixtures", release.version);
+export function fixturesOf({ version }: FixtureSet): string {
+  return join(REPOSITORY, "test", "release", "fixtures", version);
 }
 
 /** A package directory with `dist` and `node_modules`. */

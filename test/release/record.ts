@@ -1,18 +1,26 @@
-/** `npm run release:record -- VERSION` writes the fixtures of a release that `builds.ts` lists. */
+/**
+ * `npm run release:record -- NAME` writes a folder of test/release/fixtures. NAME is a release that
+ * `builds.ts` lists, or `format-N` for the highest format of the built working tree.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { formatSnapshot, snapshotFileOf, takeSnapshot } from "./api/snapshot.ts";
-import { buildRelease, fixturesOf, RELEASES } from "./builds.ts";
+import { buildRelease, FORMATS, fixturesOf, loadBuild, RELEASES, REPOSITORY } from "./builds.ts";
 import { SHUTDOWNS } from "./data/manifest.ts";
 import { writeFixture } from "./data/write-fixture.ts";
 
-const release = RELEASES.find(({ version }) => version === process.argv[2]);
-if (release === undefined) {
-  const versions = RELEASES.map(({ version }) => version).join(", ");
-  console.error(`Name one of the releases in test/release/builds.ts: ${versions}`);
+// A new cluster starts at the highest level, so the working tree cannot write an older format.
+const choices = [...RELEASES, ...FORMATS.slice(-1)];
+const fixtures = choices.find(({ version }) => version === process.argv[2]);
+if (fixtures === undefined) {
+  const names = choices.map(({ version }) => version).join(", ");
+  console.error(`Name a release in test/release/builds.ts, or the highest format: ${names}`);
   process.exit(2);
 }
-const build = await buildRelease(release);
-mkdirSync(fixturesOf(release), { recursive: true });
-writeFileSync(snapshotFileOf(release), formatSnapshot(await takeSnapshot(build.root)));
-for (const shutdown of SHUTDOWNS) await writeFixture(build, release, shutdown);
-console.log(`Wrote ${fixturesOf(release)}`);
+const release = RELEASES.find((each) => each === fixtures);
+const build = await (release === undefined ? loadBuild(REPOSITORY) : buildRelease(release));
+mkdirSync(fixturesOf(fixtures), { recursive: true });
+if (release !== undefined) {
+  writeFileSync(snapshotFileOf(release), formatSnapshot(await takeSnapshot(build.root)));
+}
+for (const shutdown of SHUTDOWNS) await writeFixture(build, fixtures, shutdown);
+console.log(`Wrote ${fixturesOf(fixtures)}`);

@@ -2,18 +2,19 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
-import { type Build, fixturesOf, type Release } from "../builds.ts";
+import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
+import { OPEN_TOPIC } from "./transactions.ts";
 
 export const SHUTDOWNS = ["clean-stop", "killed"] as const;
 export type Shutdown = (typeof SHUTDOWNS)[number];
 
 export function filesOf(
-  release: Release,
+  fixtures: FixtureSet,
   shutdown: Shutdown,
 ): { readonly archive: string; readonly manifest: string } {
-  const stem = join(fixturesOf(release), shutdown);
+  const stem = join(fixturesOf(fixtures), shutdown);
   return { archive: `${stem}.tar.gz`, manifest: `${stem}.json` };
 }
 
@@ -22,6 +23,7 @@ export const BROKER_SETTINGS: Readonly<Record<string, string>> = {
   "log.retention.ms": "-1",
   "offsets.retention.minutes": "2147483647",
   "offsets.topic.num.partitions": "2",
+  "transaction.state.log.num.partitions": "2",
   "log.cleaner.backoff.ms": "50",
   "metadata.log.max.record.bytes.between.snapshots": "1024",
 };
@@ -72,7 +74,7 @@ export async function readContents(
   await using admin = new build.sdk.Admin({ bootstrapServers });
   const topics: Record<string, TopicContents> = {};
   for (const { name, id, partitions } of await admin.listTopics()) {
-    if (name.startsWith("__")) continue;
+    if (name.startsWith("__") || name === OPEN_TOPIC) continue;
     const read = partitions.map(({ partition }) =>
       readPartitionContents(build, bootstrapServers, admin, { topic: name, partition }),
     );

@@ -14,11 +14,15 @@ interface KafkajsCluster extends kafkajs.Cluster {
 }
 
 interface RawRequests {
+  findGroupCoordinator(request: object): Promise<unknown>;
+  addOffsetsToTxn(request: object): Promise<unknown>;
+  txnOffsetCommit(request: object): Promise<unknown>;
   initProducerId(request: object): Promise<{ producerId: string; producerEpoch: number }>;
   produce(request: object): Promise<{ topics: { partitions: { baseOffset: string }[] }[] }>;
 }
 
-async function withBroker<Result>(
+/** Runs `use` with a connection to broker 1. */
+export async function withBroker<Result>(
   brokers: string[],
   use: (broker: RawRequests) => Promise<Result>,
 ): Promise<Result> {

@@ -1,20 +1,29 @@
-/** The current build opens the data directories that each release wrote. */
+/** The current build opens the data directories of each release and each format. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import { TRANSACTIONS_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import { BROKER_SETTINGS, filesOf, type Manifest, readContents, SHUTDOWNS } from "./manifest.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
+import {
+  COMMITTED_OFFSET,
+  COMPACTED_TOPIC,
+  GROUP,
+  MIXED_TOPIC,
+  OPEN_ID,
+  OPEN_TOPIC,
+} from "./transactions.ts";
 
 const build = await loadBuild(REPOSITORY);
-const fixtures = RELEASES.flatMap((release) =>
-  SHUTDOWNS.map((shutdown) => [release.version, shutdown, filesOf(release, shutdown)] as const),
+const fixtures = [...RELEASES, ...FORMATS].flatMap((set) =>
+  SHUTDOWNS.map((shutdown) => [set.version, shutdown, filesOf(set, shutdown)] as const),
 );
 
 // The tests of a fixture share one broker, and run in order.
-describe.each(fixtures)("the data directory of release %s (%s)", (_version, _shutdown, files) => {
+describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, files) => {
   const { contents, producer }: Manifest = JSON.parse(readFileSync(files.manifest, "utf8"));
   let cluster: MixedCluster;
 
@@ -28,6 +37,42 @@ describe.each(fixtures)("the data directory of release %s (%s)", (_version, _shu
   it("has every topic, record, group offset and setting", async () => {
     expect(await readContents(build, cluster.bootstrapServers)).toEqual(contents);
   });
+
+  if (contents.metadataVersion >= TRANSACTIONS_METADATA_VERSION) {
+    const values = async (topic: string, isolationLevel?: "read_uncommitted") => {
+      const partition = { topic, partition: 0 };
+      const read = readPartition(build, cluster.bootstrapServers, partition, { isolationLevel });
+      return (await read).map(({ value }) => String(value));
+    };
+
+    it("has the aborted records, and hides them from read_committed consumers", async () => {
+      const stored = await values(MIXED_TOPIC, "read_uncommitted");
+      const committed = stored.filter((value) => value.startsWith("committed"));
+      expect([stored.length, committed.length]).toEqual([8, 4]);
+      expect(await values(MIXED_TOPIC)).toEqual(committed);
+      const compacted = await values(COMPACTED_TOPIC);
+      expect(new Set(compacted.filter((value) => !value.startsWith("x")))).toEqual(
+        new Set(committed),
+      );
+    });
+
+    // The transaction's timeout may have aborted it at start-up, with the same result.
+    it("aborts the open transaction and its offset for a new producer", async () => {
+      const { bootstrapServers } = cluster;
+      expect(await values(OPEN_TOPIC, "read_uncommitted")).toEqual(["before", "open", "after"]);
+      expect(await values(OPEN_TOPIC)).not.toContain("open");
+      await using next = new build.sdk.Producer({ bootstrapServers, transactionalId: OPEN_ID });
+      await next.transaction((transaction) => {
+        transaction.send({ topic: OPEN_TOPIC, value: "next" });
+        transaction.sendOffsets([{ topic: "plain", partition: 1, offset: 1 }], { groupId: GROUP });
+      });
+      await expect.poll(() => values(OPEN_TOPIC)).toEqual(["before", "after", "next"]);
+      await using admin = new build.sdk.Admin({ bootstrapServers });
+      await expect
+        .poll(async () => (await admin.listGroupOffsets(GROUP)).map(({ offset }) => offset))
+        .toEqual([COMMITTED_OFFSET, 1]);
+    });
+  }
 
   it("remembers the idempotent producer", async () => {
     const { batches, ...identity } = producer;
@@ -46,13 +91,13 @@ describe.each(fixtures)("the data directory of release %s (%s)", (_version, _shu
     const { bootstrapServers } = cluster;
     await using writer = new build.sdk.Producer({ bootstrapServers });
     for (const [topic, { partitions }] of Object.entries(contents.topics)) {
-      for (const partition of partitions.keys()) {
+      for (const [partition, { endOffset }] of partitions.entries()) {
         const before = await readPartition(build, bootstrapServers, { topic, partition });
         const value = "new ".repeat(topic === "large" ? 50_000 : 1);
         const { offset } = await writer.send({ topic, partition, key: "new", value });
         const after = await readPartition(build, bootstrapServers, { topic, partition });
         const lines = (messages: typeof before) => messages.map((m) => `${m.offset} ${m.value}`);
-        expect(offset).toBe((before.at(-1)?.offset ?? -1) + 1);
+        expect(offset).toBe(Math.max(endOffset, (before.at(-1)?.offset ?? -1) + 1));
         expect(lines(after)).toEqual([...lines(before), `${offset} ${value}`]);
       }
     }

@@ -1,12 +1,13 @@
-/** Runs one broker of a release, fills it with every kind of stored data, and archives its directory. */
+/** Runs one broker of a build, fills it with every kind of stored data, and archives its directory. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
+import { TRANSACTIONS_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
-import type { Build, Release } from "../builds.ts";
+import type { Build, FixtureSet } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import {
@@ -17,12 +18,20 @@ import {
   type Shutdown,
 } from "./manifest.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
+import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
 
 const FIRST_TIMESTAMP = 1_700_000_000_000;
 const CENTURY_MS = 100 * 365 * 86_400_000;
 const CODECS = ["gzip", "snappy", "lz4", "zstd"] as const;
 const KEYS = 10;
 const BATCHES_PER_ROUND = 3;
+
+const COMPACTION = {
+  "cleanup.policy": "compact",
+  "internal.segment.bytes": 1024,
+  "min.cleanable.dirty.ratio": 0.01,
+  "delete.retention.ms": CENTURY_MS,
+};
 
 const TOPICS: readonly NewTopic[] = [
   { name: "plain", partitions: 2, configs: { "internal.segment.bytes": 4096 } },
@@ -32,20 +41,12 @@ const TOPICS: readonly NewTopic[] = [
   { name: "append-time", configs: { "message.timestamp.type": "LogAppendTime" } },
   { name: SEQUENCED_TOPIC },
   { name: "deleted" },
-  {
-    name: "compacted",
-    configs: {
-      "cleanup.policy": "compact",
-      "internal.segment.bytes": 1024,
-      "min.cleanable.dirty.ratio": 0.01,
-      "delete.retention.ms": CENTURY_MS,
-    },
-  },
+  { name: "compacted", configs: COMPACTION },
 ];
 
 export async function writeFixture(
   build: Build,
-  release: Release,
+  fixtures: FixtureSet,
   shutdown: Shutdown,
 ): Promise<void> {
   await using cluster = await MixedCluster.create(1, BROKER_SETTINGS);
@@ -53,6 +54,8 @@ export async function writeFixture(
   await cluster.start(1, build);
   await using admin = new build.sdk.Admin({ bootstrapServers });
   await admin.createTopics(TOPICS.map((topic) => ({ partitions: 1, ...topic })));
+  const hasTransactions = fixtures.formatVersion >= TRANSACTIONS_METADATA_VERSION;
+  if (hasTransactions) await admin.createTopics(transactionalTopics(COMPACTION));
   const producer = await newProducer(kafkaBootstrapServers);
   let batches = 0;
   // The restart leaves the first round in LevelDB's tables and in checkpoints, and starts a new
@@ -65,6 +68,7 @@ export async function writeFixture(
     await writeRecords(build, bootstrapServers, round);
     await writeCompacted(build, bootstrapServers, round);
     await commitOffsets(build, bootstrapServers, admin, round);
+    if (hasTransactions) await writeTransactions(build, bootstrapServers, round);
     for (let sent = 0; sent < BATCHES_PER_ROUND; sent++) {
       await sendSequenced(kafkaBootstrapServers, producer, batches++);
     }
@@ -72,9 +76,13 @@ export async function writeFixture(
   await changeMetadata(admin);
 
   const contents = await readContents(build, bootstrapServers);
-  assert.equal(contents.metadataVersion, release.formatVersion);
+  assert.equal(contents.metadataVersion, fixtures.formatVersion);
+  const open = hasTransactions
+    ? await openTransaction(build, bootstrapServers, kafkaBootstrapServers)
+    : undefined;
   await (shutdown === "killed" ? cluster.kill(1) : cluster.stop(1));
-  const files = filesOf(release, shutdown);
+  await open?.close({ timeoutMs: 0 });
+  const files = filesOf(fixtures, shutdown);
   archive(cluster.dataOf(1), files.archive, [cluster.directory, `${homedir()}/`]);
   const manifest: Manifest = { contents, producer: { ...producer, batches } };
   writeFileSync(files.manifest, `${JSON.stringify(manifest, undefined, 2)}\n`);

@@ -17,13 +17,17 @@ const topic = "orders";
 const partition = { topic, partition: 0 };
 const ON_PURPOSE = new Error("the test aborts this transaction");
 
+/** Leaves out `.lock`, which holds no data: 0.1.0 takes the lock before it reads `meta.json`. */
 function snapshot(directory: string) {
-  return readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => {
-    const path = join(directory, name);
-    const stats = statSync(path);
-    const hash = stats.isFile() && createHash("sha256").update(readFileSync(path)).digest("hex");
-    return { name, hash, mtimeMs: stats.isFile() && stats.mtimeMs };
-  });
+  const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
+  return names
+    .filter((name) => !name.startsWith(".lock"))
+    .map((name) => {
+      const path = join(directory, name);
+      const stats = statSync(path);
+      const hash = stats.isFile() && createHash("sha256").update(readFileSync(path)).digest("hex");
+      return { name, hash, mtimeMs: stats.isFile() && stats.mtimeMs };
+    });
 }
 
 // The tests are the steps of one scenario, and run in order.

@@ -18,6 +18,10 @@ import type {
   ControllerUp,
   Heartbeat,
 } from "../../../src/metadata/session-messages.ts";
+import {
+  HIGHEST_METADATA_VERSION,
+  SUPPORTED_METADATA_VERSIONS,
+} from "../../../src/model/metadata-version.ts";
 import type { PeerStream } from "../../../src/ports/peer-network.ts";
 import { MetadataLoader } from "../../../src/quorum/metadata-loader.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../tools/support/memory-ports.ts";
@@ -150,7 +154,7 @@ class PlayedBroker {
       endpoints: [{ name: "INTERNAL", host: "localhost", port: 9392 }],
       rack: null,
       directories: [`directory-${this.id}`],
-      features: [1, 1],
+      features: SUPPORTED_METADATA_VERSIONS,
       cleanShutdownEpoch: -1,
       lostReplicas: [],
       ...overrides,
@@ -230,7 +234,7 @@ describe("the first controller of a cluster", () => {
     log.lead();
     await settle();
     const { metadataVersion, clusterId, configs } = loader.image;
-    expect(metadataVersion).toBe(1);
+    expect(metadataVersion).toBe(HIGHEST_METADATA_VERSION);
     expect(clusterId).toHaveLength(22);
     expect(configs.get("broker:")?.get("min.insync.replicas")).toBe("3");
   });

@@ -12,11 +12,14 @@ export class RequestError extends Error {
   /** The HTTP status, or 0 if no response arrived. */
   readonly status: number;
   readonly retriable: boolean;
+  /** The parameter at fault. */
+  readonly field: string | null;
 
-  constructor(message: string, status: number, retriable: boolean) {
+  constructor(message: string, status: number, retriable: boolean, field: string | null = null) {
     super(message);
     this.status = status;
     this.retriable = retriable;
+    this.field = field;
   }
 }
 
@@ -68,7 +71,7 @@ export async function request(target: string, init: RequestInit): Promise<Respon
   if (error?.message === undefined) {
     throw new RequestError(`The request failed with HTTP status ${status}.`, status, status >= 500);
   }
-  throw new RequestError(error.message, status, error.retriable);
+  throw new RequestError(error.message, status, error.retriable, error.field);
 }
 
 async function bodyOf<T>(response: Response): Promise<T> {

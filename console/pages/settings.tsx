@@ -39,6 +39,8 @@ const COLUMNS: readonly Column<Setting>[] = [
   },
   {
     title: "Value",
+    width: 24,
+    narrowWidth: 6.5,
     cell: ({ key, value }) => (
       <>
         <span class="mono" title={value}>
@@ -71,6 +73,7 @@ const EDIT: Column<Setting> = {
   title: "Edit",
   hideTitle: true,
   width: 3.5,
+  narrowWidth: 2.75,
   cell: (setting) => (
     <Button
       compact

@@ -290,9 +290,11 @@ describe("records", () => {
     expect(await ids()).toEqual([3, 0]);
     await page.getByLabel("Filter").fill("value.id <");
     await page.keyboard.press("Enter");
-    await shows(/filter/, page.getByRole("alert"));
-    await button("Live tail").click();
-    await shows(/filter/, page.getByRole("alert"));
+    await shows("filter is not valid", page.getByRole("alert"));
+    await shows("By JSON field");
+    await expectAccessible();
+    await page.goto(`${page.url()}&live=true`);
+    await shows("filter is not valid", page.getByRole("alert"));
   });
 
   it("shows markup as text, keeps every digit, and tells null, empty and binary apart", async () => {
@@ -526,7 +528,7 @@ describe("a broker that dies", () => {
     await other.page.goto(`${origin(2)}/console/`);
     await shows("The cluster is degraded.", other.page);
     await shows(/^Fenced$/, other.page);
-    await other.page.locator(".notice").getByRole("link", { name: "orders" }).waitFor();
+    await other.page.getByRole("link", { name: "__consumer_offsets" }).waitFor();
     expect([...(await accessibilityViolations(other.page)), ...other.defects]).toEqual([]);
     await other.page.close();
     // This section's code is still on the broker.

@@ -168,22 +168,22 @@ function Offsets({ group }: { group: Group }): VNode {
           { title: "Partition", width: 5, number: true, cell: ({ partition }) => partition },
           {
             title: "Committed",
-            width: 8,
+            width: 9.5,
             number: true,
             wideOnly: true,
             cell: ({ currentOffset }) => number(currentOffset),
           },
           {
             title: "Log end",
-            width: 8,
+            width: 9.5,
             number: true,
             wideOnly: true,
             cell: ({ logEndOffset }) => number(logEndOffset),
           },
           {
             title: "Lag",
-            width: 11,
-            narrowWidth: 6,
+            width: 12,
+            narrowWidth: 6.5,
             number: true,
             cell: ({ lag }) => (
               <>

@@ -9,6 +9,8 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { bytesOf, hex, type Payload, recordKey, recordValue } from "./payload.ts";
 
 const PREVIEW_LENGTH = 200;
+/** In rem. */
+const DIGIT_WIDTH = 0.56;
 
 export const recordId = ({ partition, offset }: TopicRecord): string => `${partition}-${offset}`;
 const recordHref = (record: TopicRecord): string => hrefWith({ record: recordId(record) });
@@ -29,7 +31,8 @@ export function Preview({ payload }: { payload: Payload }): VNode {
   return <bdi class="mono">{json ? <Tokens tokens={jsonTokens(start)} /> : printable(start)}</bdi>;
 }
 
-const COLUMNS: readonly Column<TopicRecord>[] = [
+/** `offsetWidth` is in rem. */
+const columnsOf = (offsetWidth: number): readonly Column<TopicRecord>[] => [
   {
     title: "Time",
     width: 13,
@@ -45,8 +48,7 @@ const COLUMNS: readonly Column<TopicRecord>[] = [
   },
   {
     title: "Offset",
-    width: 6,
-    narrowWidth: 5,
+    width: offsetWidth,
     number: true,
     cell: (record) => (
       <a
@@ -74,11 +76,12 @@ const COLUMNS: readonly Column<TopicRecord>[] = [
 ];
 
 export function RecordTable({ records }: { records: readonly TopicRecord[] }): VNode {
+  const digits = String(records.reduce((most, { offset }) => Math.max(most, offset), 0)).length;
   return (
     <div class="records">
       <Table
         label="List of records"
-        columns={COLUMNS}
+        columns={columnsOf(Math.max(5, 1.5 + digits * DIGIT_WIDTH))}
         rows={records}
         rowKey={recordId}
         rowHref={recordHref}

@@ -8,9 +8,10 @@ import { hrefWith, param } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card } from "../../ui/layout.tsx";
-import { Empty, Failure, Loading } from "../../ui/states.tsx";
+import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { Produce } from "./produce.tsx";
+import { ReadFailure } from "./read-failure.tsx";
 import { OpenRecord } from "./record-detail.tsx";
 import { RecordTable } from "./record-table.tsx";
 import { consumeOptions, currentSelection, type Selection } from "./selection.ts";
@@ -56,7 +57,7 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
   const filtered = selection.filter !== undefined;
   let content: VNode;
   if (records.length > 0) content = <RecordTable records={records} />;
-  else if (error) content = <Failure error={error} retry={list.more} />;
+  else if (error) content = <ReadFailure error={error} retry={list.more} />;
   else if (loading) content = <Loading />;
   else content = <NoRecords topic={topic} selection={selection} />;
   const further = filtered
@@ -140,7 +141,7 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
   const [held, setHeld] = useState(false);
   const paused = held || param("record") !== undefined;
   const { records, received, perSecond, connected, error } = useTail(topic.name, selection, paused);
-  if (error) return <Failure error={error} retry={reload} />;
+  if (error) return <ReadFailure error={error} retry={reload} />;
   return (
     <>
       {records.length > 0 ? (

@@ -119,7 +119,7 @@ async function readUntilClosed(
     for await (const { event, id, data } of readEvents(response, expectBytes)) {
       if (event === "failure") {
         const { error } = JSON.parse(data) as ErrorResponse;
-        throw new RequestError(error.message, response.status, error.retriable);
+        throw new RequestError(error.message, response.status, error.retriable, error.field);
       }
       if (event !== "records" || signal.aborted) continue;
       const { records } = JSON.parse(data) as TailEvent;

@@ -72,14 +72,14 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                   },
                   {
                     title: "Start offset",
-                    width: 8,
+                    width: 9.5,
                     number: true,
                     wideOnly: true,
                     cell: ({ logStartOffset }) => number(logStartOffset),
                   },
                   {
                     title: "High watermark",
-                    width: 8,
+                    width: 9.5,
                     number: true,
                     cell: ({ highWatermark }) => number(highWatermark),
                   },

@@ -49,8 +49,8 @@ const COLUMNS: readonly Column<Topic>[] = [
   },
   {
     title: "Records",
-    width: 8,
-    narrowWidth: 5.5,
+    width: 9.5,
+    narrowWidth: 6,
     number: true,
     cell: ({ records }) => number(records),
   },

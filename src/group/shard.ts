@@ -45,6 +45,7 @@ import {
 } from "./offsets/offset-manager.ts";
 import { latestValue } from "./offsets/offset-table.ts";
 import {
+  BARRIER,
   encodeDepartureKey,
   encodeGroupKey,
   encodeGroupValue,
@@ -267,6 +268,13 @@ export class GroupShard implements StateMachine {
   /** Answers when everything proposed so far is committed. */
   flush(token: Token): void {
     this.#answer(this.proposals.lastSequence, "flush", token, { error: undefined });
+  }
+
+  /** Answers once a record that is appended after this call is committed, which only a leader can do. */
+  confirmLeadership(token: Token, now: Now): void {
+    this.proposals.nowMs = now.monotonicMs;
+    if (this.proposals.waitingBytes === 0) this.proposals.propose([BARRIER]);
+    this.flush(token);
   }
 
   /** KIP-496: deletes offsets of topics that the group does not subscribe to. */

@@ -32,7 +32,8 @@ import type { MetadataDelta } from "../../metadata/delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../metadata/image.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import { type BrokerId, uuidFrom } from "../../model/ids.ts";
-import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
+import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { WriteMarker } from "../../replica/transaction-messages.ts";
@@ -231,6 +232,16 @@ export class GroupCoordinator implements GroupApi {
     if (error !== undefined || "code" in shard) {
       return { error: error as GroupError, partitions: [] };
     }
+    if (request.requireStable && hasTransactions(this.#options.image())) {
+      // A coordinator that was replaced without knowing it would return an offset that a transaction
+      // has since moved, and the input would be processed twice.
+      const confirmed =
+        shard.writeRefusal === undefined
+          ? await shard.call("flush", (groups, token, now) => groups.confirmLeadership(token, now))
+          : { error: shard.writeRefusal };
+      if (confirmed.error !== undefined) return { error: confirmed.error, partitions: [] };
+      return shard.machine.fetch(request, request.waitsUntilStable === true);
+    }
     const fetched = shard.machine.fetch(request);
     const isUnstable = fetched.partitions.some((one) => one.error !== undefined);
     if (request.waitsUntilStable !== true || !isUnstable) return fetched;
@@ -385,4 +396,9 @@ function readRefusal(shard: GroupCoordinatorShard | GroupError): GroupError | un
 
 function writeRefusal(shard: GroupCoordinatorShard | GroupError): GroupError | undefined {
   return "code" in shard ? shard : shard.writeRefusal;
+}
+
+/** Whether any producer has ever looked for a transaction coordinator. */
+function hasTransactions({ metadataVersion, topicIds }: MetadataImage): boolean {
+  return metadataVersion >= TRANSACTIONS_METADATA_VERSION && topicIds.has(TRANSACTION_STATE_TOPIC);
 }

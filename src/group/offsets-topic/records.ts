@@ -299,3 +299,6 @@ function guarded<Value>(what: string, decode: () => Value): Value {
     });
   }
 }
+
+/** A tombstone with the highest key version, which every reader skips. */
+export const BARRIER: GroupRecord = { key: Uint8Array.of(0x7f, 0xff), value: null };

@@ -23,6 +23,10 @@ test.each([
   expect((await runSimulation({ seed, startBroker })).failure).toBeUndefined();
 });
 
+test.each([4_040_394_011, 4_040_394_013])("seed %i transforms each input once", async (seed) => {
+  expect((await runSimulation({ seed, startBroker, faultsMs: 30_000 })).failure).toBeUndefined();
+});
+
 // These found false alarms in the simulator's own checks.
 test.each([
   [500_084, 110_000],
@@ -33,6 +37,7 @@ test.each([
   [540_240, 110_000],
   [1_000_042, 120_000],
   [2_711_424_276, 12_000],
+  [4_040_394_007, 30_000],
 ])("seed %i raises no false alarm in %i ms of faults", async (seed, faultsMs) => {
   expect((await runSimulation({ seed, startBroker, faultsMs })).failure).toBeUndefined();
 });

@@ -299,9 +299,9 @@ export class Workload {
     const image = this.#cluster.newestImage();
     const key = keyByName(image, topic, partition) ?? "";
     if (!transactions.has(key)) return offset;
-    // Without a leader any replica's word must do.
+    // If the leader lacks the batch, as when its log was just removed, any replica's word must do.
     const leader = this.#cluster.nodeOf(partitionByKey(image, key)?.leader ?? -1);
-    const leading = logs.replicas(key).filter(({ node }) => node === leader);
+    const leading = logs.replicas(key).filter((log) => log.node === leader && log.at(offset));
     const asked = leading.length > 0 ? leading : logs.replicas(key);
     return Math.max(offset, ...asked.map((log) => transactions.nextReadable(log, offset)));
   }

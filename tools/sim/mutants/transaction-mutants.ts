@@ -290,4 +290,12 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "old-coordinator-sees-a-repeat",
     seeds: "cluster",
   },
+  {
+    name: "stable-offset-is-not-confirmed",
+    file: "src/group/shard.ts",
+    find: "    if (this.proposals.waitingBytes === 0) this.proposals.propose([BARRIER]);\n",
+    replace: "",
+    scenario: "offsets-of-an-old-coordinator",
+    seeds: "cluster",
+  },
 ];

@@ -110,9 +110,18 @@ export async function readWithKafka(
 }
 
 /** A group's stable offset of the partition: -1 for none, or the error's code. */
-export async function stableOffsetOf(story: Story, groupId: string): Promise<number | string> {
+export async function stableOffsetOf(
+  story: Story,
+  groupId: string,
+  client: Partial<KafkaClientOptions> = {},
+): Promise<number | string> {
   const options = clientOn(story, `offsets-${story.world.eventsCount}`);
-  const coordinator = new KafkaCoordinator({ ...options, groupId, groupInstanceId: null });
+  const coordinator = new KafkaCoordinator({
+    ...options,
+    ...client,
+    groupId,
+    groupInstanceId: null,
+  });
   const asked = coordinator.committed([PARTITION]).then(
     ([found]) => found?.offset ?? -1,
     (thrown: { readonly code: string }) => thrown.code,

@@ -4,7 +4,10 @@ import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import { KafkaCoordinator } from "../clients/kafka/kafka-coordinator.ts";
 import { type Story, scenario } from "./story.ts";
 import {
+  COORDINATOR_ASIDE,
   clientOn,
+  moveCoordinator,
+  moveLeader,
   PARTITION,
   StoryTransactor,
   settle,
@@ -87,5 +90,30 @@ export const offsetsAfterAbort = scenario(
     story.expect("they are refused", (await late.outcome("the late offsets", sent)) !== "ok");
     await untilMarked(story);
     await expectOffset(story, "the committed offset stays", 1);
+  },
+);
+
+export const offsetsOfAnOldCoordinator = scenario(
+  "offsets-of-an-old-coordinator",
+  "a replaced group coordinator does not call an offset stable that a transaction has since moved",
+  COORDINATOR_ASIDE,
+  async (story) => {
+    await story.produce("m1", "m2");
+    const producer = await StoryTransactor.start(story, "ledger", { flow: 1 });
+    await producer.sendOffset(GROUP, 1);
+    await producer.commit();
+    await moveCoordinator(story, [2, 3, 4]);
+    await moveLeader(story, OFFSETS_TOPIC, [5, 6, 7]);
+    await untilMarked(story);
+    story.mute([1], [5]);
+    await moveLeader(story, OFFSETS_TOPIC, [6, 7]);
+    const current = producer.twin("current", { bootstrapServers: ["broker-1:9092"] });
+    await current.sendOffset(GROUP, 2);
+    await current.commit();
+    const answer = await stableOffsetOf(story, GROUP, { bootstrapServers: ["broker-5:9092"] });
+    story.expect("the old coordinator returns an error", typeof answer === "string", `${answer}`);
+    story.unmute([1], [5]);
+    await story.untilAtRest();
+    await expectOffset(story, "the new one has the offset", 2);
   },
 );

@@ -25,7 +25,12 @@ import {
   transactionOfADeletedTopic,
   zombieProducer,
 } from "./transaction-coordinator.ts";
-import { laterOffsetRecordWins, offsetsAfterAbort, pendingOffsets } from "./transaction-offsets.ts";
+import {
+  laterOffsetRecordWins,
+  offsetsAfterAbort,
+  offsetsOfAnOldCoordinator,
+  pendingOffsets,
+} from "./transaction-offsets.ts";
 import { abortedIndexSurvivesRestarts, offsetsOfAnOpenTransaction } from "./transaction-reads.ts";
 
 export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
@@ -53,6 +58,7 @@ export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
   pendingOffsets,
   laterOffsetRecordWins,
   offsetsAfterAbort,
+  offsetsOfAnOldCoordinator,
   abortedIndexSurvivesRestarts,
   offsetsOfAnOpenTransaction,
 ];

@@ -20,6 +20,7 @@ import { checkImage, checkStep } from "../../src/metadata/invariants.ts";
 import { decodeRecords, encodeInEntries } from "../../src/metadata/record-codec.ts";
 import type { MetadataRecord, PartitionState } from "../../src/metadata/records.ts";
 import { type BrokerId, NONE, partitionKey, type TopicPartition } from "../../src/model/ids.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../src/model/metadata-version.ts";
 
 /**
  * What the decisions are for: who has every record that was ever committed. While an ISR is large
@@ -262,7 +263,7 @@ export class MetadataCluster {
       endpoints: [{ name: "INTERNAL", host: "host", port: 9392 }],
       rack: null,
       directories: [`directory-${id}`],
-      features: [1, 1],
+      features: SUPPORTED_METADATA_VERSIONS,
       cleanShutdownEpoch: -1,
       lostReplicas: [],
       ...overrides,

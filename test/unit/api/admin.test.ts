@@ -361,7 +361,7 @@ describe("requests to the broker itself", () => {
       partitions: [{ error: { code: "NOT_LEADER_OR_FOLLOWER" }, leader: { host: "host-2" } }],
     });
     expect(asked).toEqual([
-      [{ topic: "orders", partition: 1, timestamp: -3 }],
+      [{ topic: "orders", partition: 1, timestamp: -3, isolationLevel: "read_uncommitted" }],
       [[{ topic: "orders", partition: 1, beforeOffset: -1 }], 70],
     ]);
     expect(

@@ -21,6 +21,7 @@ import type { PartitionState } from "../../../src/metadata/records.ts";
 import { NONE } from "../../../src/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../../src/model/metadata-version.ts";
 import { MetadataCluster } from "../../support/metadata-cluster.ts";
 
 let cluster: MetadataCluster;
@@ -726,7 +727,7 @@ describe("a broker that died", () => {
       endpoints: [],
       rack: null,
       directories: ["new-directory-1"],
-      features: [1, 1],
+      features: SUPPORTED_METADATA_VERSIONS,
       cleanShutdownEpoch: NONE,
       lostReplicas: [],
     } as const;

@@ -1,10 +1,10 @@
-/** Medians with their spread, as a table for people and JSON for programs. */
+/** Formats medians and ranges as a table or as JSON. */
 import Table from "cli-table3";
 
 export interface Figure {
   readonly name: string;
   readonly unit: string;
-  /** One value a run. */
+  /** One value per run. */
   readonly values: readonly number[];
   readonly note?: string;
 }
@@ -18,19 +18,19 @@ export interface Summary {
 export function summarize(values: readonly number[]): Summary {
   const sorted = [...values].sort((left, right) => left - right);
   return {
-    median: quantile(sorted, 0.5),
+    median: (quantile(sorted, 0.5) + (sorted[Math.floor(sorted.length / 2)] ?? Number.NaN)) / 2,
     min: sorted[0] ?? Number.NaN,
     max: sorted.at(-1) ?? Number.NaN,
   };
 }
 
-/** Of sorted values, by nearest rank. */
+/** The nearest-rank quantile of sorted values. */
 export function quantile(sorted: readonly number[], share: number): number {
   const rank = Math.max(0, Math.ceil(share * sorted.length) - 1);
   return sorted[rank] ?? Number.NaN;
 }
 
-/** Three digits or so, for people. */
+/** Rounds to about three significant digits. */
 export function numberText(value: number): string {
   if (Number.isNaN(value)) return "-";
   if (value >= 10_000) return Math.round(value).toLocaleString("en");

@@ -1,12 +1,11 @@
 /**
- * `npm run bench`: every figure of the table in `docs/performance.md`, the median of several runs with its
- * spread; brokers, client and LevelDB's own floor on the same machine, in the same run. With `--peers`
- * it measures Ottla beside Kafka and NATS, put under the same load (`peers/compare.ts`).
+ * `npm run bench`: the figures of `docs/performance.md`, each as the median and range of several
+ * runs. `peers/command.ts` has the comparisons with another build, and with Kafka and NATS.
  */
-
 import { writeFileSync } from "node:fs";
 import { Command } from "commander";
-import { comparePeers } from "./peers/compare.ts";
+import { type ComparisonFlags, isComparison, runComparison } from "./peers/command.ts";
+import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
 import { cleaner } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
@@ -21,21 +20,11 @@ import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
-interface Options {
+interface Options extends ComparisonFlags {
   readonly runs: string;
-  readonly only?: string[];
-  readonly json?: string;
   readonly kills: string;
   readonly gigabytes: string;
   readonly records: string;
-  readonly baseline?: string;
-  readonly peers?: true;
-  readonly rounds: string;
-  readonly kafka?: string;
-  readonly ottla?: string;
-  readonly scale: string;
-  readonly svg?: string;
-  readonly writeDocs?: true;
 }
 
 const program = new Command("bench")
@@ -43,7 +32,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    "run only these: floor throughput clients http validation latency startup memory failover groups commits coordinator slope cleaner; with --peers: start idle throughput consume latency memory kill, or growth, which is Ottla alone",
+    `run only these: floor throughput clients http validation latency startup memory failover groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -52,38 +41,28 @@ const program = new Command("bench")
   )
   .option("--gigabytes <n>", "data written for the memory slope", "20")
   .option("--records <n>", "records in the log for the cleaner benchmark", "2000000")
-  .option(
-    "--baseline <directory>",
-    "with clients: also compare the SDK with this built copy of Ottla",
-  )
+  .option("--baseline <directory>", "with rows or clients: compare with this built copy of Ottla")
   .option("--json <file>", "also write the results to this file")
+  .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
+  .option("--rounds <n>", "with rows: samples per cluster (default: 2)")
+  .option("--seconds <n>", "with rows: length of a sample (default: 4)")
   .option(
-    "--peers",
-    "compare with Kafka and NATS, using the kload load generator; needs 40 GB of disk",
+    "--warm-seconds <n>",
+    "with rows: warm-up (default: 12); with --peers: cap on Kafka's warm-up (default: 240)",
   )
-  .option("--rounds <n>", "with --peers: number of rounds, each measuring every cluster", "3")
+  .option("--set <key=value...>", "with rows: broker settings for this build")
+  .option(
+    "--node-options <text>",
+    "with rows: options for the node processes of this build's brokers",
+  )
   .option("--kafka <host:port>", "with --peers: use a running Kafka cluster")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
-  .option("--scale <share>", "with --peers: fraction of the full load; below 1 is a trial run", "1")
+  .option("--scale <share>", "with rows: fraction of the full load; below 1 is a trial run", "1")
   .option("--svg <file>", "with --peers: also write a chart to this file")
-  .option("--write-docs", "with --peers: also put the table into docs/performance.md")
+  .option("--write-docs", "with --peers: also put the tables into docs/performance.md")
   .parse();
 const options = program.opts<Options>();
-if (options.peers === true) {
-  const { only, json, svg, kafka, ottla } = options;
-  process.exit(
-    await comparePeers({
-      rounds: Number(options.rounds),
-      scale: Number(options.scale),
-      writeDocs: options.writeDocs === true,
-      ...(only === undefined ? {} : { only }),
-      ...(json === undefined ? {} : { json }),
-      ...(svg === undefined ? {} : { svg }),
-      ...(kafka === undefined ? {} : { kafka }),
-      ...(ottla === undefined ? {} : { ottla }),
-    }),
-  );
-}
+if (isComparison(options)) process.exit(await runComparison(options));
 const runs = Number(options.runs);
 const kills = Number(options.kills);
 

@@ -1,6 +1,6 @@
-/** The comparison plot: how many times as good as the other side, a bar each, on a logarithmic axis. */
+/** The comparison plot: one bar per figure with Ottla's advantage, on a logarithmic axis. */
 import { numberText } from "../report.ts";
-import { FIGURES, type Row, SIDES } from "./comparison.ts";
+import { againstText, FIGURES, type Row } from "./comparison.ts";
 import { element, line, picture, textAt } from "./svg.ts";
 
 const WIDTH = 860;
@@ -14,7 +14,9 @@ const FOOT = 16;
 
 /** `caption` says what was compared, where and how often. */
 export function barsOf(rows: readonly Row[], caption: string): string {
-  const drawn = rows.filter(({ ratio }) => ratio !== undefined);
+  const drawn = rows.filter(
+    ({ ratio, comparison }) => ratio !== undefined && comparison.theirs !== "ottla",
+  );
   const height = TOP + drawn.length * ROW + FOOT;
   const bottom = TOP + drawn.length * ROW;
   const { toX, ticks } = axisOf(drawn);
@@ -50,7 +52,7 @@ function rowAt(row: Row, top: number, toX: (advantage: number) => number): reado
   const middle = top + ROW / 2;
   const bar = { x: Math.min(one, at), y: middle - BAR / 2, height: BAR, rx: 2 };
   const width = Math.max(1, Math.abs(at - one));
-  const sides = `${SIDES[comparison.ours]}, against ${SIDES[comparison.theirs]}`;
+  const sides = `against ${againstText(comparison)}`;
   const medians = `${numberText(ours.median)} against ${numberText(theirs.median)} ${unit}`;
   return [
     textAt(title, { x: LABELS, y: middle - 2, kind: "label" }),

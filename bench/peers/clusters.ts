@@ -1,146 +1,134 @@
-/** The clusters that are measured: how each is started, which processes it is, how it ends. */
-import { execFileSync, spawn } from "node:child_process";
-import { existsSync, readFileSync, readlinkSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
-import { join } from "node:path";
-import { startCluster } from "../../src/testing/index.ts";
+/** Starts and stops the clusters that are measured. */
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync, readlinkSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Cluster, startCluster } from "../../src/testing/index.ts";
 import { brokersOf } from "./kafka-requests.ts";
-import { atExit, isAlive, leadsSession, outputOf } from "./programs.ts";
+import { atExit, isAlive, outputOf } from "./programs.ts";
+import { peersHome } from "./toolchain.ts";
 
 export interface RunningCluster {
-  /** Of every broker. */
   readonly addresses: readonly string[];
-  /** Of every broker, by its id; empty where somebody else started them. */
+  /** By broker id. Empty for a cluster that was already running. */
   readonly pids: ReadonlyMap<number, number>;
+  readonly version?: string | undefined;
+  /** Starts a broker that was killed. */
+  restart?(id: number): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** The scripts fetch jars, or build, on their first run. */
-const UP_MS = 600_000;
+/** A built copy of Ottla, and how to run its brokers. */
+export interface Build {
+  readonly directory: string;
+  readonly properties?: Readonly<Record<string, string>> | undefined;
+  readonly nodeArguments?: readonly string[] | undefined;
+}
+
+export const THIS_BUILD: Build = { directory: "." };
+
+const UP_MS = 120_000;
 const DOWN_MS = 60_000;
-const PERIOD_MS = 20;
+const NATS_LOAD_MS = 90_000;
 const BROKERS = [1, 2, 3] as const;
 const KAFKA_PORT = 29_092;
-const NATS_PORT = 24_222;
 
-export async function startOttla(
-  options: {
-    /** Default 3. */
-    readonly brokers?: number;
-    readonly properties?: Readonly<Record<string, string>>;
-  } = {},
-): Promise<RunningCluster> {
-  const { brokers = 3, properties = {} } = options;
-  const cluster = await startCluster({ brokers, properties });
+/** Uses the build's own `ottla/testing`, so that its brokers get settings that they know. */
+export async function startBuild(build: Build, brokers = 3): Promise<Cluster> {
+  const url = pathToFileURL(resolve(build.directory, "dist/testing/index.js"));
+  const testing = (await import(url.href)) as { readonly startCluster: typeof startCluster };
+  const { properties = {}, nodeArguments = [] } = build;
+  return testing.startCluster({ brokers, properties, nodeArguments });
+}
+
+export async function startOttla(build: Build, brokers = 3): Promise<RunningCluster> {
+  const cluster = await startBuild(build, brokers);
   const pids = new Map(cluster.brokerIds.map((id) => [id, cluster.pidOf(id) as number]));
-  return { addresses: cluster.kafkaBootstrapServers, pids, stop: () => cluster.stop() };
-}
-
-/** A cluster that runs already, and will go on. */
-export async function attach(address: string): Promise<RunningCluster> {
+  const manifest = readFileSync(join(build.directory, "package.json"), "utf8");
   return {
-    addresses: await brokersOf(address),
-    pids: new Map(),
-    stop: () => Promise.resolve(),
+    addresses: cluster.kafkaBootstrapServers,
+    pids,
+    version: (JSON.parse(manifest) as { readonly version: string }).version,
+    async restart(id) {
+      await cluster.startBroker(id);
+      pids.set(id, cluster.pidOf(id) as number);
+    },
+    // Node writes a profile only when it exits normally.
+    stop: () => cluster.stop({ graceful: build.nodeArguments !== undefined }),
   };
 }
 
-/**
- * By a script with `up` and `down`. Settles once the brokers' processes are there, not once they
- * answer: while the script itself waits for that, it runs tools of Java, which would take from the
- * brokers one of two cores just when their start is measured. So it is ended then.
- */
+/** A cluster that is already running, and is left running. */
+export async function attach(address: string): Promise<RunningCluster> {
+  return { addresses: await brokersOf(address), pids: new Map(), stop: () => Promise.resolve() };
+}
+
+/** Resolves once the brokers' processes exist, before they accept connections. */
 export async function startKafka(script: string): Promise<RunningCluster> {
-  const data = join(peersHome(), "kafka-data");
-  refuseIfRunning(data, "Kafka", "", script);
-  const down = () => bringDown(script, data, "");
-  const takeBack = atExit(down);
-  const child = spawn(script, ["up"], { detached: true, stdio: "ignore" });
-  let problem = "";
-  child.once("error", (error) => {
-    problem = error.message;
-  });
-  child.once("exit", (code) => {
-    problem = `it exited with ${code}`;
-  });
-  const endScript = () => {
-    if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    process.kill(-child.pid, "SIGKILL");
-  };
-  const endScriptToo = atExit(endScript);
-  const stop = () => {
-    endScriptToo();
-    takeBack();
-    down();
-    return Promise.resolve();
-  };
-  const late = performance.now() + UP_MS;
-  while (!BROKERS.every((id) => isUp(join(data, `${id}.pid`)))) {
-    if (problem !== "" || performance.now() > late) {
-      endScript();
-      await stop();
-      throw new Error(`${script} up: ${problem || `not ready after ${UP_MS} ms`}; logs: ${data}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, PERIOD_MS));
-  }
-  endScript();
-  return { addresses: addressesFrom(KAFKA_PORT), pids: pidsIn(data, ""), stop };
+  const cluster = await launch([script, "up"], join(peersHome(), "kafka-data"), "", {});
+  const commandLine = readFileSync(`/proc/${cluster.pids.get(1)}/cmdline`, "utf8");
+  const version = /kafka-(\d+\.\d+\.\d+)\//.exec(commandLine)?.[1];
+  return { ...cluster, addresses: addressesFrom(KAFKA_PORT), version };
 }
 
-/** By a script with `up` and `down`; settles once the servers' processes are there. */
-export async function startNats(script: string): Promise<RunningCluster> {
-  const data = join(peersHome(), "nats-data");
-  refuseIfRunning(data, "NATS", "n", script);
-  const down = () => bringDown(script, data, "n");
-  const takeBack = atExit(down);
-  const stop = () => {
-    takeBack();
+/** Resolves once the servers' processes exist, before they accept connections. */
+export async function startNats(script: string, fsync: boolean): Promise<RunningCluster> {
+  const environment = natsEnvironment(fsync);
+  const command = [script, "up", ...(fsync ? ["always"] : [])];
+  const cluster = await launch(command, environment.NATS_DATA, "n", environment);
+  const server = readlinkSync(`/proc/${cluster.pids.get(1)}/exe`);
+  const version = /v(\d+\.\d+\.\d+)/.exec(
+    await outputOf([server, "-v"], { timeoutMs: UP_MS }),
+  )?.[1];
+  return { ...cluster, addresses: addressesFrom(Number(environment.NATS_PORT)), version };
+}
+
+/** Runs `generators/nats-load` and returns its output. */
+export function natsLoad(
+  script: string,
+  fsync: boolean,
+  command: readonly (string | number)[],
+): Promise<string> {
+  const options = { timeoutMs: NATS_LOAD_MS, environment: natsEnvironment(fsync) };
+  return outputOf([script, "load", ...command.map(String)], options);
+}
+
+/** The clusters with and without fsync run side by side. */
+function natsEnvironment(fsync: boolean): {
+  readonly NATS_PORT: string;
+  readonly NATS_DATA: string;
+} {
+  const data = join(peersHome(), fsync ? "nats-fsync-data" : "nats-data");
+  return { NATS_PORT: fsync ? "24232" : "24222", NATS_DATA: data };
+}
+
+async function launch(
+  command: readonly string[],
+  data: string,
+  pidPrefix: string,
+  environment: Readonly<Record<string, string>>,
+): Promise<Pick<RunningCluster, "pids" | "stop">> {
+  const script = command[0] as string;
+  const running = [...pidsIn(data, pidPrefix).values()].filter(isAlive);
+  if (running.length > 0) {
+    throw new Error(
+      `a cluster is already running in ${data} (pids ${running.join(", ")}); stop it with ${script} down`,
+    );
+  }
+  const env = { ...process.env, ...environment };
+  const down = () => execFileSync(script, ["down"], { stdio: "ignore", timeout: DOWN_MS, env });
+  const cancel = atExit(down);
+  const stop = async () => {
+    cancel();
     down();
-    return Promise.resolve();
   };
   try {
-    await outputOf([script, "up"], { timeoutMs: UP_MS });
+    await outputOf(command, { timeoutMs: UP_MS, environment });
   } catch (thrown) {
     await stop();
     throw thrown;
   }
-  return { addresses: addressesFrom(NATS_PORT), pids: pidsIn(data, "n"), stop };
-}
-
-/** Jars lie under the version's name, and stand on the command line. */
-export function kafkaVersion({ pids }: RunningCluster): string | undefined {
-  const pid = pids.get(1);
-  if (pid === undefined) return undefined;
-  return /kafka-(\d+\.\d+\.\d+)\//.exec(readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.[1];
-}
-
-export function natsVersion({ pids }: RunningCluster): string | undefined {
-  const said = execFileSync(readlinkSync(`/proc/${pids.get(1)}/exe`), ["-v"], {
-    encoding: "utf8",
-    timeout: DOWN_MS,
-  });
-  return /v(\d+\.\d+\.\d+)/.exec(said)?.[1];
-}
-
-/** Where the scripts keep data, logs and pids. */
-function peersHome(): string {
-  const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-  return process.env["PEERS_HOME"] ?? join(cache, "peers");
-}
-
-/** `up` would end what somebody else may be using. */
-function refuseIfRunning(data: string, who: string, prefix: string, script: string): void {
-  const running = [...pidsIn(data, prefix).values()].filter(isAlive);
-  if (running.length === 0) return;
-  throw new Error(
-    `${who} is already running (pids ${running.join(", ")}); stop it with ${script} down`,
-  );
-}
-
-/** The script leaves the pid of a broker that was killed: by its next run it may be somebody else's. */
-function bringDown(script: string, data: string, prefix: string): void {
-  execFileSync(script, ["down"], { stdio: "ignore", timeout: DOWN_MS });
-  for (const id of BROKERS) rmSync(join(data, `${prefix}${id}.pid`), { force: true });
+  return { pids: pidsIn(data, pidPrefix), stop };
 }
 
 function pidsIn(data: string, prefix: string): Map<number, number> {
@@ -150,12 +138,6 @@ function pidsIn(data: string, prefix: string): Map<number, number> {
       return existsSync(file) ? [[id, Number(readFileSync(file, "utf8"))] as const] : [];
     }),
   );
-}
-
-function isUp(pidFile: string): boolean {
-  if (!existsSync(pidFile)) return false;
-  const pid = Number(readFileSync(pidFile, "utf8"));
-  return pid > 0 && leadsSession(pid);
 }
 
 function addressesFrom(port: number): readonly string[] {

@@ -1,242 +1,286 @@
 /**
- * `npm run bench -- --peers`: the same work, by the same generator, on Ottla and on the clusters that
- * others wrote, in turn and in several rounds.
+ * `npm run bench -- --peers`: the same loads on Ottla, Kafka and NATS. Each cluster is started and
+ * warmed up once. It stays idle while the others are measured.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
-import { resolve } from "node:path";
 import { barsOf } from "./bars.ts";
 import {
   attach,
-  kafkaVersion,
-  natsVersion,
+  type Build,
   type RunningCluster,
   startKafka,
   startNats,
   startOttla,
 } from "./clusters.ts";
-import { rowsOf } from "./comparison.ts";
+import { rowsOf, SIDES, type Side } from "./comparison.ts";
 import { curvesOf } from "./curves.ts";
-import { type Curve, measureGrowth } from "./growth.ts";
+import { measureGrowth } from "./growth.ts";
+import { JavaLoad } from "./java-load.ts";
 import { Journal } from "./journal.ts";
+import { firstAcknowledgement } from "./kafka-requests.ts";
+import { killCoordinator, killLeader } from "./kills.ts";
+import type { LoadName } from "./loads.ts";
 import {
-  ClusterRound,
-  CONTESTANTS,
-  GROUPS,
-  type Group,
-  measureNats,
-  type RoundOptions,
-} from "./measure.ts";
-import { busyShare, endOnSignals } from "./programs.ts";
-import { curvesTable, jsonOf, markdownOf, ratiosTable, sidesTable, withSection } from "./tables.ts";
+  busyShare,
+  compilerSeconds,
+  endOnSignals,
+  processorSeconds,
+  residentMegabytes,
+  secondsSinceStart,
+  settle,
+  wait,
+} from "./programs.ts";
+import { loadsOf, sampleAll, warmJvm, warmOnce } from "./rounds.ts";
+import { FRESH_ROWS, LOAD_NAMES, needsJava, PAIRED_ROWS } from "./rows.ts";
+import { type Generators, Subject } from "./subject.ts";
+import { curvesTable, jsonOf, markdownOf, ratiosTable, withSection } from "./tables.ts";
+import { kloadProgram, launcherOf, peersHome } from "./toolchain.ts";
 
 export interface PeersOptions {
+  readonly only: readonly string[];
+  readonly build: Build;
   readonly rounds: number;
-  /** Default: the whole table, without the curves of `growth`. */
-  readonly only?: readonly string[];
-  /** `host:port` of a Kafka that runs already. */
-  readonly kafka?: string;
-  /** The same of an Ottla. */
-  readonly ottla?: string;
+  /** Length of a sample. */
+  readonly seconds: number;
+  /** The cap on Kafka's warm-up. */
+  readonly warmSeconds: number;
   readonly scale: number;
-  readonly json?: string;
-  readonly svg?: string;
+  /** `host:port` of a running cluster. */
+  readonly kafka: string | undefined;
+  readonly ottla: string | undefined;
+  readonly json: string | undefined;
+  readonly svg: string | undefined;
   readonly writeDocs: boolean;
 }
 
-const WRONG_USAGE = 2;
-/** What an idle machine's own housekeeping stays below. */
+export const PEERS_ROWS: readonly string[] = [...PAIRED_ROWS, "start", "kill-coordinator", "kill"];
+export const DEFAULT_PEERS_ROWS = PEERS_ROWS.filter((name) => name !== "flush" && name !== "kill");
+
+const DOCS_PAGE = "docs/performance.md";
+/** An idle machine uses less of its CPU than this. */
 const QUIET_SHARE = 0.15;
+const WARM_SAMPLE_SECONDS = 3;
+/** Time for topics, clients and `sync` around each sample. */
+const SAMPLE_OVERHEAD_SECONDS = 1.5;
+const IDLE_SECONDS = 2;
 
-interface Turn {
-  readonly name: string;
-  readonly start: () => Promise<RunningCluster>;
-  readonly measure: (cluster: RunningCluster, options: RoundOptions) => Promise<void>;
-  readonly version?: (cluster: RunningCluster) => string | undefined;
-}
+type Starts = readonly (readonly [Side, () => Promise<RunningCluster>])[];
 
-/** The exit code: 0, 1 if something could not be measured, 2 for wrong usage. */
+/** Returns the exit code: 0, or 1 if something could not be measured. */
 export async function comparePeers(options: PeersOptions): Promise<number> {
-  const problem = problemOf(options);
-  if (problem !== undefined) {
-    process.stderr.write(`${problem}\n`);
-    return WRONG_USAGE;
-  }
-  const kload = programOf("KLOAD");
-  if (kload === undefined) {
-    process.stderr.write(
-      `the kload load generator was not found; set KLOAD to its path. It is a C program that uses librdkafka. ` +
-        `Its usage is at the top of kload.c. Build it with ` +
-        `gcc -O2 -o kload kload.c -lrdkafka -lpthread (Debian: librdkafka-dev)\n`,
-    );
-    return WRONG_USAGE;
-  }
+  const kload = kloadProgram();
   endOnSignals();
   const journal = new Journal();
-  if (options.only?.includes("growth") === true) {
-    const { rounds, scale } = options;
-    const curves = await measureGrowth({ kload, journal, rounds, scale });
-    process.stdout.write(`${curvesTable(curves)}\n`);
-    writeResults(options, curvesJson(curves, journal, options), () => curvesOf(curves));
-  } else await compareAll(options, kload, journal);
+  if (options.only.includes("growth")) await growth(options, kload, journal);
+  else await compareAll(options, kload, journal);
   for (const failure of journal.failures) process.stderr.write(`FAILED ${failure}\n`);
   return journal.failures.length === 0 ? 0 : 1;
 }
 
+async function growth(options: PeersOptions, kload: string, journal: Journal): Promise<void> {
+  const { rounds, scale, json, svg } = options;
+  const curves = await measureGrowth({ kload, journal, rounds, scale });
+  const results = { machine: machine(), rounds, scale, failures: journal.failures, curves };
+  const text = `${JSON.stringify(results, null, 2)}\n`;
+  process.stdout.write(`${curvesTable(curves)}\n${json === undefined ? text : ""}`);
+  if (json !== undefined) writeFileSync(json, text);
+  if (svg !== undefined) writeFileSync(svg, curvesOf(curves));
+}
+
 async function compareAll(options: PeersOptions, kload: string, journal: Journal): Promise<void> {
-  const groups = new Set((options.only ?? GROUPS) as readonly Group[]);
-  const turns = turnsOf(options, kload, groups, journal);
+  const { only, build, scale } = options;
+  const names = LOAD_NAMES.filter((name) => only.includes(name));
+  journal.say("preparing the peers; the first run downloads Kafka and builds NATS");
+  const { starts, generators } = prepare(options, names, kload);
+  const json = options.json ?? `${peersHome()}/results.json`;
   const versions = new Map<string, string>();
-  const { rounds, scale } = options;
-  let done = 0;
-  let busiest = 0;
-  for (let round = 1; round <= rounds; round++) {
-    // The order alternates, because a later cluster finds a warmer machine and a used disk.
-    const order = round % 2 === 1 ? turns : [...turns].reverse();
-    for (const { name, start, measure, version } of order) {
-      journal.say(`round ${round} of ${rounds}: ${name}`);
-      const busy = await busyShare();
-      busiest = Math.max(busiest, busy);
-      if (busy > QUIET_SHARE) {
-        journal.say(`!!! ${Math.round(busy * 100)} % of the CPU is in use by other processes`);
-      }
-      await journal.attempt(`${name}, round ${round}`, async () => {
-        const cluster = await start();
-        try {
-          const known = version?.(cluster);
-          if (known !== undefined) versions.set(name, known);
-          await measure(cluster, { journal, round, groups, scale, withMemory: round === rounds });
-        } finally {
-          await cluster.stop();
-        }
+  journal.onChange = () => writeResults({ ...options, json }, journal, versions);
+  const minutes = Math.ceil(estimateSeconds(options, names, starts) / 60);
+  journal.say(`this takes about ${minutes} min; results are saved to ${json} as they come`);
+  const busy = await busyShare(1_000);
+  if (busy > QUIET_SHARE) {
+    journal.note(`Other processes used ${Math.round(busy * 100)}% of the CPU before the run.`);
+  }
+  const subjects: Subject[] = [];
+  try {
+    for (const [side, start] of starts) {
+      await journal.attempt(`${SIDES[side]}, start`, async () => {
+        const subject = new Subject(side, await start(), generators);
+        subjects.push(subject);
+        const { version } = subject.cluster;
+        if (version !== undefined && side !== "natsSync") versions.set(SIDES[side], version);
+        if (side === "ottla" || side === "kafka") await awaitStart(subject, options, journal);
       });
-      journal.remaining(++done, rounds * turns.length);
     }
+    if (names.length > 0) await sampleLoads(subjects, names, { ...options, journal });
+    await killBrokers(subjects, options, journal);
+  } finally {
+    generators.java?.close();
+    for (const { cluster } of subjects) await cluster.stop();
   }
-  const rows = rowsOf(journal.samples);
-  const facts = factsOf(options, versions);
-  process.stdout.write(`${ratiosTable(rows)}\n${sidesTable(journal.samples)}\n`);
-  const json = jsonOf(rows, journal.samples, {
-    ...facts,
-    // Before a cluster was started: how much something else disturbed the figures.
-    busiestShareBefore: Math.round(busiest * 100) / 100,
-    failures: journal.failures,
-  });
-  writeResults(options, json, () => barsOf(rows, facts.caption));
-  if (options.writeDocs) {
-    const page = "docs/performance.md";
-    const section = markdownOf(rows, facts.caption);
-    writeFileSync(page, withSection(readFileSync(page, "utf8"), section));
-    journal.say(`the table in ${page} was written`);
+  for (const [name, row] of Object.entries(FRESH_ROWS)) {
+    if (!only.includes(name)) continue;
+    await settle();
+    await journal.attempt(name, () => row.run({ journal, side: "ottla", build, scale, round: 1 }));
   }
+  process.stdout.write(`${[ratiosTable(rowsOf(journal.samples)), ...journal.notes].join("\n")}\n`);
 }
 
-function turnsOf(
-  options: PeersOptions,
+/** Chooses the clusters that the rows need, and installs what is missing. */
+function prepare(
+  { only, build, kafka, ottla }: PeersOptions,
+  names: readonly LoadName[],
   kload: string,
-  groups: ReadonlySet<Group>,
+): { readonly starts: Starts; readonly generators: Generators } {
+  const uses = (side: Side) => loadsOf({ side }, names).length > 0;
+  const withKafka = uses("kafka") || only.includes("start") || only.includes("kill");
+  const withJava = needsJava(names) || only.includes("kill-coordinator");
+  const script = withJava || (withKafka && kafka === undefined) ? launcherOf("kafka") : "";
+  const nats = uses("nats") ? launcherOf("nats") : undefined;
+  const starts: Starts[number][] = [];
+  if (withKafka || withJava) {
+    starts.push(["ottla", () => (ottla === undefined ? startOttla(build) : attach(ottla))]);
+  }
+  if (withKafka) {
+    starts.push(["kafka", () => (kafka === undefined ? startKafka(script) : attach(kafka))]);
+  }
+  if (nats !== undefined) {
+    starts.push(["natsSync", () => startNats(nats, true)], ["nats", () => startNats(nats, false)]);
+  }
+  return { starts, generators: { kload, nats, java: withJava ? new JavaLoad(script) : undefined } };
+}
+
+function estimateSeconds(
+  options: PeersOptions,
+  names: readonly LoadName[],
+  starts: Starts,
+): number {
+  const { only, rounds, seconds, warmSeconds, scale } = options;
+  let total = only.includes("kill") ? 35 : 0;
+  if (only.includes("kill-coordinator")) total += rounds * 7;
+  for (const [side] of starts) {
+    const count = loadsOf({ side }, names).length;
+    const pass = count * (Math.min(seconds, WARM_SAMPLE_SECONDS) + SAMPLE_OVERHEAD_SECONDS);
+    total += side === "kafka" ? 20 + (count === 0 ? 0 : Math.max(pass, warmSeconds)) : 3 + pass;
+    total += rounds * count * (seconds + SAMPLE_OVERHEAD_SECONDS);
+  }
+  for (const [name, row] of Object.entries(FRESH_ROWS)) {
+    if (only.includes(name)) total += row.seconds * scale;
+  }
+  return total;
+}
+
+async function awaitStart(
+  subject: Subject,
+  { only }: PeersOptions,
   journal: Journal,
-): readonly Turn[] {
-  const turn = (
-    name: keyof typeof CONTESTANTS,
-    start: () => Promise<RunningCluster>,
-    version?: Turn["version"],
-  ): Turn => ({
-    name,
-    start,
-    measure: (cluster, round) =>
-      new ClusterRound(cluster, CONTESTANTS[name], { ...round, kload }).run(),
-    ...(version === undefined ? {} : { version }),
+): Promise<void> {
+  const { side, pids, cluster } = subject;
+  if (pids.length === 0) return;
+  await firstAcknowledgement(cluster.addresses);
+  if (!only.includes("start")) return;
+  const start = secondsSinceStart(pids);
+  await wait(IDLE_SECONDS * 1_000);
+  journal.add(side, 1, { start, idle: residentMegabytes(pids) });
+}
+
+async function sampleLoads(
+  subjects: readonly Subject[],
+  names: readonly LoadName[],
+  options: PeersOptions & { readonly journal: Journal },
+): Promise<void> {
+  const { journal, rounds } = options;
+  const kafka = subjects.find(({ side }) => side === "kafka");
+  const warmUp = { ...options, seconds: Math.min(options.seconds, WARM_SAMPLE_SECONDS) };
+  // Kafka goes first: its compilers can then finish their queue while the others warm up.
+  for (const subject of new Set([kafka, ...subjects])) {
+    if (subject === undefined) continue;
+    journal.say(`warming up ${SIDES[subject.side]}`);
+    if (subject !== kafka) await warmOnce(subject, names, warmUp);
+    else await warmJvm(subject, names, { ...warmUp, capSeconds: options.warmSeconds });
+  }
+  await journal.attempt("idle CPU", () => noteIdleCpu(subjects, journal));
+  const began = performance.now();
+  const compiled = compilerSeconds(kafka?.pids ?? []);
+  for (let round = 1; round <= rounds; round++) {
+    journal.say(`round ${round} of ${rounds}`);
+    for (const name of names) await sampleAll(subjects, name, { ...options, round });
+    const left = (((performance.now() - began) / round) * (rounds - round)) / 1e3;
+    if (round < rounds) journal.say(`about ${Math.round(left)} s of rounds to go`);
+  }
+  if (kafka === undefined || kafka.pids.length === 0) return;
+  const cores = (compilerSeconds(kafka.pids) - compiled) / ((performance.now() - began) / 1e3);
+  journal.note(`During the rounds, Kafka's compilers used ${Math.round(cores * 100)}% of a core.`);
+}
+
+async function noteIdleCpu(subjects: readonly Subject[], journal: Journal): Promise<void> {
+  const known = subjects.filter(({ pids }) => pids.length > 0);
+  if (known.length === 0) return;
+  await settle();
+  const before = known.map(({ pids }) => processorSeconds(pids));
+  await wait(IDLE_SECONDS * 1_000);
+  const shares = known.map(({ side, pids }, index) => {
+    const cores = (processorSeconds(pids) - (before[index] as number)) / IDLE_SECONDS;
+    return `${SIDES[side]} ${Math.round(cores * 100)}%`;
   });
-  const { ottla, kafka } = options;
-  const turns: Turn[] = [
-    turn("ottla", () => (ottla === undefined ? startOttla() : attach(ottla)), ottlaVersion),
-  ];
-  const script = programOf("KAFKA_PEER");
-  if (kafka !== undefined) turns.push(turn("kafka", () => attach(kafka)));
-  else if (script !== undefined) {
-    turns.push(turn("kafka", () => startKafka(script), kafkaVersion));
-  } else
-    journal.say(
-      "skipping Kafka: set KAFKA_PEER to a start script, or pass --kafka for a running cluster",
+  journal.note(`Share of a core that each cluster used while idle: ${shares.join(", ")}.`);
+}
+
+async function killBrokers(
+  subjects: readonly Subject[],
+  { only, rounds }: PeersOptions,
+  journal: Journal,
+): Promise<void> {
+  for (const subject of subjects) {
+    const { side, pids } = subject;
+    if (pids.length === 0 || (side !== "ottla" && side !== "kafka")) continue;
+    const coordinatorKills = side === "ottla" && only.includes("kill-coordinator") ? rounds : 0;
+    for (let round = 1; round <= coordinatorKills; round++) {
+      await journal.attempt(`kill-coordinator, round ${round}`, async () =>
+        journal.add(side, round, await killCoordinator(subject, round)),
+      );
+    }
+    if (!only.includes("kill")) continue;
+    await journal.attempt(`${SIDES[side]}, kill`, async () =>
+      journal.add(side, 1, await killLeader(subject)),
     );
-  const nats = programOf("NATS_PEER");
-  if (nats === undefined) journal.say("skipping NATS: set NATS_PEER to a start script");
-  else if (groups.has("throughput")) {
-    turns.push({
-      name: "nats",
-      start: () => startNats(nats),
-      measure: (cluster, round) => measureNats(nats, cluster, round),
-      version: natsVersion,
-    });
   }
-  return turns;
 }
 
-function ottlaVersion(): string {
-  return (JSON.parse(readFileSync("package.json", "utf8")) as { readonly version: string }).version;
-}
-
-/** The program that an environment variable names, if it exists. */
-function programOf(variable: string): string | undefined {
-  const path = process.env[variable];
-  return path !== undefined && existsSync(path) ? resolve(path) : undefined;
-}
-
-function problemOf({ rounds, only = [], scale }: PeersOptions): string | undefined {
-  if (!Number.isInteger(rounds) || rounds < 1 || rounds > 20) {
-    return `--rounds is ${rounds}; it must be an integer from 1 to 20`;
-  }
-  if (!(scale > 0 && scale <= 1)) return `--scale is ${scale}; it must be above 0 and at most 1`;
-  const known: readonly string[] = [...GROUPS, "growth"];
-  const unknown = only.filter((name) => !known.includes(name));
-  if (unknown.length > 0) {
-    return `--only ${unknown.join(" ")}: with --peers, choose from ${known.join(" ")}`;
-  }
-  if (only.includes("growth") && only.length > 1) {
-    return "--only growth measures Ottla alone, and cannot be combined with other benchmarks";
-  }
-  return undefined;
-}
-
-interface Facts {
-  readonly caption: string;
-  readonly rounds: number;
-  readonly scale: number;
-  readonly versions: Readonly<Record<string, string>>;
-  readonly machine: Readonly<Record<string, string | number>>;
-}
-
-function factsOf(
-  { rounds, scale }: PeersOptions,
-  versions: ReadonlyMap<string, string> = new Map(),
-): Facts {
-  const cores = cpus();
-  const named = [...versions].map(([name, version]) => `${TITLES[name] ?? name} ${version}`);
-  const trial = scale === 1 ? "" : `; a trial with ${scale} of the load`;
-  return {
-    caption: `${named.join(", ")}; ${cores.length} cores, ${rounds} ${rounds === 1 ? "round" : "rounds"}${trial}`,
+function writeResults(
+  { rounds, seconds, scale, json, svg, writeDocs }: PeersOptions & { readonly json: string },
+  { samples, notes, failures }: Journal,
+  versions: ReadonlyMap<string, string>,
+): void {
+  const rows = rowsOf(samples);
+  const caption = [
+    [...versions].map((entry) => entry.join(" ")).join(", "),
+    `${cpus().length} cores, ${rounds} ${rounds === 1 ? "round" : "rounds"} of ${seconds} s samples`,
+    scale === 1 ? "" : `a trial with ${scale} of the load`,
+  ]
+    .filter((part) => part !== "")
+    .join("; ");
+  const facts = {
+    caption,
     rounds,
     scale,
     versions: Object.fromEntries(versions),
-    machine: {
-      processors: cores.length,
-      model: cores[0]?.model ?? "",
-      memoryMegabytes: Math.round(totalmem() / 1e6),
-      node: process.version,
-    },
+    machine: machine(),
   };
+  writeFileSync(json, `${jsonOf(rows, samples, { ...facts, notes, failures })}\n`);
+  if (svg !== undefined) writeFileSync(svg, barsOf(rows, caption));
+  if (writeDocs && rows.length > 0) {
+    const section = markdownOf(rows, caption, notes);
+    writeFileSync(DOCS_PAGE, withSection(readFileSync(DOCS_PAGE, "utf8"), section));
+  }
 }
 
-const TITLES: Readonly<Record<string, string>> = { ottla: "Ottla", kafka: "Kafka", nats: "NATS" };
-
-function curvesJson(curves: readonly Curve[], journal: Journal, options: PeersOptions): string {
-  const { machine, rounds, scale } = factsOf(options);
-  return JSON.stringify({ machine, rounds, scale, failures: journal.failures, curves }, null, 2);
-}
-
-function writeResults({ json, svg }: PeersOptions, text: string, draw: () => string): void {
-  if (json === undefined) process.stdout.write(`${text}\n`);
-  else writeFileSync(json, `${text}\n`);
-  if (svg !== undefined) writeFileSync(svg, draw());
+function machine(): Readonly<Record<string, string | number>> {
+  return {
+    processors: cpus().length,
+    model: cpus()[0]?.model ?? "",
+    memoryMegabytes: Math.round(totalmem() / 1e6),
+    node: process.version,
+  };
 }

@@ -1,73 +1,147 @@
 /**
- * What was measured, side against side: medians, and the ratio of each round's pair with its spread.
- * Ratios are taken within a round because the machine drifts between rounds, and both sides with it.
+ * The figures, their targets, and the ratios between two clusters. The range of a ratio comes from
+ * each round's pair of samples, because the machine drifts between rounds.
  */
 import { type Summary, summarize } from "../report.ts";
 
 /** A cluster in one configuration. */
 export const SIDES = {
   ottla: "Ottla",
-  ottlaRelaxed: "Ottla, relaxed",
+  baseline: "baseline",
   kafka: "Kafka",
-  kafkaFlush: "Kafka, flush.messages=1",
-  nats: "NATS R3",
+  nats: "NATS",
+  natsSync: "NATS with fsync",
 } as const;
 export type Side = keyof typeof SIDES;
 
+interface FigureInfo {
+  readonly title: string;
+  readonly unit: string;
+  /** Whether a higher value is better. */
+  readonly more: boolean;
+}
+
+const higher = (title: string, unit: string): FigureInfo => ({ title, unit, more: true });
+const lower = (title: string, unit: string): FigureInfo => ({ title, unit, more: false });
+
 export const FIGURES = {
-  kilo: { title: "1 KiB records", unit: "MB/s", more: true },
-  small: { title: "100 B records", unit: "records/s", more: true },
-  consume: { title: "consume 100 B records, warm", unit: "records/s", more: true },
-  calmP50: { title: "end to end at 1,000 records/s, p50", unit: "ms", more: false },
-  calmP99: { title: "end to end at 1,000 records/s, p99", unit: "ms", more: false },
-  busyP50: { title: "end to end at 5,000 records/s, p50", unit: "ms", more: false },
-  busyP99: { title: "end to end at 5,000 records/s, p99", unit: "ms", more: false },
-  gap: { title: "kill -9 of a leader, longest gap", unit: "s", more: false },
-  start: { title: "start to first acknowledgement", unit: "s", more: false },
-  idle: { title: "RSS of three brokers, idle", unit: "MB", more: false },
-  full: { title: "RSS of three brokers, 5 GB in", unit: "MB", more: false },
+  kilo: higher("1 KiB bulk", "MB/s"),
+  kiloCpu: lower("1 KiB bulk, brokers' CPU", "s/GB"),
+  loadedMemory: lower("memory under load", "MB"),
+  kiloFlush: higher("1 KiB bulk, fsync on both", "MB/s"),
+  kiloNoFlush: higher("1 KiB bulk, fsync on neither", "MB/s"),
+  javaKilo: higher("1 KiB bulk, Java", "MB/s"),
+  javaKiloCpu: lower("1 KiB bulk, Java, brokers' CPU", "s/GB"),
+  small: higher("100 B bulk", "records/s"),
+  smallCpu: lower("100 B bulk, brokers' CPU", "s/GB"),
+  backlog: higher("reading a backlog", "MB/s"),
+  backlogCpu: lower("reading a backlog, brokers' CPU", "s/GB"),
+  slowP50: lower("200 records/s, p50", "ms"),
+  slowP99: lower("200 records/s, p99", "ms"),
+  slowCpu: lower("200 records/s, brokers' CPU", "ms/record"),
+  steadyP50: lower("1,000 records/s, p50", "ms"),
+  steadyP99: lower("1,000 records/s, p99", "ms"),
+  steadyCpu: lower("1,000 records/s, brokers' CPU", "ms/record"),
+  wideP50: lower("100 partitions, p50", "ms"),
+  wideP99: lower("100 partitions, p99", "ms"),
+  wideCpu: lower("100 partitions, brokers' CPU", "ms/record"),
+  javaWideP50: lower("100 partitions, Java, p50", "ms"),
+  javaWideP99: lower("100 partitions, Java, p99", "ms"),
+  javaWideCpu: lower("100 partitions, Java, brokers' CPU", "ms/record"),
+  commits1: higher("transactions, 1 producer", "commits/s"),
+  commits8: higher("transactions, 8 producers", "commits/s"),
+  transactionalKilo: higher("commit every 100 ms", "MB/s"),
+  coordinatorGap: lower("kill -9 of the coordinator, next commit", "s"),
+  gap: lower("kill -9 of a leader, longest gap", "s"),
+  start: lower("start to first acknowledgement", "s"),
+  idle: lower("memory after start", "MB"),
+  first300: lower("300 partitions, first writes", "s"),
+  round300: lower("300 partitions, round of writes", "s"),
+  memory300: lower("300 partitions, peak memory", "MB"),
+  restart300: lower("300 partitions, restart", "s"),
+  after300: lower("300 partitions, writes after restart", "s"),
+  first3000: lower("3,000 partitions, first writes", "s"),
+  round3000: lower("3,000 partitions, round of writes", "s"),
+  memory3000: lower("3,000 partitions, peak memory", "MB"),
+  restart3000: lower("3,000 partitions, restart", "s"),
+  after3000: lower("3,000 partitions, writes after restart", "s"),
+  first10000: lower("10,000 partitions, first writes", "s"),
+  round10000: lower("10,000 partitions, round of writes", "s"),
+  memory10000: lower("10,000 partitions, peak memory", "MB"),
+  httpProduce: higher("produce over HTTP", "records/s"),
+  sdkProduce: higher("produce with the SDK", "records/s"),
+  httpStart: lower("unused HTTP APIs, added start time", "ms"),
+  httpMemory: lower("unused HTTP APIs, added memory", "MB"),
 } as const;
 export type FigureName = keyof typeof FIGURES;
+
+/** Values in each figure's unit. */
+export type Readings = Partial<Record<FigureName, number>>;
 
 export interface Sample {
   readonly side: Side;
   readonly figure: FigureName;
-  /** From 1. */
+  /** Starts at 1. */
   readonly round: number;
-  /** In the figure's unit. */
   readonly value: number;
-  /** Processor seconds of the three brokers for each GB of values. */
-  readonly coreSecondsPerGb?: number;
 }
 
+/** A figure of Ottla, and what it is divided by. */
 export interface Comparison {
   readonly figure: FigureName;
-  readonly ours: Side;
-  readonly theirs: Side;
+  /** Undefined if the figure stands alone. */
+  readonly theirs?: Side;
+  /** Default: the same figure. */
+  readonly theirFigure?: FigureName;
+  /** For the ratio, or for the value of a figure that stands alone. */
+  readonly target?: number;
 }
 
 /** The rows of the comparison table. */
 export const COMPARISONS: readonly Comparison[] = [
-  { figure: "kilo", ours: "ottla", theirs: "kafka" },
-  { figure: "kilo", ours: "ottla", theirs: "kafkaFlush" },
-  { figure: "kilo", ours: "ottlaRelaxed", theirs: "kafka" },
-  { figure: "kilo", ours: "ottla", theirs: "nats" },
-  { figure: "small", ours: "ottla", theirs: "kafka" },
-  { figure: "small", ours: "ottla", theirs: "nats" },
-  { figure: "consume", ours: "ottla", theirs: "kafka" },
-  { figure: "calmP50", ours: "ottla", theirs: "kafka" },
-  { figure: "calmP99", ours: "ottla", theirs: "kafka" },
-  { figure: "busyP50", ours: "ottla", theirs: "kafka" },
-  { figure: "busyP99", ours: "ottla", theirs: "kafka" },
-  { figure: "gap", ours: "ottla", theirs: "kafka" },
-  { figure: "start", ours: "ottla", theirs: "kafka" },
-  { figure: "idle", ours: "ottla", theirs: "kafka" },
-  { figure: "full", ours: "ottla", theirs: "kafka" },
+  { figure: "kilo", theirs: "kafka", target: 1 },
+  { figure: "small", theirs: "kafka", target: 1.2 },
+  { figure: "backlog", theirs: "kafka", target: 0.7 },
+  { figure: "slowCpu", theirs: "kafka", target: 0.6 },
+  { figure: "steadyP99", theirs: "natsSync", target: 1 },
+  { figure: "wideP99", theirs: "ottla", theirFigure: "steadyP99", target: 1.5 },
+  { figure: "round3000", theirs: "ottla", theirFigure: "round300", target: 8 },
+  { figure: "restart3000", theirs: "ottla", theirFigure: "restart300", target: 3 },
+  { figure: "loadedMemory", theirs: "kafka", target: 0.25 },
+  { figure: "commits1", theirs: "kafka", target: 1 },
+  { figure: "commits8", theirs: "kafka", target: 1 },
+  { figure: "transactionalKilo", theirs: "ottla", theirFigure: "javaKilo", target: 0.9 },
+  { figure: "coordinatorGap", target: 1.5 },
+  { figure: "httpProduce", theirs: "ottla", theirFigure: "sdkProduce", target: 1 / 3 },
+  { figure: "httpStart", target: 20 },
+  { figure: "httpMemory", target: 2 },
+  { figure: "first10000" },
+  { figure: "round10000" },
+  { figure: "memory10000" },
+  { figure: "javaKilo", theirs: "kafka" },
+  { figure: "kiloFlush", theirs: "kafka" },
+  { figure: "kiloNoFlush", theirs: "kafka" },
+  { figure: "kilo", theirs: "nats" },
+  { figure: "kilo", theirs: "natsSync" },
+  { figure: "kiloCpu", theirs: "kafka" },
+  { figure: "backlogCpu", theirs: "kafka" },
+  { figure: "slowP50", theirs: "kafka" },
+  { figure: "slowP99", theirs: "kafka" },
+  { figure: "steadyP50", theirs: "kafka" },
+  { figure: "steadyP99", theirs: "kafka" },
+  { figure: "steadyP50", theirs: "natsSync" },
+  { figure: "steadyP99", theirs: "nats" },
+  { figure: "wideP99", theirs: "kafka" },
+  { figure: "javaWideP50", theirs: "kafka" },
+  { figure: "javaWideP99", theirs: "kafka" },
+  { figure: "gap", theirs: "kafka" },
+  { figure: "start", theirs: "kafka" },
+  { figure: "idle", theirs: "kafka" },
 ];
 
 export interface Ratio {
   readonly ofMedians: number;
-  /** Of the rounds in which both sides were measured, in order. */
+  /** One for each round that measured both sides. */
   readonly pairwise: readonly number[];
   readonly min: number;
   readonly max: number;
@@ -76,29 +150,43 @@ export interface Ratio {
 export interface Row {
   readonly comparison: Comparison;
   readonly ours: Summary;
-  /** Undefined if the other side was not there. */
+  /** Undefined if the other side was not measured. */
   readonly theirs: Summary | undefined;
   readonly ratio: Ratio | undefined;
+  /** Undefined without a target, or if its ratio was not measured. */
+  readonly isMet: boolean | undefined;
 }
 
-/** One row of each comparison whose own side was measured. */
+/** One row for each comparison whose figure was measured on Ottla. */
 export function rowsOf(
   samples: readonly Sample[],
   comparisons: readonly Comparison[] = COMPARISONS,
 ): Row[] {
+  const of = (side: Side | undefined, figure: FigureName) =>
+    samples.filter((sample) => sample.side === side && sample.figure === figure);
   return comparisons.flatMap((comparison) => {
-    const { figure } = comparison;
-    const of = (side: Side) =>
-      samples.filter((sample) => sample.side === side && sample.figure === figure);
-    const ours = of(comparison.ours);
-    const theirs = of(comparison.theirs);
-    if (ours.length === 0) return [];
-    const ourSummary = summarize(ours.map(({ value }) => value));
-    const theirSummary =
-      theirs.length === 0 ? undefined : summarize(theirs.map(({ value }) => value));
-    const ratio = theirSummary && ratioOf(ours, theirs, ourSummary.median / theirSummary.median);
-    return [{ comparison, ours: ourSummary, theirs: theirSummary, ratio }];
+    const { figure, theirFigure = figure } = comparison;
+    const ourSamples = of("ottla", figure);
+    const theirSamples = of(comparison.theirs, theirFigure);
+    if (ourSamples.length === 0) return [];
+    const ours = summarize(ourSamples.map(({ value }) => value));
+    const theirs =
+      theirSamples.length === 0 ? undefined : summarize(theirSamples.map(({ value }) => value));
+    const ratio = theirs && ratioOf(ourSamples, theirSamples, ours.median / theirs.median);
+    const judged = comparison.theirs === undefined ? ours.median : ratio?.ofMedians;
+    return [{ comparison, ours, theirs, ratio, isMet: meets(comparison, judged) }];
   });
+}
+
+/** What the figure is divided by, such as "Kafka" or "300 partitions, restart". */
+export function againstText({ theirs, theirFigure }: Comparison): string | undefined {
+  if (theirFigure !== undefined) return FIGURES[theirFigure].title;
+  return theirs === undefined ? undefined : SIDES[theirs];
+}
+
+function meets({ figure, target }: Comparison, value: number | undefined): boolean | undefined {
+  if (target === undefined || value === undefined) return undefined;
+  return FIGURES[figure].more ? value >= target : value <= target;
 }
 
 function ratioOf(ours: readonly Sample[], theirs: readonly Sample[], ofMedians: number): Ratio {

@@ -1,11 +1,11 @@
-/** How cost grows, for Ottla alone: with partitions, connections, the size of records, brokers. */
+/** How Ottla scales with partitions, connections, record size and brokers. */
 import { numberText } from "../report.ts";
-import { type RunningCluster, startOttla } from "./clusters.ts";
+import { type RunningCluster, startOttla, THIS_BUILD } from "./clusters.ts";
 import type { Journal } from "./journal.ts";
 import { connectionTo, createTopic, type TopicOptions } from "./kafka-requests.ts";
 import { Kload } from "./kload.ts";
-import { KILO_BYTES, synced, wait } from "./measure.ts";
-import { processorSeconds, residentMegabytes } from "./programs.ts";
+import { KILO_BYTES } from "./loads.ts";
+import { processorSeconds, residentMegabytes, settle, wait } from "./programs.ts";
 
 export interface Curve {
   readonly title: string;
@@ -31,7 +31,7 @@ const WARM_UP_SHARE = 0.75;
 const SETTLE_MS = 5_000;
 const IDLE_MS = 10_000;
 const SESSIONS_AT_ONCE = 50;
-/** A batch of one record of 1 MiB, of which Kafka's default leaves no room for the headers. */
+/** A record of 1 MiB and its batch header exceed the default limits. */
 const LARGE_RECORDS = {
   topic: { configs: { "max.message.bytes": "4194304" } },
   producer: ["message.max.bytes=4194304"],
@@ -39,7 +39,7 @@ const LARGE_RECORDS = {
 
 type Point = readonly [curve: string, unit: string, x: number, value: number];
 
-/** Each curve's points have a value of each round. */
+/** Each point of a curve has one value per round. */
 export async function measureGrowth(options: GrowthOptions): Promise<readonly Curve[]> {
   const points: Point[] = [];
   const { journal, rounds } = options;
@@ -62,9 +62,9 @@ export async function measureGrowth(options: GrowthOptions): Promise<readonly Cu
   return gathered(points);
 }
 
-type Tell = (title: string, unit: string, x: number, value: number) => void;
+type Report = (title: string, unit: string, x: number, value: number) => void;
 
-async function overPartitions(options: GrowthOptions, tell: Tell): Promise<void> {
+async function overPartitions(options: GrowthOptions, report: Report): Promise<void> {
   for (const partitions of PARTITIONS) {
     await withCluster(3, async (cluster) => {
       const load = new Loader(cluster, options);
@@ -76,14 +76,14 @@ async function overPartitions(options: GrowthOptions, tell: Tell): Promise<void>
       await wait(IDLE_MS * options.scale);
       const seconds = (performance.now() - began) / 1000;
       const share = (processorSeconds(pids) - before) / seconds;
-      tell("idle, three brokers", "% of a core", partitions, share * 100);
+      report("idle, three brokers", "% of a core", partitions, share * 100);
       await load.run("many", { share: WARM_UP_SHARE });
-      tell("throughput", "MB/s", partitions, await load.run("many"));
+      report("throughput", "MB/s", partitions, await load.run("many"));
     });
   }
 }
 
-async function overConnections(options: GrowthOptions, tell: Tell): Promise<void> {
+async function overConnections(options: GrowthOptions, report: Report): Promise<void> {
   await withCluster(3, async (cluster) => {
     const load = new Loader(cluster, options);
     await load.topic("load");
@@ -95,10 +95,10 @@ async function overConnections(options: GrowthOptions, tell: Tell): Promise<void
           const missing = Math.min(SESSIONS_AT_ONCE, connections - open.length);
           open.push(...(await opened(cluster.addresses, open.length, missing)));
         }
-        tell("throughput", "MB/s", connections, await load.run("load"));
+        report("throughput", "MB/s", connections, await load.run("load"));
         if (open.some(({ isOpen }) => !isOpen)) throw new Error("a connection was closed");
         const resident = residentMegabytes([...cluster.pids.values()]);
-        tell("RSS, three brokers", "MB", connections, resident);
+        report("RSS, three brokers", "MB", connections, resident);
       }
     } finally {
       for (const connection of open) connection.close();
@@ -106,7 +106,7 @@ async function overConnections(options: GrowthOptions, tell: Tell): Promise<void
   });
 }
 
-/** Connections that have said who they are, as a client does, and then say nothing. */
+/** Opens connections that send ApiVersions and then stay idle. */
 function opened(addresses: readonly string[], from: number, count: number) {
   return Promise.all(
     Array.from({ length: count }, async (_, index) => {
@@ -120,7 +120,7 @@ function opened(addresses: readonly string[], from: number, count: number) {
   );
 }
 
-async function overSizes(options: GrowthOptions, tell: Tell): Promise<void> {
+async function overSizes(options: GrowthOptions, report: Report): Promise<void> {
   await withCluster(3, async (cluster) => {
     const load = new Loader(cluster, options);
     await load.topic("warm");
@@ -129,12 +129,12 @@ async function overSizes(options: GrowthOptions, tell: Tell): Promise<void> {
       const topic = `size-${kibibytes}`;
       await load.topic(topic, LARGE_RECORDS.topic);
       const bytes = kibibytes * 1_024;
-      tell("throughput", "MB/s", kibibytes, await load.run(topic, { bytes }));
+      report("throughput", "MB/s", kibibytes, await load.run(topic, { bytes }));
     }
   });
 }
 
-async function overBrokers(options: GrowthOptions, tell: Tell): Promise<void> {
+async function overBrokers(options: GrowthOptions, report: Report): Promise<void> {
   for (const brokers of BROKERS) {
     await withCluster(brokers, async (cluster) => {
       const load = new Loader(cluster, options);
@@ -144,7 +144,7 @@ async function overBrokers(options: GrowthOptions, tell: Tell): Promise<void> {
       };
       await load.topic("load", topic);
       await load.run("load", { share: WARM_UP_SHARE });
-      tell("throughput", "MB/s", brokers, await load.run("load"));
+      report("throughput", "MB/s", brokers, await load.run("load"));
     });
   }
 }
@@ -153,7 +153,7 @@ async function withCluster(
   brokers: number,
   action: (cluster: RunningCluster) => Promise<void>,
 ): Promise<void> {
-  const cluster = await startOttla({ brokers });
+  const cluster = await startOttla(THIS_BUILD, brokers);
   try {
     await action(cluster);
   } finally {
@@ -176,12 +176,12 @@ class Loader {
     return createTopic(this.#cluster.addresses, name, options);
   }
 
-  /** MB a second, with `share` of the load. */
+  /** MB/s, with `share` of the load. */
   async run(
     topic: string,
     { share = 1, bytes = KILO_BYTES }: { readonly share?: number; readonly bytes?: number } = {},
   ): Promise<number> {
-    await synced();
+    await settle();
     const records = Math.max(6, Math.round((this.#bytes * share) / bytes));
     const load = { topic, records, bytes };
     return ((await this.#kload.throughput(load, LARGE_RECORDS.producer)) * bytes) / 1e6;

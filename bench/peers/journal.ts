@@ -1,11 +1,22 @@
-/** What was measured so far, told line by line on standard error as it comes. */
+/** Collects samples and failures, and logs each to standard error. */
 import { numberText } from "../report.ts";
-import { FIGURES, type FigureName, type Sample, SIDES, type Side } from "./comparison.ts";
+import {
+  FIGURES,
+  type FigureName,
+  type Readings,
+  type Sample,
+  SIDES,
+  type Side,
+} from "./comparison.ts";
 
 export class Journal {
   readonly samples: Sample[] = [];
   /** What could not be measured, and why. */
   readonly failures: string[] = [];
+  /** Facts about the run that the tables must be read with. */
+  readonly notes: string[] = [];
+  /** Called after every change, so that an interrupted run keeps its results. */
+  onChange: () => void = () => undefined;
   readonly #began = performance.now();
 
   say(text: string): void {
@@ -14,18 +25,24 @@ export class Journal {
     process.stderr.write(`${clock.padStart(6)}  ${text}\n`);
   }
 
-  add(sample: Sample): void {
-    this.samples.push(sample);
-    const { title, unit } = FIGURES[sample.figure];
-    const cost =
-      sample.coreSecondsPerGb === undefined
-        ? ""
-        : `, ${numberText(sample.coreSecondsPerGb)} core seconds per GB`;
-    this.say(`  ${SIDES[sample.side]}: ${title}: ${numberText(sample.value)} ${unit}${cost}`);
+  note(text: string): void {
+    this.notes.push(text);
+    this.say(text);
+    this.onChange();
   }
 
-  /** A figure that fails is missing from the table; the others go on. */
-  async attempt(what: string, action: () => Promise<void>): Promise<void> {
+  add(side: Side, round: number, readings: Readings): void {
+    for (const [figure, value] of Object.entries(readings) as [FigureName, number][]) {
+      if (Number.isNaN(value)) continue;
+      this.samples.push({ side, figure, round, value });
+      const { title, unit } = FIGURES[figure];
+      this.say(`  ${SIDES[side]}: ${title}: ${numberText(value)} ${unit}`);
+    }
+    this.onChange();
+  }
+
+  /** Records a failure instead of throwing it, so that the other figures are still measured. */
+  async attempt(what: string, action: () => Promise<unknown>): Promise<void> {
     try {
       await action();
     } catch (thrown) {
@@ -34,17 +51,7 @@ export class Journal {
         thrown instanceof Error && thrown.cause !== undefined ? `: ${thrown.cause}` : "";
       this.failures.push(`${what}: ${reason}${cause}`);
       this.say(`FAILED ${what}: ${reason}${cause}`);
+      this.onChange();
     }
-  }
-
-  /** After `done` of `all` equal parts. */
-  remaining(done: number, all: number): void {
-    const minutes = ((performance.now() - this.#began) / done) * (all - done);
-    this.say(`${done} of ${all} clusters measured, about ${Math.ceil(minutes / 60_000)} min to go`);
-  }
-
-  /** The samples of a figure, in the order of the rounds. */
-  valuesOf(side: Side, figure: FigureName): readonly Sample[] {
-    return this.samples.filter((sample) => sample.side === side && sample.figure === figure);
   }
 }

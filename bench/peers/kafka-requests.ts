@@ -11,6 +11,7 @@ const FIRST_ANSWER_MS = 3_000;
 const WITHIN_MS = 120_000;
 const PERIOD_MS = 20;
 const TOPIC_ALREADY_EXISTS = 36;
+const TRANSACTION_KEY_TYPE = 1;
 
 export interface TopicOptions {
   /** Default 6. */
@@ -20,7 +21,7 @@ export interface TopicOptions {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
-/** Makes a topic, and settles once every broker knows all leaders and every replica is in sync. */
+/** Creates a topic. Resolves once every broker knows all leaders and every replica is in sync. */
 export async function createTopic(
   addresses: readonly string[],
   name: string,
@@ -31,12 +32,12 @@ export async function createTopic(
   let made = false;
   let last: unknown = "";
   while (performance.now() < late) {
-    // A broker of Kafka is registered, and leads, before it listens: one of three may yet refuse.
+    // A Kafka broker can be a leader before it listens, so a connection may still be refused.
     try {
       last = made ? "" : await create(addresses[0] as string, name, options);
       made = last === "";
-      const told = await Promise.all(addresses.map((address) => describe(address, name)));
-      const isWhole = told.every(
+      const metadata = await Promise.all(addresses.map((address) => describe(address, name)));
+      const isWhole = metadata.every(
         ({ topics: [topic] }) =>
           topic?.partitions.length === partitions &&
           topic.partitions.every(
@@ -48,22 +49,45 @@ export async function createTopic(
     } catch (thrown) {
       last = thrown;
     }
-    await pause();
+    await pause(PERIOD_MS + partitions / 10);
   }
   throw new Error(`topic ${name} is not ready after ${WITHIN_MS} ms`, { cause: last });
 }
 
+export async function deleteTopic(addresses: readonly string[], name: string): Promise<void> {
+  const request = { topicNames: [name], topics: [], timeoutMs: ANSWER_MS };
+  const { responses } = await ask(addresses[0] as string, ["DeleteTopics", 4], request, WITHIN_MS);
+  const errorCode = responses[0]?.errorCode;
+  if (errorCode !== 0) throw new Error(`cannot delete topic ${name}: error code ${errorCode}`);
+}
+
+/** Id of the broker that coordinates a transactional id. */
+export async function transactionCoordinatorOf(
+  addresses: readonly string[],
+  key: string,
+): Promise<number> {
+  const request = { key, keyType: TRANSACTION_KEY_TYPE, coordinatorKeys: [] };
+  const { errorCode, nodeId } = await ask(
+    addresses[0] as string,
+    ["FindCoordinator", 3],
+    request,
+    ANSWER_MS,
+  );
+  if (errorCode !== 0) throw new Error(`${key} has no coordinator: error code ${errorCode}`);
+  return nodeId;
+}
+
 /** Id of the broker that leads partition 0. */
 export async function leaderOf(addresses: readonly string[], topic: string): Promise<number> {
-  const told = await describe(addresses[0] as string, topic);
-  const leader = told.topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === 0);
+  const metadata = await describe(addresses[0] as string, topic);
+  const leader = metadata.topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === 0);
   if (leader === undefined || leader.leaderId < 0) throw new Error(`${topic}-0 has no leader`);
   return leader.leaderId;
 }
 
 /**
- * Settles with the first acknowledgement of all replicas: makes a topic of three replicas and writes
- * a record to it, asking one broker after the other again every 20 ms.
+ * Creates a topic with three replicas and writes a record with acks=all, trying the brokers in turn
+ * every 20 ms. Resolves with the first acknowledgement.
  */
 export async function firstAcknowledgement(addresses: readonly string[]): Promise<void> {
   const late = performance.now() + WITHIN_MS;
@@ -84,7 +108,7 @@ export async function firstAcknowledgement(addresses: readonly string[]): Promis
   throw new Error(`no record was acknowledged within ${WITHIN_MS} ms`, { cause: last });
 }
 
-/** Whether the leader of partition 0, asked for at `address`, took a record. */
+/** Looks up the leader of partition 0 at `address`. Returns whether it acknowledged a record. */
 async function acknowledged(address: string, topic: string): Promise<boolean> {
   const { brokers, topics } = await describe(address, topic, FIRST_ANSWER_MS);
   const partition = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === 0);
@@ -122,7 +146,7 @@ function oneRecord(): Uint8Array {
   });
 }
 
-/** Empty once the topic exists, else why not. */
+/** Returns "" once the topic exists, otherwise the error. */
 async function create(
   address: string,
   name: string,
@@ -170,7 +194,7 @@ function describe(
   );
 }
 
-/** The addresses of every broker that `address` tells. */
+/** The addresses of all brokers in the cluster of `address`. */
 export async function brokersOf(address: string): Promise<readonly string[]> {
   const { brokers } = await ask(
     address,
@@ -186,7 +210,7 @@ export async function brokersOf(address: string): Promise<readonly string[]> {
   return brokers.map(({ host, port }) => `${host}:${port}`);
 }
 
-/** On a connection of its own: none outlives a broker, or stands beside the load. */
+/** Uses a new connection for each request, so that none stays open during a load. */
 async function ask<Name extends ApiName>(
   address: string,
   [api, version]: readonly [Name, number],
@@ -203,12 +227,12 @@ async function ask<Name extends ApiName>(
   }
 }
 
-/** A connection that asks for nothing by itself. */
+/** A connection that sends no requests by itself. */
 export function connectionTo(address: string): RawKafkaClient {
   const colon = address.lastIndexOf(":");
   return new RawKafkaClient(Number(address.slice(colon + 1)), address.slice(0, colon));
 }
 
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, PERIOD_MS));
+function pause(ms = PERIOD_MS): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

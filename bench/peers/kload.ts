@@ -1,17 +1,25 @@
-/**
- * `kload`, the load generator: a program in C on librdkafka, so that it costs every cluster that
- * speaks Kafka's protocol the same. It prints one JSON object a run.
- */
+/** Runs kload (`generators/kload.c`), the load generator on librdkafka. */
 import { outputOf } from "./programs.ts";
 
-/** A cluster under load is given this long for what takes seconds. */
-const GRACE_MS = 240_000;
+const TIMEOUT_MS = 120_000;
 
 export interface Load {
   readonly topic: string;
   readonly records: number;
   /** Size of a record's value. */
   readonly bytes: number;
+}
+
+export interface Transfer {
+  readonly records: number;
+  readonly seconds: number;
+}
+
+export interface Latency {
+  readonly records: number;
+  /** From the producer's call to consumption, in ms. */
+  readonly p50: number;
+  readonly p99: number;
 }
 
 export class Kload {
@@ -23,56 +31,62 @@ export class Kload {
     this.#bootstrap = addresses.join(",");
   }
 
-  /** Records a second, by acks=all as fast as the generator's queue takes them. */
+  /** Produces a number of records as fast as possible. Returns records per second. */
   async throughput(
     { topic, records, bytes }: Load,
     properties: readonly string[] = [],
   ): Promise<number> {
     const extra = properties.flatMap((property) => ["-X", property]);
-    const load = ["-t", topic, "-n", String(records), "-s", String(bytes), ...extra];
-    return numberOf(await this.#run(["throughput", ...load]), "recordsPerSecond");
+    const output = await this.#run("throughput", topic, ["-n", records, "-s", bytes, ...extra]);
+    return numberOf(output, "recordsPerSecond");
   }
 
-  /** Records a second, every partition from its start. */
-  async consume({ topic, records }: Omit<Load, "bytes">): Promise<number> {
-    const told = await this.#run(["consume", "-t", topic, "-n", String(records)]);
-    return numberOf(told, "recordsPerSecond");
+  /** Produces as fast as possible for some time. */
+  async bulk(topic: string, bytes: number, seconds: number): Promise<Transfer> {
+    return transferOf(await this.#run("throughput", topic, ["-d", seconds, "-s", bytes]));
   }
 
-  /** From the call of the producer to the consumer's callback, in ms; the first 2 s are left out. */
-  async latency(options: {
-    readonly topic: string;
-    readonly recordsPerSecond: number;
-    readonly seconds: number;
-    readonly bytes: number;
-  }): Promise<{ readonly p50: number; readonly p99: number }> {
-    const { topic, recordsPerSecond, seconds, bytes } = options;
-    const pace = ["-r", String(recordsPerSecond), "-d", String(seconds), "-s", String(bytes)];
-    const told = await this.#run(["latency", "-t", topic, ...pace]);
-    return { p50: numberOf(told, "p50"), p99: numberOf(told, "p99") };
+  /** Reads every partition from its start. */
+  async consume(topic: string, records: number): Promise<Transfer> {
+    return transferOf(await this.#run("consume", topic, ["-n", records]));
+  }
+
+  /** Sends 100-byte records at a steady rate. */
+  async latency(topic: string, recordsPerSecond: number, seconds: number): Promise<Latency> {
+    const flags = ["-r", recordsPerSecond, "-d", seconds, "-s", 100];
+    return latencyOf(await this.#run("latency", topic, flags));
   }
 
   /** The longest time between two acknowledgements of partition 0, in seconds. */
   async gap(topic: string, seconds: number): Promise<number> {
-    const told = await this.#run(["gap", "-t", topic, "-d", String(seconds)]);
-    return numberOf(told, "longestGapSeconds");
+    return numberOf(await this.#run("gap", topic, ["-d", seconds]), "longestGapSeconds");
   }
 
-  async #run(load: readonly string[]): Promise<string> {
-    return outputOf([this.#command, "-b", this.#bootstrap, ...load], { timeoutMs: GRACE_MS });
+  #run(mode: string, topic: string, flags: readonly (string | number)[]): Promise<string> {
+    const command = [this.#command, "-b", this.#bootstrap, mode, "-t", topic, ...flags.map(String)];
+    return outputOf(command, { timeoutMs: TIMEOUT_MS });
   }
 }
 
-/** A field of the last line, which is JSON. */
-export function numberOf(said: string, field: string): number {
-  const line = said.trim().split("\n").at(-1) ?? "";
-  let told: unknown;
+export function transferOf(output: string): Transfer {
+  return { records: numberOf(output, "records"), seconds: numberOf(output, "seconds") };
+}
+
+export function latencyOf(output: string): Latency {
+  const records = numberOf(output, "records");
+  return { records, p50: numberOf(output, "p50"), p99: numberOf(output, "p99") };
+}
+
+/** A field of the JSON object on the last line of a generator's output. */
+export function numberOf(output: string, field: string): number {
+  const line = output.trim().split("\n").at(-1) ?? "";
+  let parsed: unknown;
   try {
-    told = JSON.parse(line);
+    parsed = JSON.parse(line);
   } catch (cause) {
     throw new Error(`not JSON: ${line.slice(0, 200)}`, { cause });
   }
-  const value = (told as Readonly<Record<string, unknown>> | null)?.[field];
-  if (typeof value !== "number") throw new Error(`no number ${field} in ${line.slice(0, 200)}`);
+  const value = (parsed as Readonly<Record<string, unknown>> | null)?.[field];
+  if (typeof value !== "number") throw new Error(`no number ${field} in ${line.slice(0, 400)}`);
   return value;
 }

@@ -1,57 +1,61 @@
-/** Programs that this one starts, and what `/proc` tells of any process. Linux only. */
+/** Runs child processes, and reads CPU time and memory from `/proc`. Linux only. */
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { processSeconds } from "../workloads/processor.ts";
 
 const CLOCK_TICKS_PER_SECOND = 100;
+const SYNC_MS = 180_000;
+const SETTLE_PERIOD_MS = 150;
+const SETTLE_TRIES = 8;
+const SETTLED_SHARE = 0.3;
 
 const undo = new Set<() => void>();
 
-/**
- * What is to be done if this process ends first; synchronous, since nothing else runs by then. Returns
- * how to take it back.
- */
+/** Registers a synchronous cleanup for when this process exits. Returns a function that cancels it. */
 export function atExit(action: () => void): () => void {
   undo.add(action);
   return () => undo.delete(action);
 }
 
-/** From now on a signal ends this process with everything that it started. */
+/** Makes a signal end this process and everything that it started. */
 export function endOnSignals(): void {
   process.once("exit", () => {
     for (const action of undo) action();
   });
-  // Only `process.exit` lets the handlers of "exit" run, a cluster's own among them.
+  // Only `process.exit` runs the "exit" handlers, including those of a cluster.
   process.once("SIGINT", () => process.exit(130));
   process.once("SIGTERM", () => process.exit(143));
   process.once("SIGHUP", () => process.exit(129));
 }
 
 export interface RunOptions {
-  /** The program is killed then, and the promise rejects. */
+  /** After this time the program is killed, and the promise rejects. */
   readonly timeoutMs: number;
+  readonly input?: string;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** Standard output of a program that ended with 0; rejects with what it said otherwise. */
+/** The standard output of a program. Rejects with its output unless it exits with 0. */
 export function outputOf(
   [command = "", ...rest]: readonly string[],
-  { timeoutMs, environment = {} }: RunOptions,
+  { timeoutMs, environment = {}, input = "" }: RunOptions,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, rest, {
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: "pipe",
       env: { ...process.env, ...environment },
     });
-    const takeBack = atExit(() => child.kill("SIGKILL"));
-    let said = "";
-    let complaint = "";
+    // A program that exits without reading its input is reported by its exit code.
+    child.stdin.on("error", () => undefined).end(input);
+    const cancel = atExit(() => child.kill("SIGKILL"));
+    let output = "";
+    let errors = "";
     let late = false;
     child.stdout.on("data", (chunk: Buffer) => {
-      said += chunk.toString();
+      output += chunk.toString();
     });
     child.stderr.on("data", (chunk: Buffer) => {
-      complaint = `${complaint}${chunk.toString()}`.slice(-2_000);
+      errors = `${errors}${chunk.toString()}`.slice(-2_000);
     });
     const timer = setTimeout(() => {
       late = true;
@@ -59,60 +63,90 @@ export function outputOf(
     }, timeoutMs);
     const ended = (error?: Error) => {
       clearTimeout(timer);
-      takeBack();
-      if (error === undefined) resolve(said);
+      cancel();
+      if (error === undefined) resolve(output);
       else reject(error);
     };
     child.once("error", ended);
     child.once("close", (code, signal) => {
       if (code === 0) return ended();
       const how = late ? `killed after ${timeoutMs} ms` : `exited with ${code ?? signal}`;
-      ended(new Error(`${[command, ...rest].join(" ")}: ${how}: ${said}${complaint}`.trim()));
+      ended(new Error(`${[command, ...rest].join(" ")}: ${how}: ${output}${errors}`.trim()));
     });
   });
 }
 
-/** Resident memory of processes in sum, in MB. */
-export function residentMegabytes(pids: readonly number[]): number {
+/** Total resident memory in MB: the current one (VmRSS), or the peak (VmHWM). */
+export function residentMegabytes(
+  pids: readonly number[],
+  field: "VmRSS" | "VmHWM" = "VmRSS",
+): number {
   let kilobytes = 0;
   for (const pid of pids) {
-    const found = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
+    const found = new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(
+      readFileSync(`/proc/${pid}/status`, "utf8"),
+    );
     if (found === null) throw new Error(`process ${pid} has exited`);
     kilobytes += Number(found[1]);
   }
   return (kilobytes * 1024) / 1e6;
 }
 
-/** Processor seconds that processes had so far in sum. */
+/** Total CPU time of the processes, in seconds. */
 export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + processSeconds(pid), 0);
+}
+
+/** Total CPU time of the JIT compiler threads of JVMs, in seconds. */
+export function compilerSeconds(pids: readonly number[]): number {
+  let ticks = 0;
+  for (const pid of pids.filter(isAlive)) {
+    for (const thread of readdirSync(`/proc/${pid}/task`)) {
+      try {
+        const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8");
+        if (!/\(C[12] Compiler/.test(stat)) continue;
+        const fields = fieldsOf(stat);
+        ticks += Number(fields[11]) + Number(fields[12]);
+      } catch {
+        // The thread has ended since the directory was listed.
+      }
+    }
+  }
+  return ticks / CLOCK_TICKS_PER_SECOND;
+}
+
+/** Flushes the page cache and waits briefly for a quiet machine, so that loads do not overlap. */
+export async function settle(): Promise<void> {
+  await outputOf(["sync"], { timeoutMs: SYNC_MS });
+  for (let tries = 0; tries < SETTLE_TRIES; tries++) {
+    if ((await busyShare(SETTLE_PERIOD_MS)) < SETTLED_SHARE) return;
+  }
+}
+
+export function wait(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** Seconds since the first of the processes was started; the kernel counts in hundredths. */
 export function secondsSinceStart(pids: readonly number[]): number {
   const uptime = Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]);
-  // The 22nd, in ticks since boot.
+  // Field 22 is the start time, in ticks since boot.
   return uptime - Math.min(...pids.map((pid) => Number(statOf(pid)[19]) / CLOCK_TICKS_PER_SECOND));
 }
 
-/** What share of all processors was at work for a second, in [0, 1]. */
-export async function busyShare(): Promise<number> {
+/** The share of all cores that is busy during the next `ms`, in [0, 1]. */
+export async function busyShare(ms: number): Promise<number> {
   const before = processorTicks();
-  await new Promise((resolve) => setTimeout(resolve, 1_000));
+  await wait(ms);
   const after = processorTicks();
   return 1 - (after.idle - before.idle) / Math.max(1, after.all - before.all);
 }
 
 function processorTicks(): { readonly idle: number; readonly all: number } {
   const [first = ""] = readFileSync("/proc/stat", "utf8").split("\n");
-  // user nice system idle iowait irq softirq steal; who waits for the disk is at work as well.
+  // user nice system idle iowait irq softirq steal. Waiting for the disk counts as busy.
   const ticks = first.split(/\s+/).slice(1, 9).map(Number);
   return { idle: ticks[3] ?? 0, all: ticks.reduce((sum, each) => sum + each, 0) };
-}
-
-/** Whether a process leads a session of its own: a signal to its parent's group passes it by. */
-export function leadsSession(pid: number): boolean {
-  return isAlive(pid) && Number(statOf(pid)[3]) === pid;
 }
 
 export function isAlive(pid: number): boolean {
@@ -124,8 +158,11 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** The fields from the third, the state, on; the second is a name in parentheses. */
 function statOf(pid: number): string[] {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+  return fieldsOf(readFileSync(`/proc/${pid}/stat`, "utf8"));
+}
+
+/** The fields of a `stat` file from the third on. The second is a name that may contain spaces. */
+function fieldsOf(stat: string): string[] {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }

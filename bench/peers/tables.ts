@@ -1,37 +1,24 @@
-/** What was measured as tables for people, Markdown for docs/performance.md and JSON for programs. */
+/** Formats results for the terminal, for docs/performance.md and as JSON. */
 import Table from "cli-table3";
-import { numberText, type Summary, summarize } from "../report.ts";
-import { FIGURES, type FigureName, type Row, type Sample, SIDES, type Side } from "./comparison.ts";
+import { numberText, summarize } from "../report.ts";
+import {
+  againstText,
+  FIGURES,
+  type FigureName,
+  type Row,
+  type Sample,
+  SIDES,
+  type Side,
+} from "./comparison.ts";
 import type { Curve } from "./growth.ts";
 
 const BEGIN = "<!-- peers: written by npm run bench -- --peers --write-docs -->";
 const END = "<!-- /peers -->";
+const HEAD = ["Figure", "Against", "Medians", "Ratio", "Range", "Target"];
 
 export function ratiosTable(rows: readonly Row[]): string {
-  const table = new Table({
-    head: ["figure", "medians", "ratio", "range"],
-    style: { head: [], border: [] },
-  });
+  const table = new Table({ head: HEAD, style: { head: [], border: [], compact: true } });
   for (const row of rows) table.push([...cellsOf(row)]);
-  return table.toString();
-}
-
-/** Every side's medians with what they cost. */
-export function sidesTable(samples: readonly Sample[]): string {
-  const table = new Table({
-    head: ["figure", "side", "median", "min - max", "unit", "core seconds per GB"],
-    style: { head: [], border: [] },
-  });
-  for (const { figure, side, summary, cost } of sidesOf(samples)) {
-    table.push([
-      FIGURES[figure].title,
-      SIDES[side],
-      numberText(summary.median),
-      `${numberText(summary.min)} - ${numberText(summary.max)}`,
-      FIGURES[figure].unit,
-      cost === undefined ? "" : numberText(cost),
-    ]);
-  }
   return table.toString();
 }
 
@@ -50,14 +37,28 @@ export function curvesTable(curves: readonly Curve[]): string {
   return table.toString();
 }
 
-export function markdownOf(rows: readonly Row[], caption: string): string {
+/** A table of the figures that have a target, a table of the others, and the notes. */
+export function markdownOf(
+  rows: readonly Row[],
+  caption: string,
+  notes: readonly string[] = [],
+): string {
+  const withTarget = rows.filter(({ comparison }) => comparison.target !== undefined);
+  const others = rows.filter(({ comparison }) => comparison.target === undefined);
   return [
-    `${caption}:`,
-    "",
-    "| Figure | Medians | Ratio | Range of the ratio |",
-    "|---|---|---|---|",
-    ...rows.map((row) => `| ${cellsOf(row).join(" | ")} |`),
-  ].join("\n");
+    `${caption}. Each ratio is Ottla's figure divided by the other.`,
+    markdownTable(withTarget, HEAD.length),
+    markdownTable(others, HEAD.length - 1),
+    notes.map((note) => `- ${note}`).join("\n"),
+  ]
+    .filter((part) => part !== "")
+    .join("\n\n");
+}
+
+function markdownTable(rows: readonly Row[], columnsCount: number): string {
+  if (rows.length === 0) return "";
+  const line = (cells: readonly string[]) => `| ${cells.slice(0, columnsCount).join(" | ")} |`;
+  return [line(HEAD), `${"|---".repeat(columnsCount)}|`, ...rows.map(cellsOf).map(line)].join("\n");
 }
 
 /** The document with the section between its two marks replaced. */
@@ -73,53 +74,46 @@ export function jsonOf(
   samples: readonly Sample[],
   facts: Readonly<Record<string, unknown>>,
 ): string {
-  const figures = sidesOf(samples).map(({ figure, side, summary, cost, values }) => ({
-    figure,
-    side: SIDES[side],
-    ...FIGURES[figure],
-    ...summary,
-    values,
-    ...(cost === undefined ? {} : { coreSecondsPerGb: cost }),
-  }));
-  const ratios = rows.map(({ comparison, ours, theirs, ratio }) => ({
+  const figures = (Object.keys(FIGURES) as FigureName[]).flatMap((figure) =>
+    (Object.keys(SIDES) as Side[]).flatMap((side) => {
+      const values = samples
+        .filter((sample) => sample.figure === figure && sample.side === side)
+        .map(({ value }) => value);
+      if (values.length === 0) return [];
+      return [{ figure, side: SIDES[side], ...FIGURES[figure], ...summarize(values), values }];
+    }),
+  );
+  const ratios = rows.map(({ comparison, ours, theirs, ratio, isMet }) => ({
     figure: comparison.figure,
-    ours: SIDES[comparison.ours],
-    theirs: SIDES[comparison.theirs],
+    theirs: againstText(comparison),
     median: ours.median,
     theirMedian: theirs?.median,
     ratio,
+    target: comparison.target,
+    isMet,
   }));
   return JSON.stringify({ ...facts, ratios, figures }, null, 2);
 }
 
-function cellsOf({ comparison, ours, theirs, ratio }: Row): readonly string[] {
+function cellsOf(row: Row): readonly string[] {
+  const { comparison, ours, theirs, ratio } = row;
   const { title, unit } = FIGURES[comparison.figure];
+  const medians = theirs === undefined ? [ours.median] : [ours.median, theirs.median];
+  const { min, max } = ratio ?? ours;
   return [
-    `${title}: ${SIDES[comparison.ours]} against ${SIDES[comparison.theirs]}`,
-    `${numberText(ours.median)} / ${theirs === undefined ? "-" : numberText(theirs.median)} ${unit}`,
+    title,
+    againstText(comparison) ?? "-",
+    `${medians.map(numberText).join(" / ")} ${unit}`,
     ratio === undefined ? "-" : `${numberText(ratio.ofMedians)}x`,
-    ratio === undefined ? "-" : `${numberText(ratio.min)} - ${numberText(ratio.max)}`,
+    min === max ? "-" : `${numberText(min)} - ${numberText(max)}`,
+    targetText(row),
   ];
 }
 
-interface SideFigure {
-  readonly figure: FigureName;
-  readonly side: Side;
-  readonly values: readonly number[];
-  readonly summary: Summary;
-  /** The median of the rounds. */
-  readonly cost: number | undefined;
-}
-
-function sidesOf(samples: readonly Sample[]): readonly SideFigure[] {
-  return (Object.keys(FIGURES) as FigureName[]).flatMap((figure) =>
-    (Object.keys(SIDES) as Side[]).flatMap((side) => {
-      const own = samples.filter((sample) => sample.figure === figure && sample.side === side);
-      if (own.length === 0) return [];
-      const values = own.map(({ value }) => value);
-      const costs = own.flatMap(({ coreSecondsPerGb }) => coreSecondsPerGb ?? []);
-      const cost = costs.length === 0 ? undefined : summarize(costs).median;
-      return [{ figure, side, values, summary: summarize(values), cost }];
-    }),
-  );
+function targetText({ comparison: { figure, theirs, target }, isMet }: Row): string {
+  if (target === undefined) return "";
+  const { more, unit } = FIGURES[figure];
+  const bound = `${Number(target.toFixed(2))}${theirs === undefined ? ` ${unit}` : "x"}`;
+  const verdict = isMet === undefined ? "not measured" : isMet ? "met" : "missed";
+  return `${more ? "at least" : "at most"} ${bound}: ${verdict}`;
 }

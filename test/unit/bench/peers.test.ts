@@ -14,7 +14,7 @@ import { numberOf } from "../../../bench/peers/kload.ts";
 import { escapeXml, FONT_SIZES, type FontClass, textWidth } from "../../../bench/peers/svg.ts";
 import { jsonOf, markdownOf, withSection } from "../../../bench/peers/tables.ts";
 
-const KILO: Comparison = { figure: "kilo", ours: "ottla", theirs: "kafka" };
+const KILO: Comparison = { figure: "kilo", theirs: "kafka" };
 
 function samples(
   figure: Sample["figure"],
@@ -26,7 +26,6 @@ function samples(
       figure,
       round: index + 1,
       value,
-      coreSecondsPerGb: 20 + index,
     })),
   );
 }
@@ -81,9 +80,9 @@ describe("ratios", () => {
 /** Every comparison, with values of very different lengths. */
 function everything(): readonly Row[] {
   return rowsOf(
-    COMPARISONS.flatMap(({ figure, ours, theirs }) => [
-      ...samples(figure, { [ours]: [1_234_567, 2_345_678, 999_999] }),
-      ...samples(figure, { [theirs]: [1_434_567, 2_845_678, 899_999] }),
+    COMPARISONS.flatMap(({ figure, theirs = "ottla", theirFigure = figure }) => [
+      ...samples(figure, { ottla: [1_234_567, 2_345_678, 999_999] }),
+      ...samples(theirFigure, { [theirs]: [1_434_567, 2_845_678, 899_999] }),
     ]),
   );
 }
@@ -204,8 +203,8 @@ describe("tables", () => {
     expect(after.endsWith("<!-- /peers -->\ntail\n")).toBe(true);
     expect(after).not.toContain("old");
     const rows = after.split("\n").filter((line) => line.startsWith("| "));
-    expect(rows).toHaveLength(1 + COMPARISONS.length);
-    expect(new Set(rows.map((row) => row.split(" | ").length))).toEqual(new Set([4]));
+    expect(rows).toHaveLength(2 + COMPARISONS.length);
+    expect(new Set(rows.map((row) => row.split(" | ").length))).toEqual(new Set([6, 5]));
     expect(withSection(after, markdownOf(everything(), "Caption"))).toBe(after);
   });
 
@@ -223,7 +222,7 @@ describe("tables", () => {
     expect(parsed.rounds).toBe(3);
     expect(parsed.ratios).toMatchObject([{ ratio: { ofMedians: 1.25 } }]);
     expect(parsed.figures).toMatchObject([
-      { side: "Ottla", median: 50, min: 30, max: 60, coreSecondsPerGb: 21, values: [60, 30, 50] },
+      { side: "Ottla", median: 50, min: 30, max: 60, values: [60, 30, 50] },
       { side: "Kafka", median: 40, min: 20, max: 50 },
     ]);
   });

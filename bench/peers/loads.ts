@@ -1,0 +1,205 @@
+/** The loads that run on a warm cluster. One call takes one sample. */
+import { natsLoad } from "./clusters.ts";
+import type { Readings, Side } from "./comparison.ts";
+import { type Latency, latencyOf, type Transfer, transferOf } from "./kload.ts";
+import type { Measured, Subject } from "./subject.ts";
+
+export const KILO_BYTES = 1_024;
+const SMALL_BYTES = 100;
+const BACKLOG_RECORDS = 600_000;
+const WIDE = { partitions: 100 } as const;
+const NEVER = "9223372036854775807";
+
+export interface SampleOptions {
+  /** A whole number. */
+  readonly seconds: number;
+  /** Fraction of the full amount of data, in (0, 1]. */
+  readonly scale: number;
+}
+
+export interface Load {
+  readonly sides: readonly Side[];
+  readonly needsJava?: true;
+  sample(subject: Subject, options: SampleOptions): Promise<Readings>;
+}
+
+const OTTLA: readonly Side[] = ["ottla", "baseline"];
+const KAFKA_PROTOCOL: readonly Side[] = [...OTTLA, "kafka"];
+const ALL: readonly Side[] = [...KAFKA_PROTOCOL, "nats", "natsSync"];
+
+/** In the order of a round. Figures that are compared with each other are neighbors. */
+export const LOADS = {
+  "latency-200": {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, { seconds }) {
+      const [slowP50, slowP99, slowCpu] = await latency(subject, 200, seconds);
+      return { slowP50, slowP99, slowCpu };
+    },
+  },
+  "latency-1000": {
+    sides: ALL,
+    async sample(subject, { seconds }) {
+      const [steadyP50, steadyP99, steadyCpu] = await latency(subject, 1_000, seconds);
+      return { steadyP50, steadyP99, steadyCpu };
+    },
+  },
+  wide: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, { seconds }) {
+      const topic = await subject.topic("wide", WIDE);
+      const measured = await subject.measure(() => subject.kload.latency(topic, 1_000, seconds));
+      const [wideP50, wideP99, wideCpu] = latencyFigures(measured);
+      return { wideP50, wideP99, wideCpu };
+    },
+  },
+  "wide-java": {
+    sides: KAFKA_PROTOCOL,
+    needsJava: true,
+    async sample(subject, { seconds }) {
+      const topic = await subject.topic("wide", WIDE);
+      const load = () => subject.java("keyed", topic, seconds, 1_000).then(latencyOf);
+      const [javaWideP50, javaWideP99, javaWideCpu] = latencyFigures(await subject.measure(load));
+      return { javaWideP50, javaWideP99, javaWideCpu };
+    },
+  },
+  "transactions-1": {
+    sides: KAFKA_PROTOCOL,
+    needsJava: true,
+    sample: async (subject, { seconds }) => ({ commits1: await commits(subject, 1, seconds) }),
+  },
+  "transactions-8": {
+    sides: KAFKA_PROTOCOL,
+    needsJava: true,
+    sample: async (subject, { seconds }) => ({ commits8: await commits(subject, 8, seconds) }),
+  },
+  backlog: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, { seconds, scale }) {
+      const records = Math.ceil(BACKLOG_RECORDS * scale);
+      const topic = await subject.topic("backlog", {}, (name) =>
+        subject.kload.throughput({ topic: name, records, bytes: KILO_BYTES }),
+      );
+      const measured = await subject.measure(async () => {
+        const total = { records: 0, seconds: 0 };
+        for (const end = performance.now() + (seconds - 1) * 1_000; ; ) {
+          const pass = await subject.kload.consume(topic, records);
+          total.records += pass.records;
+          total.seconds += pass.seconds;
+          if (performance.now() >= end) return total;
+        }
+      });
+      const [backlog, backlogCpu] = transferFigures(measured, KILO_BYTES);
+      return { backlog, backlogCpu };
+    },
+  },
+  small: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, { seconds }) {
+      const measured = await bulk(subject, SMALL_BYTES, seconds);
+      const [, smallCpu] = transferFigures(measured, SMALL_BYTES);
+      return { small: measured.result.records / measured.result.seconds, smallCpu };
+    },
+  },
+  bulk: {
+    sides: ALL,
+    async sample(subject, { seconds }) {
+      const measured = await bulk(subject, KILO_BYTES, seconds);
+      const [kilo, kiloCpu] = transferFigures(measured, KILO_BYTES);
+      return { kilo, kiloCpu, loadedMemory: measured.peakMegabytes };
+    },
+  },
+  "bulk-java": {
+    sides: KAFKA_PROTOCOL,
+    needsJava: true,
+    async sample(subject, { seconds }) {
+      const [javaKilo, javaKiloCpu] = await javaBulk(subject, seconds, 0);
+      return { javaKilo, javaKiloCpu };
+    },
+  },
+  "bulk-transactions": {
+    sides: OTTLA,
+    needsJava: true,
+    async sample(subject, { seconds }) {
+      const [transactionalKilo] = await javaBulk(subject, seconds, 100);
+      return { transactionalKilo };
+    },
+  },
+  flush: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, { seconds }) {
+      const rateWith = async (messages: string) => {
+        const measured = await bulk(subject, KILO_BYTES, seconds, { "flush.messages": messages });
+        return transferFigures(measured, KILO_BYTES)[0];
+      };
+      return { kiloFlush: await rateWith("1"), kiloNoFlush: await rateWith(NEVER) };
+    },
+  },
+} satisfies Readonly<Record<string, Load>>;
+export type LoadName = keyof typeof LOADS;
+
+function bulk(
+  subject: Subject,
+  bytes: number,
+  seconds: number,
+  configs: Readonly<Record<string, string>> = {},
+): Promise<Measured<Transfer>> {
+  if (isNats(subject)) return onNats(subject, ["throughput", seconds, bytes], transferOf);
+  return subject.withTopic({ configs }, (topic) =>
+    subject.measure(() => subject.kload.bulk(topic, bytes, seconds)),
+  );
+}
+
+/** With `commitMs` 0 the producer is idempotent, without transactions. */
+function javaBulk(subject: Subject, seconds: number, commitMs: number) {
+  return subject.withTopic({}, async (topic) => {
+    const load = () => subject.java("bulk", topic, seconds, commitMs).then(transferOf);
+    return transferFigures(await subject.measure(load), KILO_BYTES);
+  });
+}
+
+async function latency(subject: Subject, rate: number, seconds: number) {
+  if (isNats(subject)) {
+    return latencyFigures(
+      await onNats(subject, ["latency", seconds, SMALL_BYTES, rate], latencyOf),
+    );
+  }
+  const topic = await subject.topic("latency", {});
+  return latencyFigures(await subject.measure(() => subject.kload.latency(topic, rate, seconds)));
+}
+
+async function commits(subject: Subject, producers: number, seconds: number): Promise<number> {
+  const topic = await subject.topic("transactions", { partitions: 3 });
+  const load = () => subject.java("transactions", topic, seconds, producers).then(transferOf);
+  const { result } = await subject.measure(load);
+  return result.records / result.seconds;
+}
+
+function isNats({ side }: Subject): boolean {
+  return side === "nats" || side === "natsSync";
+}
+
+function onNats<Result>(
+  subject: Subject,
+  command: readonly (string | number)[],
+  parse: (output: string) => Result,
+): Promise<Measured<Result>> {
+  const launcher = subject.generators.nats as string;
+  return subject.measure(() =>
+    natsLoad(launcher, subject.side === "natsSync", command).then(parse),
+  );
+}
+
+function transferFigures(
+  { result, cpuSeconds }: Measured<Transfer>,
+  bytes: number,
+): readonly [megabytesPerSecond: number, cpuSecondsPerGigabyte: number] {
+  const megabytes = (result.records * bytes) / 1e6;
+  return [megabytes / result.seconds, cpuSeconds / (megabytes / 1e3)];
+}
+
+function latencyFigures({
+  result,
+  cpuSeconds,
+}: Measured<Latency>): readonly [p50: number, p99: number, cpuMsPerRecord: number] {
+  return [result.p50, result.p99, (cpuSeconds * 1e3) / result.records];
+}

@@ -1,0 +1,66 @@
+/** The names that `--only` takes, and the rows that start Ottla clusters of their own. */
+import { http } from "../workloads/http.ts";
+import type { Build } from "./clusters.ts";
+import type { Side } from "./comparison.ts";
+import { unusedHttpCost } from "./http-cost.ts";
+import type { Journal } from "./journal.ts";
+import { LOADS, type Load, type LoadName } from "./loads.ts";
+import { manyPartitions } from "./partitions.ts";
+
+const HTTP_COST_PAIRS = 7;
+const HTTP_PRODUCE_PAIRS = 3;
+
+interface Context {
+  readonly journal: Journal;
+  readonly side: Side;
+  readonly build: Build;
+  readonly scale: number;
+  readonly round: number;
+}
+
+interface FreshRow {
+  /** For the time estimate. */
+  readonly seconds: number;
+  run(context: Context): Promise<void>;
+}
+
+function partitionsRow(count: 300 | 3_000 | 10_000, seconds: number): FreshRow {
+  return {
+    seconds,
+    run: ({ journal, side, build, scale, round }) =>
+      manyPartitions(build, count, scale, (readings) => journal.add(side, round, readings)),
+  };
+}
+
+export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
+  "partitions-300": partitionsRow(300, 10),
+  "partitions-3000": partitionsRow(3_000, 40),
+  "http-produce": {
+    seconds: 20,
+    async run({ journal, side, scale }) {
+      // The workload starts brokers of this build only.
+      if (side !== "ottla") return;
+      const [overHttp, sdk] = await http(Math.ceil(HTTP_PRODUCE_PAIRS * scale));
+      for (const [index, httpProduce] of (overHttp?.values ?? []).entries()) {
+        journal.add(side, index + 1, { httpProduce, sdkProduce: sdk?.values[index] as number });
+      }
+    },
+  },
+  "http-unused": {
+    seconds: 20,
+    async run({ journal, side, build, scale }) {
+      for (let pair = 1; pair <= Math.ceil(HTTP_COST_PAIRS * scale); pair++) {
+        journal.add(side, pair, await unusedHttpCost(build, pair));
+      }
+    },
+  },
+  "partitions-10000": partitionsRow(10_000, 60),
+};
+
+export const LOAD_NAMES = Object.keys(LOADS) as readonly LoadName[];
+/** The rows of the paired mode. */
+export const PAIRED_ROWS: readonly string[] = [...LOAD_NAMES, ...Object.keys(FRESH_ROWS)];
+
+export function needsJava(names: readonly LoadName[]): boolean {
+  return names.some((name) => (LOADS[name] as Load).needsJava === true);
+}

@@ -71,7 +71,7 @@ export async function startKafka(script: string): Promise<RunningCluster> {
   return { ...cluster, addresses: addressesFrom(KAFKA_PORT), version };
 }
 
-/** Resolves once the servers' processes exist, before they accept connections. */
+/** Resolves once the servers accept connections. */
 export async function startNats(script: string, fsync: boolean): Promise<RunningCluster> {
   const environment = natsEnvironment(fsync);
   const command = [script, "up", ...(fsync ? ["always"] : [])];

@@ -1,4 +1,4 @@
-/** What is made of the figures measured beside the peers: ratios, tables, plots. */
+/** Ratios, tables and plots of the comparison with the peers. */
 import { describe, expect, it } from "vitest";
 import { barsOf } from "../../../bench/peers/bars.ts";
 import {
@@ -50,16 +50,16 @@ describe("ratios", () => {
 
   it("pair only the rounds in which both were measured", () => {
     const both = samples("kilo", { ottla: [60, 30, 50], kafka: [50, 20, 40] });
-    const torn = both.filter(({ side, round }) => !(side === "kafka" && round === 2));
-    expect(only(rowsOf(torn, [KILO])).ratio?.pairwise).toEqual([60 / 50, 50 / 40]);
+    const partial = both.filter(({ side, round }) => !(side === "kafka" && round === 2));
+    expect(only(rowsOf(partial, [KILO])).ratio?.pairwise).toEqual([60 / 50, 50 / 40]);
   });
 
-  it("are spread by themselves where no round has both", () => {
-    const torn = [
+  it("have no range if no round measured both sides", () => {
+    const partial = [
       ...samples("kilo", { ottla: [60] }),
       { side: "kafka", figure: "kilo", round: 2, value: 40 } as const,
     ];
-    expect(only(rowsOf(torn, [KILO])).ratio).toEqual({
+    expect(only(rowsOf(partial, [KILO])).ratio).toEqual({
       ofMedians: 1.5,
       pairwise: [],
       min: 1.5,
@@ -72,7 +72,7 @@ describe("ratios", () => {
     expect(found).toMatchObject({ ours: { median: 50 }, theirs: undefined, ratio: undefined });
   });
 
-  it("have no row where the own side was not measured", () => {
+  it("have no row if Ottla was not measured", () => {
     expect(rowsOf(samples("kilo", { kafka: [40] }), [KILO])).toEqual([]);
   });
 });
@@ -113,11 +113,11 @@ describe("plots", () => {
     expect(unbalanced(draw())).toEqual([]);
   });
 
-  it.each(PLOTS)("of %s have no number that is none", (_name, draw) => {
+  it.each(PLOTS)("of %s contain no NaN, Infinity or undefined", (_name, draw) => {
     expect(draw()).not.toMatch(/NaN|Infinity|undefined/);
   });
 
-  it.each(PLOTS)("of %s set no text over another, or beyond the page", (_name, draw) => {
+  it.each(PLOTS)("of %s have no text that overlaps or leaves the page", (_name, draw) => {
     const svg = draw();
     const texts = textsOf(svg);
     expect(texts.length).toBeGreaterThan(2);
@@ -155,7 +155,7 @@ describe("plots", () => {
   });
 });
 
-/** Tags that close nothing, or that nobody closes. */
+/** Closing tags without an opening tag, and the reverse. */
 function unbalanced(svg: string): string[] {
   const open: string[] = [];
   const wrong: string[] = [];
@@ -208,13 +208,13 @@ describe("tables", () => {
     expect(withSection(after, markdownOf(everything(), "Caption"))).toBe(after);
   });
 
-  it("refuse a document without the place", () => {
+  it("refuse a document without the marks", () => {
     expect(() => withSection("# Head", "section")).toThrow("there is no");
   });
 
-  it("tell programs medians, spreads, ratios and what was spent", () => {
-    const told = samples("kilo", { ottla: [60, 30, 50], kafka: [50, 20, 40] });
-    const parsed = JSON.parse(jsonOf(rowsOf(told, [KILO]), told, { rounds: 3 })) as {
+  it("have medians, ranges and ratios as JSON", () => {
+    const measured = samples("kilo", { ottla: [60, 30, 50], kafka: [50, 20, 40] });
+    const parsed = JSON.parse(jsonOf(rowsOf(measured, [KILO]), measured, { rounds: 3 })) as {
       readonly rounds: number;
       readonly ratios: readonly unknown[];
       readonly figures: readonly unknown[];
@@ -228,12 +228,12 @@ describe("tables", () => {
   });
 });
 
-describe("what the load generator says", () => {
-  it("is the last line's number", () => {
+describe("a load generator's output", () => {
+  it("is read from its last line", () => {
     expect(numberOf('{"leader":"n1"}\n{"p50":1.25,"p99":7}\n', "p50")).toBe(1.25);
   });
 
-  it.each(["", "kload: usage", '{"p50":"1"}', "null", "[]"])("is refused as %j", (said) => {
-    expect(() => numberOf(said, "p50")).toThrow(/not JSON|no number p50/);
+  it.each(["", "kload: usage", '{"p50":"1"}', "null", "[]"])("is refused as %j", (output) => {
+    expect(() => numberOf(output, "p50")).toThrow(/not JSON|no number p50/);
   });
 });

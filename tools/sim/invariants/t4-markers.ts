@@ -72,6 +72,10 @@ export function markers(context: RunContext): Invariant {
   }
 
   return {
+    // A cleaning may be interrupted after it has swapped a segment and before it saves its offset.
+    onCompacted({ key }, { batch }) {
+      cleaned.set(key, Math.max(batch.endOffset, cleaned.get(key) ?? 0));
+    },
     onCleaned(_node, key, offset) {
       cleaned.set(key, Math.max(offset, cleaned.get(key) ?? 0));
     },

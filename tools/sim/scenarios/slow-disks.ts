@@ -3,7 +3,8 @@ import { CONTROLLER_ASIDE, type Story, scenario } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 const QUICK = { readMs: 0.1, writeMs: 0.1, syncMs: 0.8 };
-const SLOW = { ...QUICK, syncMs: 60 };
+/** Without outliers: one that is 50 times as long is a hung disk, and gets its broker fenced. */
+const SLOW = { ...QUICK, syncMs: 60, tailOneIn: 0 };
 
 export const slowDisks = scenario(
   "slow-disks",

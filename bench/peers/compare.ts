@@ -199,6 +199,10 @@ async function sampleLoads(
     journal.say(`warming up ${SIDES[subject.side]}`);
     if (subject !== kafka) await warmOnce(subject, names, warmUp);
     else await warmJvm(subject, names, { ...warmUp, capSeconds: options.warmSeconds });
+    // V8 needs about 15 s of single records to compile their path.
+    if (subject.side === "ottla" && names.includes("latency-1000")) {
+      await warmOnce(subject, ["latency-1000"], { ...warmUp, seconds: 4 * warmUp.seconds });
+    }
   }
   await journal.attempt("idle CPU", () => noteIdleCpu(subjects, journal));
   const began = performance.now();

@@ -6,7 +6,7 @@ import type { ErrorCode } from "../model/errors.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
 import type { BrokerId, LeaderEpoch, Offset } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
-import { hasValidCrc, lastOffset, splitBatches } from "../record/batch.ts";
+import { type Batch, hasValidCrc, isCompacted, lastOffset, splitBatches } from "../record/batch.ts";
 import type { FetchedPartition, FetchRefusal, FetchStart } from "../replica/messages.ts";
 import type { ProducerState } from "../replica/producer-states.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
@@ -20,6 +20,8 @@ export interface FollowerReplicaOptions {
   readonly highWatermark: Offset;
   /** Whether an unclean election may have dropped records below the high watermark. */
   readonly mayLoseCommitted: () => boolean;
+  /** Whether a reassignment is adding this replica. */
+  readonly isBeingAdded: () => boolean;
   readonly onChangeNeeded: (change: LogChange) => void;
   /** Called when the log start offset must be raised to match the leader's. */
   readonly onLogStartDue: (offset: Offset) => void;
@@ -48,6 +50,8 @@ export class FollowerReplica implements ReadableReplica {
   readonly leaderEpoch: LeaderEpoch;
   readonly #ports: Ports;
   readonly #options: FollowerReplicaOptions;
+  /** The log end before this replica fetched anything. */
+  readonly #firstLogEnd: Offset;
   #highWatermark: Offset;
   #leaderHighWatermark: Offset = 0;
   #leaderLogStart: Offset = 0;
@@ -61,6 +65,7 @@ export class FollowerReplica implements ReadableReplica {
     this.leaderId = options.leaderId;
     this.leaderEpoch = options.leaderEpoch;
     this.#options = options;
+    this.#firstLogEnd = options.log.logEndOffset;
     this.#highWatermark = options.highWatermark;
   }
 
@@ -128,6 +133,8 @@ export class FollowerReplica implements ReadableReplica {
       const offset = first.header.baseOffset;
       return { action: "reset", offset, producers: log.producers.idleSince(offset) };
     }
+    // If the leader's log starts later, it refuses the next fetch and names its start.
+    if (this.#mayMissMarker(batches)) return { action: "reset", offset: 0, producers: [] };
     let end = log.logEndOffset;
     let epoch = log.epochs.latest;
     for (const batch of batches) {
@@ -196,6 +203,18 @@ export class FollowerReplica implements ReadableReplica {
     const { logStartOffset, durableEndOffset } = this.log;
     this.#highWatermark = Math.max(logStartOffset, Math.min(this.#highWatermark, durableEndOffset));
     this.log.saveHighWatermark(this.#highWatermark);
+  }
+
+  /**
+   * Compaction keeps a marker only for the replicas that are assigned. A broker that was down while
+   * the partition was moved off it and back still has its old log, and the marker of a transaction
+   * that is open there may be among the offsets that the leader has removed. Such a replica is not in
+   * sync, so it can discard its log.
+   */
+  #mayMissMarker(batches: readonly Batch[]): boolean {
+    const openOffset = this.log.producers.firstUnstableOffset;
+    if (openOffset === undefined || openOffset >= this.#firstLogEnd) return false;
+    return this.#options.isBeingAdded() && batches.some(({ header }) => isCompacted(header));
   }
 
   #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange {

@@ -360,6 +360,7 @@ export class ReplicaHost {
       leaderEpoch: state.leaderEpoch,
       highWatermark: this.#highWatermark,
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
+      isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
       onChangeNeeded: (change) => this.#changeLog(follower, change),
       onLogStartDue: (offset) => this.#raiseLogStart(offset),
       onDiskFull: () => this.#onDiskFull(),

@@ -38,6 +38,10 @@ export class Partitions {
     this.#options = options;
   }
 
+  get metadataVersion(): number {
+    return this.#options.image().metadataVersion;
+  }
+
   /** The leader replica, if it is on this broker and has started. */
   leader(topic: string, partition: PartitionIndex): LeaderReplica | undefined {
     const topicId = this.#options.image().topicIds.get(topic);

@@ -148,7 +148,8 @@ export class Topics {
     const { clock, logger } = this.#ports;
     if (clock.monotonicMs() < this.#nextWarningMs) return;
     this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
-    const key = internalTopic(topic)?.replicationFactorKey ?? "default.replication.factor";
+    const internal = internalTopic(topic, this.#options.image().metadataVersion);
+    const key = internal?.replicationFactorKey ?? "default.replication.factor";
     const action = `Start more brokers, or lower ${key}.`;
     logger.warn("A topic could not be auto-created", { topic, reason, action });
   }

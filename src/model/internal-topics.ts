@@ -3,6 +3,7 @@
  * produce to it or delete its records. Its partition count is fixed, because a coordinator finds a
  * key's partition by hashing.
  */
+import { TRANSACTIONS_METADATA_VERSION } from "./metadata-version.ts";
 
 export const OFFSETS_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
@@ -30,12 +31,15 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
 ];
 
-/** Returns undefined for an ordinary topic. */
-export function internalTopic(name: string): InternalTopic | undefined {
+/** Returns undefined for an ordinary topic. Below the level that reserves a name, users may have it. */
+export function internalTopic(name: string, metadataVersion: number): InternalTopic | undefined {
+  if (name === TRANSACTION_STATE_TOPIC && metadataVersion < TRANSACTIONS_METADATA_VERSION) {
+    return undefined;
+  }
   for (const topic of INTERNAL_TOPICS) if (topic.name === name) return topic;
   return undefined;
 }
 
-export function isInternalTopic(name: string): boolean {
-  return internalTopic(name) !== undefined;
+export function isInternalTopic(name: string, metadataVersion: number): boolean {
+  return internalTopic(name, metadataVersion) !== undefined;
 }

@@ -110,7 +110,7 @@ export class ProduceService {
   /** Never rejects. */
   produce(one: ProduceOne): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
-    const internal = internalTopic(one.topic);
+    const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
     if (internal !== undefined) {
       const message = `topic ${one.topic} is internal: only ${internal.owner} writes to it`;
       const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });

@@ -20,7 +20,7 @@ export function decideCreatePartitions(
       field: "topic",
     });
   }
-  const internal = internalTopic(topic.name);
+  const internal = internalTopic(topic.name, image.metadataVersion);
   if (internal !== undefined) {
     throw new OttlaError(
       "INVALID_PARTITIONS",

@@ -33,7 +33,11 @@ export function storedBytes(context: RunContext): Invariant {
     }
     // Brokers write markers and the records of internal topics themselves.
     const topic = topicOfKey(context.newestImage(), key);
-    if (isInternalTopic(topic ?? "") || kindOf(batch) === "marker") return;
+    if (
+      isInternalTopic(topic ?? "", context.newestImage().metadataVersion) ||
+      kindOf(batch) === "marker"
+    )
+      return;
     const stamped = ((batch.bytes[ATTRIBUTES_AT] ?? 0) & LOG_APPEND_TIME) !== 0;
     if (stamped || sent.get(key)?.has(batch.crc) === true) return;
     context.fail(

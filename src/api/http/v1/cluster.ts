@@ -119,7 +119,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     }),
     quorum,
     counts: {
-      topics: topics.filter(({ name }) => !isInternalTopic(name)).length,
+      topics: topics.filter(({ name }) => !isInternalTopic(name, image.metadataVersion)).length,
       partitions: counted.partitionsCount,
       underReplicatedPartitions: counted.underReplicatedCount,
       underMinIsrPartitions: underMinIsr(state).partitionsCount,

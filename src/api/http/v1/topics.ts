@@ -42,8 +42,9 @@ export const TOPIC_ROUTES: readonly Route[] = [
     response: TopicPage,
     handle: async (call) => {
       const { internal, search } = call.query;
-      const names = [...call.exchange.broker.image().topicIds.keys()].filter(
-        (name) => (internal || !isInternalTopic(name)) && matches(name, search),
+      const { metadataVersion, topicIds } = call.exchange.broker.image();
+      const names = [...topicIds.keys()].filter(
+        (name) => (internal || !isInternalTopic(name, metadataVersion)) && matches(name, search),
       );
       const [shown, page] = pageOf(
         names.sort((left, right) => (left < right ? -1 : 1)),
@@ -234,7 +235,7 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
     return {
       name,
       id,
-      internal: isInternalTopic(name),
+      internal: isInternalTopic(name, image.metadataVersion),
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       underReplicatedPartitions: underReplicatedCount,

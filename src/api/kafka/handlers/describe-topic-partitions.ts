@@ -51,7 +51,8 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
     const from = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
     if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } };
     const page = topic.partitions.slice(from, from + remaining);
-    topics.push(described(topic, page, from, view));
+    const isInternal = isInternalTopic(name, image.metadataVersion);
+    topics.push({ ...described(topic, page, from, view), isInternal });
     remaining -= page.length;
     if (from + page.length < topic.partitions.length) {
       const nextCursor = { topicName: name, partitionIndex: from + page.length };
@@ -78,7 +79,6 @@ function described(
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
-    isInternal: isInternalTopic(topic.name),
     topicAuthorizedOperations: TOPIC_OPERATIONS,
     partitions: page.map((image, index) => ({
       ...view.partition(image, from + index),

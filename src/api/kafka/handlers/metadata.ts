@@ -74,7 +74,9 @@ function allTopicsResponse(
   return {
     ...around,
     get topics() {
-      const topics = [...given.image.topics.values()].map((topic) => given.view.topic(topic));
+      const topics = [...given.image.topics.values()].map((topic) =>
+        given.view.topic(topic, given.image),
+      );
       return given.withOperations ? topics.map(withAuthorizedOperations) : topics;
     },
   };

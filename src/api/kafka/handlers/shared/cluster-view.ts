@@ -64,18 +64,18 @@ export class TopicView {
   }
 
   found(found: Found, image: MetadataImage): MetadataTopic {
-    if ("topic" in found) return this.topic(image.topics.get(found.topic.id) ?? found.topic);
+    if ("topic" in found) return this.topic(image.topics.get(found.topic.id) ?? found.topic, image);
     const { error, name, id } = found;
     const shownName = name ?? (this.#version >= NULL_NAMES ? null : "");
     return { errorCode: errorNumber(error), name: shownName, topicId: id, partitions: [] };
   }
 
-  topic(topic: TopicImage): MetadataTopic {
+  topic(topic: TopicImage, { metadataVersion }: MetadataImage): MetadataTopic {
     return {
       errorCode: 0,
       name: topic.name,
       topicId: topic.id,
-      isInternal: isInternalTopic(topic.name),
+      isInternal: isInternalTopic(topic.name, metadataVersion),
       partitions: topic.partitions.map((partition, index) => this.partition(partition, index)),
     };
   }

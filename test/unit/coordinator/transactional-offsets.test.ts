@@ -266,3 +266,39 @@ test.each([
   const result = await groups.coordinatorOf(id).offsetCommit({ ...commitOf(1), transaction });
   expect(result.error).toMatchObject({ code: "INVALID_REQUEST", message });
 });
+
+/** An image in which a transactional producer has caused `__transaction_state` to be created. */
+function withTransactions(state: Parameters<typeof groupImage>[0] = {}) {
+  const image = groupImage(state, { metadataVersion: 2 });
+  return { ...image, topicIds: new Map([...image.topicIds, ["__transaction_state", "state-id"]]) };
+}
+
+test("stable fetches share their write, and need none in a cluster without transactions", async () => {
+  await start();
+  await commit(commitOf(10));
+  const writtenBy = async (change: Partial<OffsetFetch>): Promise<number> => {
+    const { log } = groups.leaderOf(id);
+    const before = log.logEndOffset;
+    const request = { ...COMMITTED, requireStable: true, waitsUntilStable: true, ...change };
+    const calls = Array.from({ length: 500 }, () => groups.coordinatorOf(id).offsetFetch(request));
+    const answers = await groups.settle(Promise.all(calls));
+    expect(new Set(answers.map(({ partitions }) => partitions[0]?.offset))).toEqual(new Set([10]));
+    return log.logEndOffset - before;
+  };
+  expect(await writtenBy({})).toBe(0);
+  groups.publish(withTransactions());
+  expect(await writtenBy({ requireStable: false })).toBe(0);
+  expect(await writtenBy({})).toBeOneOf([1, 2]);
+});
+
+test("below min.insync.replicas only stable fetches are refused, with a retriable error", async () => {
+  await start();
+  await commit(commitOf(10));
+  groups.publish(withTransactions({ isr: [1], partitionEpoch: 2 }));
+  await sleep(10);
+  expect(await fetch()).toBe("COORDINATOR_NOT_AVAILABLE");
+  expect(await fetch({ requireStable: false })).toBe(10);
+  groups.publish(withTransactions({ partitionEpoch: 3 }));
+  await sleep(10);
+  expect(await fetch()).toBe(10);
+});

@@ -49,6 +49,7 @@ export function explainGroup(facts: GroupFacts, nowMs: number): Explanation {
     ...topics(facts),
     ...partitions(facts),
     ...transactions(facts, nowMs),
+    ...pendingOffsets(facts, nowMs),
     ...progress(facts, nowMs),
   ];
   return { groupId, state, sinceMs: stateTimestampMs < 0 ? null : stateTimestampMs, findings };
@@ -179,6 +180,18 @@ function transactions({ partitions: all }: GroupFacts, nowMs: number): Finding[]
     return { kind: "open-transaction", sentence };
   });
   return [...findings, ...more("open-transaction", byProducer.size, "transaction")];
+}
+
+/** A working pipeline has offsets pending at every commit, for less time than this. */
+const PENDING_OFFSETS_MS = 2_000;
+
+function pendingOffsets({ offsetsHolder }: GroupFacts, nowMs: number): Finding[] {
+  if (offsetsHolder === undefined) return [];
+  const { startTimestampMs: startMs, timeoutMs, transactionalId } = offsetsHolder;
+  if (startMs === null || nowMs - startMs < PENDING_OFFSETS_MS) return [];
+  const id = printable(transactionalId);
+  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. To end it sooner, run ottla transaction abort ${id}.`;
+  return [{ kind: "open-transaction", sentence }];
 }
 
 function progress({ group, partitions: known }: GroupFacts, nowMs: number): Finding[] {

@@ -9,9 +9,10 @@ import type {
   PartitionDescription,
   TopicDescription,
   TopicPartition,
+  TransactionListing,
 } from "../client/index.ts";
 import { toOttlaError } from "../model/errors.ts";
-import { type BlockingTransaction, findUnread } from "./open-transactions.ts";
+import { type BlockingTransaction, findOffsetsHolder, findUnread } from "./open-transactions.ts";
 import { printable } from "./wording.ts";
 
 export interface GroupPartition extends TopicPartition {
@@ -45,6 +46,8 @@ export interface GroupFacts {
   readonly subscribed: readonly TopicDescription[];
   /** Topics that members subscribed to and that do not exist. */
   readonly unknownTopics: readonly string[];
+  /** The open transaction that has offsets of the group. Only `factsToExplain` looks for it. */
+  readonly offsetsHolder?: TransactionListing | undefined;
 }
 
 /** How many groups have their offsets fetched at a time. */
@@ -71,6 +74,19 @@ export async function groupFacts(
   const logs = await logOffsets(admin, [...wanted.values()], metadataOf);
   const facts = groups.map((group, at) => factsOf(group, offsets[at] ?? [], { topics, logs }));
   return await withTransactions(admin, facts);
+}
+
+/** Like `groupFacts`, with the facts that only an explanation needs. */
+export async function factsToExplain(
+  admin: Admin,
+  groupIds: readonly string[],
+): Promise<readonly GroupFacts[]> {
+  const all: GroupFacts[] = [];
+  for (const facts of await groupFacts(admin, groupIds)) {
+    const offsetsHolder = await findOffsetsHolder(admin, facts.group.groupId, LEADER_MS);
+    all.push({ ...facts, offsetsHolder });
+  }
+  return all;
 }
 
 async function withTransactions(

@@ -1,5 +1,5 @@
 /** What transactions change about a group's lag: markers do not count, and open transactions block. */
-import type { Admin, OffsetQuery, TopicPartition } from "../client/index.ts";
+import type { Admin, OffsetQuery, TopicPartition, TransactionListing } from "../client/index.ts";
 import { toOttlaError } from "../model/errors.ts";
 
 /** The oldest open transaction of a partition. Consumers that read committed wait at its start. */
@@ -98,6 +98,26 @@ async function oldestOpen(
       return [name, { startOffset, producerId, ...known }];
     }),
   );
+}
+
+/**
+ * Returns the open transaction that has offsets of the group pending. A consumer cannot get the
+ * committed offset of such a partition, so it does not start to read there.
+ */
+export async function findOffsetsHolder(
+  admin: Admin,
+  groupId: string,
+  timeoutMs: number,
+): Promise<TransactionListing | undefined> {
+  const states = ["Ongoing", "PrepareCommit", "PrepareAbort"] as const;
+  const open = await unlessUnavailable(admin.listTransactions({ states, timeoutMs }), []);
+  if (open.length === 0) return undefined;
+  const refusal = await admin
+    .listGroupOffsets(groupId, { requireStable: true, timeoutMs })
+    .then(() => undefined, toOttlaError);
+  if (refusal?.code !== "UNSTABLE_OFFSET_COMMIT") return undefined;
+  // Only the message names the producer. See `group/offsets/fetch.ts`.
+  return open.find(({ producerId }) => refusal.message.includes(`of producer ${producerId} `));
 }
 
 /** A broker that is down, or that runs an older release, must not hide the rest of the report. */

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Admin, GroupState, MissingGroups, TopicPartition } from "../../client/index.ts";
 import { explainGroup } from "../../inspect/group-explain.ts";
-import { groupFacts, keyOf, shownGroup } from "../../inspect/group-facts.ts";
+import { factsToExplain, groupFacts, keyOf, shownGroup } from "../../inspect/group-facts.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
 import { collect } from "../arguments.ts";
 import {
@@ -209,7 +209,7 @@ Examples:
       const groupIds = namedGroups(words, options);
       if (groupIds.length === 0) throw new UsageError("specify the groups to explain");
       await withAdmin(options, async (admin) => {
-        for (const facts of await groupFacts(admin, groupIds)) {
+        for (const facts of await factsToExplain(admin, groupIds)) {
           const explanation = explainGroup(facts, Date.now());
           if (options.output === "json") await writeJson(explanation);
           else {

@@ -463,10 +463,14 @@ export class Admin implements AsyncDisposable {
     options: ListGroupOffsetsOptions = {},
   ): Promise<readonly GroupOffset[]> {
     const id = string(groupId, "groupId");
-    const { partitions, ...checked } = parse.listGroupOffsetsOptions(options);
+    const {
+      partitions,
+      requireStable = false,
+      ...checked
+    } = parse.listGroupOffsetsOptions(options);
     if (partitions?.length === 0) return [];
     return await this.#run(checked, (call) =>
-      groups.listGroupOffsets(this.#cluster, id, partitions ?? [], call),
+      groups.listGroupOffsets(this.#cluster, id, partitions ?? [], call, requireStable),
     );
   }
 

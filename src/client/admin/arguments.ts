@@ -89,6 +89,7 @@ export const listReachableOptions = options<ListReachableGroupsOptions>("listRea
 });
 export const listGroupOffsetsOptions = options<ListGroupOffsetsOptions>("listGroupOffsets()", {
   ...CALL,
+  requireStable: optional(boolean),
   partitions: optional(partitions),
 });
 

@@ -147,8 +147,9 @@ export async function listGroupOffsets(
   groupId: string,
   partitions: readonly TopicPartition[],
   options: CallOptions,
+  requireStable = false,
 ): Promise<readonly GroupOffset[]> {
-  const request = { groupId, partitions: partitions.map(named), requireStable: false };
+  const request = { groupId, partitions: partitions.map(named), requireStable };
   const answer = await callOne(cluster, groupId, QUICK_ATTEMPT_MS, options, (connection, call) =>
     connection.call("OffsetFetch", request, call),
   );

@@ -44,6 +44,8 @@ export interface ListReachableGroupsOptions extends ListGroupsOptions {
 export interface ListGroupOffsetsOptions extends CallOptions {
   /** Default: every partition with a committed offset. */
   readonly partitions?: readonly TopicPartition[] | undefined;
+  /** Reject with UNSTABLE_OFFSET_COMMIT if a commit or a transaction may still change an offset. */
+  readonly requireStable?: boolean | undefined;
 }
 
 export interface AdminCloseOptions {

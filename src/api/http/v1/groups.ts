@@ -4,6 +4,7 @@ import { BatchSource } from "../../../gateway/batch-source.ts";
 import { readRanges } from "../../../gateway/ranges.ts";
 import { explainGroup } from "../../../inspect/group-explain.ts";
 import {
+  factsToExplain,
   type GroupFacts,
   type GroupPartition,
   groupFacts,
@@ -66,7 +67,7 @@ export const GROUP_ROUTES: readonly Route[] = [
     handle: async (call) => {
       const { exchange, gateway, params, query } = call;
       const described = await gateway.withAdmin(exchange.caller, (admin) =>
-        groupFacts(admin, [query.id ?? params.group]),
+        factsToExplain(admin, [query.id ?? params.group]),
       );
       const facts = described[0] as GroupFacts;
       const [shown, page] = pageOf(facts.partitions, query);

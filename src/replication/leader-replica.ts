@@ -20,6 +20,7 @@ import {
 } from "../replica/partition-leader.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { AckQueue, type AckWaiter } from "./ack-queue.ts";
+import type { LeaderTap } from "./leader-tap.ts";
 import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
 
 export interface FollowerListener extends LeaderListener {
@@ -73,6 +74,8 @@ export class LeaderReplica implements ReadableReplica {
   diskMovedMs: number;
   /** Backoff after a refused ISR proposal. Without it every progress report would cause a retry. */
   isrNotBeforeMs = 0;
+  /** Set only while a record is traced. */
+  tap: LeaderTap | undefined;
 
   constructor(ports: Ports, options: LeaderReplicaOptions) {
     const { log, state, config } = options;
@@ -147,6 +150,7 @@ export class LeaderReplica implements ReadableReplica {
       if (toOttlaError(thrown).code === "DISK_FULL") this.#onDiskFull();
       throw thrown;
     }
+    this.tap?.onAppended(baseOffset, this.log.logEndOffset);
     this.#core.onAppend(this.log.logEndOffset, this.#ports.clock.monotonicMs());
     for (const feed of this.#feeds.values()) feed.onAppended();
     return baseOffset;
@@ -155,7 +159,8 @@ export class LeaderReplica implements ReadableReplica {
   /**
    * Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end.
    */
-  wait(acks: -1 | 1, waiter: AckWaiter): void {
+  wait(acks: -1 | 1, given: AckWaiter): void {
+    const waiter = this.tap?.watch(given) ?? given;
     const reached = acks === 1 ? this.log.durableEndOffset : this.#core.highWatermark;
     if (waiter.endOffset <= reached) {
       waiter.settle(undefined);
@@ -167,6 +172,7 @@ export class LeaderReplica implements ReadableReplica {
 
   /** Called when the local durable end offset has advanced. */
   onDurable(): void {
+    this.tap?.onReached("durable", this.log.durableEndOffset);
     this.diskMovedMs = this.#ports.clock.monotonicMs();
     this.#durable.release(this.log.durableEndOffset);
     if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
@@ -234,6 +240,7 @@ export class LeaderReplica implements ReadableReplica {
     cleanedOffset: Offset = 0,
   ): void {
     if (this.#closed || this.#feeds.get(id) !== feed) return;
+    this.tap?.onReached("replicated", progress.durableEnd, id);
     this.#cleaned.onReport(id, cleanedOffset);
     if (this.#core.onProgress(id, progress, this.#ports.clock.monotonicMs())) {
       this.#onHighWatermark();
@@ -327,6 +334,7 @@ export class LeaderReplica implements ReadableReplica {
   }
 
   #onHighWatermark(): void {
+    this.tap?.onReached("committed", this.#core.highWatermark);
     const { highWatermark } = this.#core;
     this.#replicated.release(highWatermark);
     this.log.saveHighWatermark(highWatermark);

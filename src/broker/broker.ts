@@ -24,6 +24,7 @@ import { LIMITS } from "../model/limits.ts";
 import type { TrafficTotals } from "../ports/gateway-messages.ts";
 import type { PeerAddress } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
+import type { ProbedReplica, ReplicaProbe } from "../ports/replica-probe.ts";
 import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
 import type {
   DeleteRecordsOne,
@@ -35,6 +36,7 @@ import type {
 } from "./admin/admin-api.ts";
 import { deleteRecordsOf } from "./admin/delete-records.ts";
 import { describeLogDirectories, describeProducersOf } from "./admin/descriptions.ts";
+import { probeReplicas } from "./admin/replica-probe.ts";
 import { upgradeCluster } from "./admin/upgrade-cluster.ts";
 import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
@@ -312,6 +314,11 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }> {
     return this.#producerIds.init();
+  }
+
+  probeReplicas(probe: ReplicaProbe): readonly ProbedReplica[] {
+    const broker = { self: this.brokerId, clock: this.#ports.clock };
+    return probeReplicas(broker, this.#lifecycle.replicas, probe);
   }
 
   trafficTotals(): TrafficTotals {

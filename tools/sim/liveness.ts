@@ -130,6 +130,8 @@ export class Liveness {
     const { roles } = this.#stage;
     let { term } = roles;
     let changedMs = Number.NEGATIVE_INFINITY;
+    // A broker that reached a higher term during the faults deposes any leader below it, once.
+    const highestTerm = Math.max(...cluster.nodes.map((node) => cluster.quorumOf(node)?.term ?? 0));
     const endMs = world.nowMs + DISTURBED_MS;
     while (world.nowMs < endMs) {
       const changed = await world.runUntil(() => roles.term !== term, endMs - world.nowMs);
@@ -142,7 +144,7 @@ export class Liveness {
         );
         throw world.failure;
       }
-      changedMs = world.nowMs;
+      if (roles.term >= highestTerm) changedMs = world.nowMs;
       ({ term } = roles);
     }
   }

@@ -38,6 +38,7 @@ test.each([
   [1_000_042, 120_000],
   [2_711_424_276, 12_000],
   [4_040_394_007, 30_000],
+  [4_041_240_834, 30_000],
 ])("seed %i raises no false alarm in %i ms of faults", async (seed, faultsMs) => {
   expect((await runSimulation({ seed, startBroker, faultsMs })).failure).toBeUndefined();
 });

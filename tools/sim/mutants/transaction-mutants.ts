@@ -298,4 +298,28 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "offsets-of-an-old-coordinator",
     seeds: "cluster",
   },
+  {
+    name: "rebuilt-replica-drops-open-transactions",
+    file: "src/replica/producer-states.ts",
+    find: "at >= firstKept || state.transactionStart !== undefined",
+    replace: "at >= firstKept && state.transactionStart === undefined",
+    scenario: "rebuilt-replica-inherits-a-transaction",
+    seeds: "cluster",
+  },
+  {
+    name: "recovery-forgets-the-previous-epoch",
+    file: "src/transaction/shard.ts",
+    find: "    entry.previous = previous;\n",
+    replace: "    entry.previous = undefined;\n",
+    scenario: "repeated-recovery-after-failover",
+    seeds: "cluster",
+  },
+  {
+    name: "operator-abort-keeps-the-epoch",
+    file: "src/transaction/shard.ts",
+    find: '{ commit: false, cause: "operator" }',
+    replace: '{ commit: false, cause: "operator", transactionVersion: 1 }',
+    scenario: "operator-aborts",
+    seeds: "cluster",
+  },
 ];

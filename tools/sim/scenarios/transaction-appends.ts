@@ -212,3 +212,28 @@ export const markerOfAnEarlierLeaderEpoch = scenario(
     await expectCommitted(story, ["m1"]);
   },
 );
+
+export const rebuiltReplicaInheritsATransaction = scenario(
+  "rebuilt-replica-inherits-a-transaction",
+  "a replica that is rebuilt after an open transaction's first batch was deleted can lead and continue it",
+  COORDINATOR_ASIDE,
+  async (story) => {
+    const producer = await separateCoordinator(story, "ledger", { flow: 2 });
+    await producer.send("deleted");
+    const deleted = story.clients.call(LEADER, "delete records", (api) =>
+      api.deleteRecords([{ ...PARTITION, beforeOffset: -1 }], 5_000),
+    );
+    await story.until("the batch is deleted", () => deleted.settled);
+    story.kill(B);
+    story.wipe(B);
+    await story.untilIsr(LEADER, C);
+    story.start(B);
+    await story.untilAtRest();
+    await moveLeader(story, TOPIC, [B, LEADER, C]);
+    await producer.send("aborted");
+    await producer.abort();
+    await story.produce("plain");
+    await untilMarked(story);
+    story.expectEqual("the abort holds", await story.everything(), ["plain"]);
+  },
+);

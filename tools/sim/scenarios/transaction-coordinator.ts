@@ -253,3 +253,40 @@ export const oldCoordinatorSeesARepeat = scenario(
     await expectCommitted(story, ["m1"]);
   },
 );
+
+export const repeatedRecoveryAfterFailover = scenario(
+  "repeated-recovery-after-failover",
+  "KIP-360: an InitProducerId whose answer was lost is repeated at the next coordinator, and is not fenced",
+  COORDINATOR_ASIDE,
+  async (story) => {
+    const producer = await separateCoordinator(story, "ledger", { flow: 1 });
+    await producer.send("aborted");
+    const unheard = producer.twin("unheard");
+    await unheard.must("the first attempt", unheard.raw.init(true));
+    await killCoordinator(story);
+    await producer.must("the second attempt", producer.raw.init(true));
+    story.expectEqual("both get the same epoch", producer.raw.identity, unheard.raw.identity);
+    await producer.send("m1");
+    await producer.commit();
+    await expectCommitted(story, ["m1"]);
+  },
+);
+
+export const operatorAborts = scenario(
+  "operator-aborts",
+  "an operator's abort frees the partition, and the producer can no longer commit that transaction",
+  TRANSACTIONAL,
+  async (story) => {
+    const producer = await StoryTransactor.start(story, "ledger", { flow: 1 });
+    await producer.send("aborted");
+    await story.produce("plain");
+    story.clients.call(coordinatorOf(story), "abort", (api) => api.abortTransaction("ledger"));
+    await expectCommitted(story, ["plain"]);
+    const outcome = await producer.outcome("the next batch", producer.produce(["late"]));
+    story.expectEqual("the producer is fenced", outcome, "INVALID_PRODUCER_EPOCH");
+    story.expect(
+      "its commit fails",
+      (await producer.outcome("it", producer.raw.end(true))) !== "ok",
+    );
+  },
+);

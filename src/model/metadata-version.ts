@@ -13,6 +13,9 @@ export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 2];
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
 
+/** The journal that the partitions of a log directory share. */
+export const JOURNAL_METADATA_VERSION = 3;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

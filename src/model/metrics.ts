@@ -507,6 +507,18 @@ export const GAUGES = {
     labels: [],
   },
   ottla_storage_open_databases: { help: "LevelDB databases that are open.", labels: [] },
+  ottla_storage_journal_size_bytes: {
+    help: "Bytes in the files of a log directory's journal.",
+    labels: ["directory"],
+  },
+  ottla_storage_journal_memory_bytes: {
+    help: "Memory of the journaled batches that are not in their partitions' segments yet.",
+    labels: ["directory"],
+  },
+  ottla_storage_journal_lag_seconds: {
+    help: "Age of the oldest journal file with a batch that is not in its segment yet; 0 if none.",
+    labels: ["directory"],
+  },
   ottla_storage_queued_bytes: {
     help: "Bytes of batches queued for writing to disk.",
     labels: [],

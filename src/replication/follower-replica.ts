@@ -22,6 +22,7 @@ export interface FollowerReplicaOptions {
   readonly mayLoseCommitted: () => boolean;
   /** Whether a reassignment is adding this replica. */
   readonly isBeingAdded: () => boolean;
+  readonly deleteRetentionMs: () => number;
   readonly onChangeNeeded: (change: LogChange) => void;
   /** Called when the log start offset must be raised to match the leader's. */
   readonly onLogStartDue: (offset: Offset) => void;
@@ -43,6 +44,9 @@ export type LogChange =
     }
   | { readonly action: "wait" };
 
+/** With a tiny `delete.retention.ms`, the pauses of a working fetch must not count as an absence. */
+const SHORTEST_ABSENCE_MS = 30_000;
+
 export class FollowerReplica implements ReadableReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
@@ -52,6 +56,9 @@ export class FollowerReplica implements ReadableReplica {
   readonly #options: FollowerReplicaOptions;
   /** The log end before this replica fetched anything. */
   readonly #firstLogEnd: Offset;
+  /** The log end when the leader was last silent for long. */
+  #endAtAbsence: Offset = 0;
+  #receivedMs: number;
   #highWatermark: Offset;
   #leaderHighWatermark: Offset = 0;
   #leaderLogStart: Offset = 0;
@@ -66,6 +73,7 @@ export class FollowerReplica implements ReadableReplica {
     this.leaderEpoch = options.leaderEpoch;
     this.#options = options;
     this.#firstLogEnd = options.log.logEndOffset;
+    this.#receivedMs = ports.clock.monotonicMs();
     this.#highWatermark = options.highWatermark;
   }
 
@@ -206,15 +214,27 @@ export class FollowerReplica implements ReadableReplica {
   }
 
   /**
-   * Compaction keeps a marker only for the replicas that are assigned. A broker that was down while
-   * the partition was moved off it and back still has its old log, and the marker of a transaction
-   * that is open there may be among the offsets that the leader has removed. Such a replica is not in
-   * sync, so it can discard its log.
+   * Compaction keeps a marker only for the replicas that are assigned. A broker that was away while
+   * the partition was moved off it and back still has its old log, and the leader may have removed the
+   * marker of a transaction that is open there. A replica that gets compacted batches is not in sync,
+   * so it can discard its log.
+   *
+   * After a restart the metadata shows the reassignment. After a network partition the first batches
+   * may arrive before the metadata, so a long silence counts too.
    */
   #mayMissMarker(batches: readonly Batch[]): boolean {
-    const openOffset = this.log.producers.firstUnstableOffset;
-    if (openOffset === undefined || openOffset >= this.#firstLogEnd) return false;
-    return this.#options.isBeingAdded() && batches.some(({ header }) => isCompacted(header));
+    const { log } = this;
+    const { deleteRetentionMs, isBeingAdded } = this.#options;
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (nowMs - this.#receivedMs >= Math.max(deleteRetentionMs(), SHORTEST_ABSENCE_MS)) {
+      this.#endAtAbsence = log.logEndOffset;
+    }
+    this.#receivedMs = nowMs;
+    const openOffset = log.producers.firstUnstableOffset;
+    if (openOffset === undefined) return false;
+    const isOld =
+      openOffset < this.#endAtAbsence || (openOffset < this.#firstLogEnd && isBeingAdded());
+    return isOld && batches.some(({ header }) => isCompacted(header));
   }
 
   #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange {

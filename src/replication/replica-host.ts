@@ -361,6 +361,7 @@ export class ReplicaHost {
       highWatermark: this.#highWatermark,
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
+      deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
       onChangeNeeded: (change) => this.#changeLog(follower, change),
       onLogStartDue: (offset) => this.#raiseLogStart(offset),
       onDiskFull: () => this.#onDiskFull(),

@@ -17,7 +17,7 @@ interface TransformBase<OutKey, OutValue> extends BatchSizeOptions {
   readonly producer: Pick<Producer<OutKey, OutValue>, "transaction" | "initTransactions">;
   /**
    * How long a transaction takes in messages after its first one, in ms. Its output is invisible
-   * until it commits. Default 100.
+   * until it commits. Default 100. Half of `transactionTimeoutMs` applies if that is less.
    */
   readonly commitIntervalMs?: number | undefined;
   /** Commits the open transaction and resolves the call. */

@@ -230,8 +230,10 @@ export class Transformer<Key, Value> {
   ): Promise<void> {
     const { cluster } = this.#parts;
     const { end } = intake;
-    const dueMs = cluster.nowMs() + commitIntervalMs;
-    const timer = cluster.environment.timers.after(commitIntervalMs, () => end.abort());
+    // With an interval above the timeout, every transaction would abort and be repeated.
+    const intervalMs = Math.min(commitIntervalMs, output.timeoutMs / 2);
+    const dueMs = cluster.nowMs() + intervalMs;
+    const timer = cluster.environment.timers.after(intervalMs, () => end.abort());
     try {
       for (let item: Item<Key, Value> | undefined = first; item !== undefined; ) {
         const result = handler(item, output);

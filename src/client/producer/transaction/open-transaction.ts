@@ -33,6 +33,8 @@ const parseOffsets = arrayOf(
 export class OpenTransaction<Key, Value> implements Transaction<Key, Value> {
   /** By group id. */
   readonly groups = new Map<string, GroupOffsets>();
+  /** The coordinator aborts the transaction this long after its first write. */
+  readonly timeoutMs: number;
   /** The promise of the latest send. */
   lastSend: Promise<unknown> | undefined;
   readonly #sender: Sender<Key, Value>;
@@ -44,7 +46,12 @@ export class OpenTransaction<Key, Value> implements Transaction<Key, Value> {
   #isSealed = false;
 
   /** `onFailure` is called once, for the first failure. */
-  constructor(sender: Sender<Key, Value>, onFailure: (error: OttlaError) => void) {
+  constructor(
+    sender: Sender<Key, Value>,
+    timeoutMs: number,
+    onFailure: (error: OttlaError) => void,
+  ) {
+    this.timeoutMs = timeoutMs;
     this.#sender = sender;
     this.#onFailure = onFailure;
   }

@@ -95,7 +95,9 @@ export class Transactions<Key, Value> {
     if (this.#isClosing) throw closedError("producer");
     const startMs = cluster.nowMs();
     driver.core.setIdentity(identity);
-    const transaction = new OpenTransaction(sender, (cause) => discard(this.#aborted(cause)));
+    const transaction = new OpenTransaction(sender, options.transactionTimeoutMs, (cause) =>
+      discard(this.#aborted(cause)),
+    );
     const returned = await this.#call(callback, transaction);
     // A send's failure that the callback lets escape is not the application's own error.
     const isOwnError = "thrown" in returned && transaction.failure === undefined;

@@ -1,0 +1,92 @@
+/** Confluent's wire format: how a record names its schema. */
+import { SchemaError } from "./types.ts";
+
+export const SCHEMA_ID_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" } as const;
+
+export type SchemaId = { readonly id: number } | { readonly guid: string };
+export type Framed = SchemaId & { readonly payload: Uint8Array };
+
+const ID_MAGIC = 0;
+const GUID_MAGIC = 1;
+const ID_BYTES = 5;
+const GUID_BYTES = 17;
+
+/** Puts byte 0 and the four-byte id before a payload. */
+export function frame(id: number, payload: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(ID_BYTES + payload.length);
+  bytes[0] = ID_MAGIC;
+  bytes.writeInt32BE(id, 1);
+  bytes.set(payload, ID_BYTES);
+  return bytes;
+}
+
+/** Names the schema in a header instead. Protobuf's message indexes move into the header too. */
+export function frameInHeader(
+  guid: string,
+  payload: Uint8Array,
+  type: string,
+): { readonly header: Buffer; readonly data: Uint8Array } {
+  const start = type === "PROTOBUF" ? readMessageIndexes(payload).length : 0;
+  const id = Buffer.from(guid.replaceAll("-", ""), "hex");
+  if (id.length !== GUID_BYTES - 1) throw new SchemaError("INVALID_VALUE", `${guid} is not a GUID`);
+  return {
+    header: Buffer.concat([Uint8Array.of(GUID_MAGIC), id, payload.subarray(0, start)]),
+    data: payload.subarray(start),
+  };
+}
+
+/**
+ * Finds the schema of a key or value, in the value of its schema id header if it has one, or else
+ * in its first bytes. Returns undefined if it names no schema.
+ */
+export function unframe(data: Uint8Array, header?: Uint8Array | null): Framed | undefined {
+  if (!header) return data[0] === ID_MAGIC ? readPrefix(data) : undefined;
+  const framed = readPrefix(header);
+  if (framed === undefined) return undefined;
+  const payload = framed.payload.length === 0 ? data : Buffer.concat([framed.payload, data]);
+  return { ...framed, payload };
+}
+
+function readPrefix(bytes: Uint8Array): Framed | undefined {
+  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (view[0] === ID_MAGIC && view.length >= ID_BYTES) {
+    return { id: view.readInt32BE(1), payload: view.subarray(ID_BYTES) };
+  }
+  if (view[0] !== GUID_MAGIC || view.length < GUID_BYTES) return undefined;
+  const guid = view
+    .toString("hex", 1, GUID_BYTES)
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  return { guid, payload: view.subarray(GUID_BYTES) };
+}
+
+/** The path to a Protobuf message in its file: a count and the indexes, as zigzag varints. */
+export function writeMessageIndexes(indexes: readonly number[]): Uint8Array {
+  if (indexes.length === 1 && indexes[0] === 0) return Uint8Array.of(0);
+  const bytes: number[] = [];
+  for (const number of [indexes.length, ...indexes]) {
+    let rest = number * 2;
+    for (; rest > 0x7f; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
+    bytes.push(rest);
+  }
+  return Uint8Array.from(bytes);
+}
+
+export function readMessageIndexes(payload: Uint8Array): {
+  readonly indexes: readonly number[];
+  readonly length: number;
+} {
+  let length = 0;
+  const next = (): number => {
+    for (let value = 0, shift = 0; shift < 28 && length < payload.length; shift += 7) {
+      const byte = payload[length++]!;
+      value |= (byte & 0x7f) << shift;
+      if (byte > 0x7f) continue;
+      if (value % 2 === 0) return value / 2;
+      break;
+    }
+    throw new SchemaError("UNDECODABLE", "the record does not start with Protobuf message indexes");
+  };
+  const indexes: number[] = [];
+  for (let count = next(); count > 0; count--) indexes.push(next());
+  return { indexes: indexes.length === 0 ? [0] : indexes, length };
+}

@@ -1,0 +1,17 @@
+/** The messages between `SchemaWorker` and its thread. */
+import type { CheckOptions, EncodeOptions, SchemaErrorKind, SchemaSource } from "./types.ts";
+
+export type SchemaJob = { readonly source: SchemaSource } & (
+  | { readonly kind: "describe" }
+  | { readonly kind: "canRead"; readonly writer: SchemaSource; readonly options: CheckOptions }
+  | { readonly kind: "decode"; readonly payloads: readonly Uint8Array[] }
+  | { readonly kind: "encode"; readonly texts: readonly string[]; readonly options: EncodeOptions }
+);
+
+export interface Failure {
+  readonly kind: SchemaErrorKind;
+  readonly message: string;
+  readonly path: string | undefined;
+}
+
+export type Outcome<Value> = { readonly value: Value } | { readonly error: Failure };

@@ -1,0 +1,25 @@
+const MIB = 1024 * 1024;
+
+export const SCHEMA_LIMITS = {
+  /** The text of one schema. */
+  schemaBytes: MIB,
+  /** A schema and all its references. */
+  totalBytes: 8 * MIB,
+  /** Direct and indirect references. */
+  references: 200,
+  /** Nested brackets in a schema's text. */
+  schemaDepth: 200,
+  /** Nested objects and arrays in a value. */
+  valueDepth: 500,
+  /** Array items that take no bytes, such as nulls, in one Avro array. */
+  emptyItems: 100_000,
+  /** The differences that one comparison reports. */
+  differences: 100,
+  workerHeapMb: 256,
+  workerJobMs: 5_000,
+  workerQueuedJobs: 1_000,
+  workerIdleMs: 60_000,
+  workerCachedSchemas: 500,
+  /** The text of the cached schemas. Their parsed forms are many times larger. */
+  workerCachedBytes: 4 * MIB,
+} as const;

@@ -1,0 +1,94 @@
+/** The broker's access to the schema formats. All work runs in a thread that starts on first use. */
+import { JobThread } from "../adapters/job-thread.ts";
+import type { Timers } from "../ports/clock.ts";
+import type { Outcome, SchemaJob } from "./jobs.ts";
+import { SCHEMA_LIMITS } from "./limits.ts";
+import {
+  type CheckOptions,
+  type Difference,
+  type EncodeOptions,
+  type SchemaDescription,
+  SchemaError,
+  type SchemaSource,
+} from "./types.ts";
+
+export type WorkerLimits = Record<Extract<keyof typeof SCHEMA_LIMITS, `worker${string}`>, number>;
+
+/** Every method rejects with a `SchemaError`. */
+export class SchemaWorker {
+  readonly #thread: JobThread<SchemaJob, Outcome<unknown>>;
+  readonly #maxQueued: number;
+  #queued = 0;
+  #closed = false;
+
+  constructor(timers: Timers, overrides: Partial<WorkerLimits> = {}) {
+    const limits = { ...SCHEMA_LIMITS, ...overrides };
+    this.#maxQueued = limits.workerQueuedJobs;
+    this.#thread = new JobThread(timers, {
+      name: "schemas",
+      file: "schema/thread.js",
+      heapMb: limits.workerHeapMb,
+      jobMs: limits.workerJobMs,
+      idleMs: limits.workerIdleMs,
+      exceeded: (limit) =>
+        new SchemaError(
+          "TOO_COSTLY",
+          `the schema needed more than ${limit}; simplify it or its patterns`,
+        ),
+    });
+  }
+
+  /** Parses, validates and prints a schema. */
+  describe(source: SchemaSource): Promise<SchemaDescription> {
+    return this.#run({ kind: "describe", source });
+  }
+
+  /** Lists the reasons why `reader` cannot read what `writer` wrote. None means compatible. */
+  canRead(
+    reader: SchemaSource,
+    writer: SchemaSource,
+    options: CheckOptions = {},
+  ): Promise<readonly Difference[]> {
+    return this.#run({ kind: "canRead", source: reader, writer, options });
+  }
+
+  /** Decodes each payload to JSON text. One that does not fit fails alone. */
+  decode(
+    source: SchemaSource,
+    payloads: readonly Uint8Array[],
+  ): Promise<readonly Outcome<string>[]> {
+    // Posting a view would copy the whole buffer behind it.
+    const copies = payloads.map((payload) => new Uint8Array(payload));
+    return this.#run({ kind: "decode", source, payloads: copies });
+  }
+
+  /** Encodes each JSON text to a payload. One that does not fit fails alone. */
+  encode(
+    source: SchemaSource,
+    texts: readonly string[],
+    options: EncodeOptions = {},
+  ): Promise<readonly Outcome<Uint8Array>[]> {
+    return this.#run({ kind: "encode", source, texts, options });
+  }
+
+  /** Refuses new jobs, and ends the thread after the queued ones. */
+  close(): void {
+    this.#closed = true;
+    if (this.#queued === 0) this.#thread.close();
+  }
+
+  async #run<Value>(job: SchemaJob): Promise<Value> {
+    if (this.#closed) throw new SchemaError("BUSY", "the broker is shutting down");
+    if (this.#queued >= this.#maxQueued) {
+      throw new SchemaError("BUSY", `${this.#maxQueued} schema jobs are already queued; try again`);
+    }
+    this.#queued++;
+    try {
+      const outcome = await this.#thread.run(job);
+      if ("value" in outcome) return outcome.value as Value;
+      throw new SchemaError(outcome.error.kind, outcome.error.message, outcome.error.path);
+    } finally {
+      if (--this.#queued === 0 && this.#closed) this.#thread.close();
+    }
+  }
+}

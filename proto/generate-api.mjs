@@ -30,7 +30,10 @@ export function generateApi(schemaPath, target) {
   root.resolveAll();
   const nested = root.lookup(PACKAGE).nestedArray;
   const messages = nested.filter((each) => each instanceof protobuf.Type);
-  const methods = nested.flatMap((each) => each.methodsArray ?? []);
+  // The service Records is for other languages. The SDK builds batches itself.
+  const methods = nested.flatMap((each) =>
+    each.name === "Records" ? [] : (each.methodsArray ?? []),
+  );
   const received = new Set();
   for (const method of methods) collect(method.resolvedResponseType, received);
   const streams = methods.filter((method) => method.requestStream);

@@ -20,12 +20,12 @@ export interface SourceOptions {
 }
 
 /** Small, because a broker serves many readers and most want only a page. */
-const FETCH_SIZES = {
+export const FETCH_SIZES = {
   prefetchBytes: 2 * 1024 * 1024,
   fetchMaxBytes: 512 * 1024,
   maxPartitionFetchBytes: 128 * 1024,
 };
-const BATCH_LIMITS = { maxMessages: 1_000, maxBytes: 256 * 1024 };
+export const BATCH_LIMITS = { maxMessages: 1_000, maxBytes: 256 * 1024 };
 
 export class BatchSource {
   readonly consumer: Consumer;

@@ -18,6 +18,8 @@ export interface ProduceRequest {
   readonly topic: string;
   readonly records: readonly PlainRecord[];
   readonly acks: Acks;
+  /** Called when the producer has all records. A request made from then on is written after them. */
+  readonly onQueued?: () => void;
 }
 
 /** The event loop also sends heartbeats, so it is released after this many records. */
@@ -29,7 +31,7 @@ const SLICE_COUNT = 2_000;
  */
 export async function produceRecords(
   gateway: Gateway,
-  { acks, caller, records, topic }: ProduceRequest,
+  { acks, caller, onQueued, records, topic }: ProduceRequest,
 ): Promise<readonly (RecordMetadata | OttlaError)[]> {
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
@@ -44,6 +46,7 @@ export async function produceRecords(
         await gateway.ports.timers.yield();
       }
     }
+    onQueued?.();
     return await Promise.all(sends);
   });
 }

@@ -23,6 +23,7 @@ const POLL_MS = 250;
 /** "" is the server as a whole. */
 const SERVICES: readonly string[] = [
   "",
+  "ottla.v1.Records",
   "ottla.v1.Log",
   "ottla.v1.Admin",
   "ottla.v1.Groups",

@@ -12,6 +12,7 @@ import { AnswerMemory } from "../../broker/answer-memory.ts";
 import { anonymousCaller } from "../../broker/caller.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import type { Gateway } from "../../gateway/gateway.ts";
 import { ottla } from "../../gen/ottla.js";
 import { closeServer, listenOn } from "../../grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../grpc/messages.ts";
@@ -28,6 +29,7 @@ import { serveFetch } from "./fetch-stream.ts";
 import { serveGroups } from "./group-stream.ts";
 import { GROUP_METHODS } from "./groups.ts";
 import { serveProduce } from "./produce-stream.ts";
+import { LazyRecords } from "./records/lazy.ts";
 import { serviceError, statusOf } from "./status.ts";
 import { TRANSACTION_METHODS } from "./transactions.ts";
 import { answerUnary } from "./unary.ts";
@@ -60,6 +62,8 @@ export interface GrpcServerOptions {
   /** Its clients are sent to the other brokers' listeners of the same name. */
   readonly listener: Omit<Listener, "protocol">;
   readonly config: Pick<BrokerConfig, "requestTimeoutMs" | "fetchMaxBytes">;
+  /** Without it, the service Records is not served. */
+  readonly gateway?: { load(): Promise<Gateway> };
 }
 
 export interface GrpcServer {
@@ -90,6 +94,7 @@ class GrpcServices {
   readonly server: Server;
   readonly #options: GrpcServerOptions;
   readonly #streams = new Set<BidiStream<never>>();
+  readonly #records: LazyRecords | undefined;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
@@ -119,6 +124,15 @@ class GrpcServices {
         this.#unary(service, name, method as AdminMethod<object, object>);
       }
     }
+    const { gateway, listener } = options;
+    this.#records =
+      gateway &&
+      new LazyRecords(this.server, {
+        gateway,
+        listenerName: listener.name,
+        memory,
+        open: (call) => this.#open(call),
+      });
   }
 
   checkBackpressure(): void {
@@ -135,7 +149,7 @@ class GrpcServices {
     diagnostics.stop();
     const error = new OttlaError("SHUTTING_DOWN", "this broker is shutting down");
     for (const stream of [...this.#streams]) stream.fail(error);
-    await closeServer(this.server);
+    await Promise.all([closeServer(this.server), this.#records?.close()]);
   }
 
   #brokerFor(call: { getPeer(): string; readonly metadata: Metadata }): CallerApi {
@@ -143,18 +157,21 @@ class GrpcServices {
     return broker.as(anonymousCaller(listener.name, call.getPeer(), clientIdOf(call.metadata)));
   }
 
+  #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {
+    readOneAhead(call);
+    const stream = new BidiStream<Request>(call, this.#options.ports);
+    this.#streams.add(stream);
+    call.on("close", () => this.#streams.delete(stream));
+    return stream;
+  }
+
   #bidi<Request>(
     name: string,
     type: MessageType<Request>,
     serve: (stream: BidiStream<Request>, broker: CallerApi) => void,
   ): void {
-    const accept = (call: ServerDuplexStream<unknown, Buffer>): void => {
-      readOneAhead(call);
-      const stream = new BidiStream<Request>(call, this.#options.ports);
-      this.#streams.add(stream);
-      call.on("close", () => this.#streams.delete(stream));
-      serve(stream, this.#brokerFor(call));
-    };
+    const accept = (call: ServerDuplexStream<unknown, Buffer>): void =>
+      serve(this.#open(call), this.#brokerFor(call));
     const serialize = (message: Buffer): Buffer => message;
     this.server.register(`/ottla.v1.${name}`, accept, serialize, decoder(type), "bidi");
   }

@@ -1,0 +1,72 @@
+/** Registers the service Records. Its code and the gateway are loaded at its first call. */
+import type { Metadata, Server, ServerDuplexStream } from "@grpc/grpc-js";
+import { anonymousCaller } from "../../../broker/caller.ts";
+import type { FetchMemory } from "../../../broker/fetch/fetch-api.ts";
+import type { Gateway } from "../../../gateway/gateway.ts";
+import type { BidiHandlers, BidiStream } from "../bidi-stream.ts";
+import { clientIdOf } from "../client-id.ts";
+import type { RecordsMethod, RecordsService } from "./service.ts";
+
+const METHODS: readonly RecordsMethod[] = ["Send", "SendStream", "Read", "Subscribe"];
+
+type Call = ServerDuplexStream<unknown, Buffer> & { readonly metadata: Metadata };
+
+export interface LazyRecordsOptions {
+  readonly gateway: { load(): Promise<Gateway> };
+  readonly listenerName: string;
+  readonly memory: FetchMemory;
+  /** Counts the call among the listener's streams. */
+  readonly open: (call: Call) => BidiStream<Buffer>;
+}
+
+export class LazyRecords {
+  readonly #options: LazyRecordsOptions;
+  #service: Promise<RecordsService> | undefined;
+
+  constructor(server: Server, options: LazyRecordsOptions) {
+    this.#options = options;
+    const unchanged = (bytes: Buffer): Buffer => bytes;
+    // On the wire every kind of call is a pair of streams, so all four get the same backpressure.
+    for (const method of METHODS) {
+      const accept = (call: Call): void => this.#accept(method, call);
+      server.register(`/ottla.v1.Records/${method}`, accept, unchanged, unchanged, "bidi");
+    }
+  }
+
+  /** Resolves when the subscriptions of ended streams have left their groups. */
+  async close(): Promise<void> {
+    await (await this.#service?.catch(() => undefined))?.settled();
+  }
+
+  #accept(method: RecordsMethod, call: Call): void {
+    const { gateway, listenerName, memory, open } = this.#options;
+    const clientId = clientIdOf(call.metadata) || "ottla-records";
+    // Without the port, the connections of one client share a producer.
+    const caller = anonymousCaller(listenerName, call.getPeer().replace(/:\d+$/, ""), clientId);
+    const stream = open(call);
+    let handlers: BidiHandlers<Buffer> | undefined;
+    let ended = false;
+    this.#service ??= Promise.all([import("./service.ts"), gateway.load()]).then(
+      ([{ RecordsService }, loaded]) => new RecordsService(loaded),
+    );
+    const ready = this.#service
+      .then((service) => {
+        if (ended) return;
+        handlers = service.open(method, stream, caller);
+        stream.resume();
+      })
+      .catch((thrown: unknown) => stream.fail(thrown));
+    stream.handle(
+      () => ({
+        onMessage: (bytes) => handlers?.onMessage(bytes),
+        answered: () => ready.then(() => handlers?.answered?.()),
+        onEnd: () => {
+          ended = true;
+          handlers?.onEnd();
+        },
+      }),
+      memory,
+    );
+    stream.pause();
+  }
+}

@@ -1,0 +1,90 @@
+/** The method Read. */
+import { type Cursor, decodeCursor, encodeCursor } from "../../../gateway/cursor.ts";
+import type { Gateway } from "../../../gateway/gateway.ts";
+import { type Page, readPage } from "../../../gateway/read.ts";
+import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
+import { tailRecords } from "../../../gateway/tail.ts";
+import { ottla } from "../../../gen/ottla.js";
+import { encodeMessage } from "../../../grpc/messages.ts";
+import { OttlaError } from "../../../model/errors.ts";
+import { invalid } from "../status.ts";
+import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
+import { RECORDS_LIMITS } from "./limits.ts";
+import { decoded, responseLists, storedRecords, within } from "./messages.ts";
+
+type Request = ottla.v1.ReadRequest.$Properties;
+type Chunk = Pick<Page, "cursor" | "records">;
+
+const PAGE_COUNT = 10_000;
+
+export function serveRead(call: RecordsCall): CallHandlers {
+  const { caller, gateway, signal, stream } = call;
+  return oneRequest(call, async (bytes) => {
+    const given = decoded<Request>(ottla.v1.ReadRequest, bytes);
+    const request: ReadRequest = {
+      caller,
+      signal,
+      topic: given.topic ?? "",
+      partitions: given.partitions?.length ? given.partitions : undefined,
+      start: startOf(given),
+      filter: given.filter?.trim() || undefined,
+      isolation: given.readUncommitted ? "read_uncommitted" : "read_committed",
+    };
+    for await (const chunk of (given.follow ? tailRecords : pagesToEnd)(gateway, request)) {
+      for (const response of responsesOf(chunk)) {
+        stream.write(
+          encodeMessage<ottla.v1.ReadResponse.$Properties>(ottla.v1.ReadResponse, response),
+        );
+        await stream.drained();
+      }
+    }
+  });
+}
+
+async function* pagesToEnd(gateway: Gateway, request: ReadRequest): AsyncGenerator<Chunk> {
+  for (let { start } = request; ; ) {
+    const page = await readPage(gateway, { ...request, start, order: "oldest", limit: PAGE_COUNT });
+    yield page;
+    start = { type: "cursor", cursor: page.cursor };
+    if (!page.done) continue;
+    const [partition] = page.unavailablePartitions;
+    if (partition === undefined) return;
+    const message = `${request.topic}-${partition} has no leader, so the read is incomplete; continue with the last cursor`;
+    throw new OttlaError("LEADER_NOT_AVAILABLE", message);
+  }
+}
+
+/** The cursor of each response stops before the records of the following ones. */
+function responsesOf({ cursor, records }: Chunk): readonly ottla.v1.ReadResponse.$Properties[] {
+  const positions = new Map(cursor.positions);
+  const lastFirst = responseLists(records)
+    .toReversed()
+    .map((list) => {
+      const text = encodeCursor({ ...cursor, positions });
+      for (const { offset, partition } of list.toReversed()) positions.set(partition, offset);
+      return { records: storedRecords(list), cursor: text };
+    });
+  return lastFirst.reverse();
+}
+
+function startOf({ cursor, follow, fromEnd, last, offset, timestamp }: Request): ReadStart {
+  const { MAX_SAFE_INTEGER } = Number;
+  if (cursor) return { type: "cursor", cursor: forwardCursor(cursor) };
+  if (typeof offset === "number") {
+    return { type: "offset", offset: within("offset", offset, 0, MAX_SAFE_INTEGER) };
+  }
+  if (typeof timestamp === "number") {
+    return { type: "time", timestampMs: within("timestamp", timestamp, 0, MAX_SAFE_INTEGER) };
+  }
+  if (typeof last === "number") {
+    return { type: "last", count: within("last", last, 1, RECORDS_LIMITS.lastCount) };
+  }
+  if (fromEnd && !follow) throw invalid("follow", false, "a read with from_end needs it");
+  return { type: fromEnd ? "end" : "beginning" };
+}
+
+function forwardCursor(text: string): Cursor {
+  const cursor = decodeCursor(text);
+  if (cursor.order === "oldest") return cursor;
+  throw invalid("cursor", text, "expected the cursor of a read with the oldest records first");
+}

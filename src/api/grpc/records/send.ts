@@ -1,0 +1,101 @@
+/** The methods Send and SendStream. */
+import { produceRecords } from "../../../gateway/produce.ts";
+import { ottla } from "../../../gen/ottla.js";
+import { encodeMessage } from "../../../grpc/messages.ts";
+import { OttlaError } from "../../../model/errors.ts";
+import { errorMessage } from "../status.ts";
+import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
+import { RECORDS_LIMITS } from "./limits.ts";
+import { sendRequestOf, sendWeight } from "./messages.ts";
+
+/** The memory of the send requests in progress. */
+export class SendMemory {
+  readonly #waiting = new Set<() => void>();
+  #usedBytes = 0;
+
+  /** Returns false, and takes nothing, if the bytes do not fit. */
+  take(bytes: number): boolean {
+    if (this.#usedBytes + bytes > RECORDS_LIMITS.sendingBytes) return false;
+    this.#usedBytes += bytes;
+    return true;
+  }
+
+  release(bytes: number): void {
+    this.#usedBytes -= bytes;
+    for (const wake of this.#waiting) wake();
+    this.#waiting.clear();
+  }
+
+  released(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.add(resolve));
+  }
+}
+
+export function serveSend(call: RecordsCall, memory: SendMemory): CallHandlers {
+  return oneRequest(call, async (bytes) => {
+    const weight = sendWeight(bytes);
+    if (!memory.take(weight)) {
+      const message = `the requests in progress would exceed ${RECORDS_LIMITS.sendingBytes} bytes; try again`;
+      throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
+    }
+    call.stream.write(await send(call, bytes).finally(() => memory.release(weight)));
+  });
+}
+
+/** The next request is read only when the producer has all records of the previous one. */
+export function serveSendStream(call: RecordsCall, memory: SendMemory): CallHandlers {
+  const { signal, stream } = call;
+  /** For each request in progress, when its response is written. */
+  const written: Promise<void>[] = [];
+  let admitting = Promise.resolve();
+  const admit = async (bytes: Buffer): Promise<void> => {
+    const weight = sendWeight(bytes);
+    while (!memory.take(weight)) {
+      await memory.released();
+      signal.throwIfAborted();
+    }
+    let response!: Promise<Buffer>;
+    await new Promise<void>((onQueued, reject) => {
+      response = send(call, bytes, onQueued).finally(() => memory.release(weight));
+      response.catch(reject);
+    });
+    const inOrder = Promise.all([response, written.at(-1)]).then(([encoded]) => {
+      stream.write(encoded);
+      written.shift();
+    });
+    written.push(inOrder.catch((thrown: unknown) => stream.fail(thrown)));
+    if (written.length >= RECORDS_LIMITS.pipelinedCount) await written[0];
+    await stream.drained();
+    stream.resume();
+  };
+  return {
+    onMessage: (bytes) => {
+      stream.pause();
+      admitting = admit(bytes).catch(async (thrown: unknown) => {
+        await written.at(-1);
+        stream.fail(thrown);
+      });
+    },
+    answered: () => admitting.then(() => written.at(-1)),
+  };
+}
+
+async function send(
+  { caller, gateway }: RecordsCall,
+  bytes: Buffer,
+  onQueued: () => void = () => {},
+): Promise<Buffer> {
+  const sent = await produceRecords(gateway, { ...sendRequestOf(bytes), caller, onQueued });
+  const results = sent.map((each) => {
+    if (!(each instanceof OttlaError)) {
+      return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
+    }
+    const { code, field, message } = each;
+    return { error: errorMessage({ code, message, field: field ?? "" }), offset: -1 };
+  });
+  const failed = sent.filter((each) => each instanceof OttlaError).length;
+  return encodeMessage<ottla.v1.SendResponse.$Properties>(ottla.v1.SendResponse, {
+    results,
+    failed,
+  });
+}

@@ -1,0 +1,93 @@
+/** The method Subscribe. */
+import { Subscription, type SubscriptionOptions } from "../../../gateway/subscription.ts";
+import { ottla } from "../../../gen/ottla.js";
+import { encodeMessage } from "../../../grpc/messages.ts";
+import { OttlaError } from "../../../model/errors.ts";
+import { invalid } from "../status.ts";
+import type { CallHandlers, RecordsCall } from "./call.ts";
+import { RECORDS_LIMITS } from "./limits.ts";
+import { decoded, responseLists, storedRecords, within } from "./messages.ts";
+
+type Response = ottla.v1.SubscribeResponse.$Properties;
+
+const DEFAULT_UNACKNOWLEDGED_COUNT = 1_000;
+const DEFAULT_SESSION_TIMEOUT_MS = 10_000;
+
+/** `track` receives a promise that resolves when the member has left its group. */
+export function serveSubscribe(
+  { caller, gateway, signal, stream }: RecordsCall,
+  track: (left: Promise<void>) => void,
+): CallHandlers {
+  const write = (response: Response): void =>
+    stream.write(encodeMessage<Response>(ottla.v1.SubscribeResponse, response));
+  let subscription: Subscription | undefined;
+  let running: Promise<void> | undefined;
+  let hasCredit = false;
+  const start = (given: ottla.v1.SubscribeStart.$Properties): Subscription => {
+    const started = new Subscription(gateway, {
+      ...settingsOf(given),
+      caller,
+      signal,
+      onAssigned: (partitions) => write({ assigned: [...partitions] }),
+      onRevoked: (partitions) => write({ revoked: [...partitions] }),
+      send: async (records) => {
+        for (const list of responseLists(records)) write({ records: storedRecords(list) });
+        await stream.drained();
+      },
+    });
+    hasCredit = typeof given.credit === "number";
+    running = started.run().catch((thrown: unknown) => stream.fail(thrown));
+    track(running);
+    return started;
+  };
+  return {
+    onMessage: (bytes) => {
+      const request = decoded<ottla.v1.SubscribeRequest.$Properties>(
+        ottla.v1.SubscribeRequest,
+        bytes,
+      );
+      if (request.start && subscription !== undefined) {
+        const message = "start is repeated; only the first request may have it";
+        throw new OttlaError("INVALID_REQUEST", message, { field: "start" });
+      }
+      if (request.start) subscription = start(request.start);
+      if (subscription === undefined) throw missingStart();
+      if (request.credit && !hasCredit) {
+        throw invalid("credit", request.credit, "credit is automatic unless start.credit is set");
+      }
+      subscription.addCredit(request.credit ?? 0);
+      for (const { offset, partition, topic } of request.acknowledge ?? []) {
+        subscription.acknowledge({ topic: topic ?? "", partition: partition ?? 0 }, offset ?? 0);
+      }
+    },
+    answered: () => {
+      subscription?.endInput();
+      return running ?? Promise.reject(missingStart());
+    },
+  };
+}
+
+function settingsOf(start: ottla.v1.SubscribeStart.$Properties) {
+  const { topicsCount, unacknowledgedCount } = RECORDS_LIMITS;
+  const topics = [...new Set(start.topics)];
+  if (topics.length === 0 || topics.length > topicsCount) {
+    const message = `start.topics has ${topics.length} names; expected 1 to ${topicsCount}`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: "start.topics" });
+  }
+  const most = start.maxUnacknowledged ?? DEFAULT_UNACKNOWLEDGED_COUNT;
+  return {
+    groupId: start.groupId ?? "",
+    topics,
+    autoOffsetReset: start.fromBeginning ? "earliest" : "latest",
+    isolation: start.readUncommitted ? "read_uncommitted" : "read_committed",
+    sessionTimeoutMs: start.sessionTimeoutMs ?? DEFAULT_SESSION_TIMEOUT_MS,
+    autoAcknowledge: start.autoAcknowledge === true,
+    credit: start.credit ?? Number.POSITIVE_INFINITY,
+    maxUnacknowledged: within("start.max_unacknowledged", most, 1, unacknowledgedCount),
+  } satisfies Partial<SubscriptionOptions>;
+}
+
+function missingStart(): Error {
+  const message = "start is missing; the first request must name the group and its topics";
+  return new OttlaError("INVALID_REQUEST", message, { field: "start" });
+}

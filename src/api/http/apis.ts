@@ -5,11 +5,12 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpApi, httpAllowedHosts } from "../../config/http-config.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import { type OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
-import { errorBody, HttpError, shown, statusOf } from "./errors.ts";
+import { HttpError, type Refusal, refusalOf, shown } from "./errors.ts";
 import { type ApiContext, Exchange, type Usage } from "./exchange.ts";
+import { restRefusal } from "./rest-proxy/errors.ts";
 
 interface Mount {
   /** It is served if the listener has one of these. */
@@ -18,6 +19,8 @@ interface Mount {
   /** Where to begin, for the message of a 404. */
   readonly entry: string;
   readonly load: () => Promise<{ serve(exchange: Exchange): Promise<void> }>;
+  /** For an API that has its own form of errors. */
+  readonly refusal?: (error: OttlaError) => Refusal;
 }
 
 /** The first mount that matches gets the request. */
@@ -27,6 +30,13 @@ const MOUNTS: readonly Mount[] = [
     paths: /^\/api\/v1(?:\/|$)/,
     entry: "/api/v1",
     load: () => import("./v1/api.ts"),
+  },
+  {
+    apis: ["records"],
+    paths: /^\/(?:topics|brokers|consumers)(?:\/|$)/,
+    entry: "/topics",
+    load: () => import("./rest-proxy/api.ts"),
+    refusal: restRefusal,
   },
   {
     apis: ["console"],
@@ -145,9 +155,12 @@ export class Apis {
       const late = timers.after(DISCARD_MS, () => request.complete || request.socket.destroy());
       request.resume().once("close", () => late.cancel());
     }
-    const status = statusOf(error);
+    const mount = this.#mounts.find(({ paths }) => paths.test(exchange.path));
+    const { body, mediaType, status } = (mount?.refusal ?? refusalOf)(error);
     if (status === 429 || status === 503) response.setHeader("retry-after", "1");
     // Sending fails only if the client has gone.
-    await exchange.sendJson(status, JSON.stringify(errorBody(error))).catch(() => undefined);
+    await exchange
+      .send(status, { "content-type": mediaType }, `${JSON.stringify(body)}\n`)
+      .catch(() => undefined);
   }
 }

@@ -55,6 +55,18 @@ export function errorBody(thrown: unknown) {
   return { error: { code, message, field, retriable, action } };
 }
 
+/** The response to a request that failed. */
+export interface Refusal {
+  readonly status: number;
+  readonly mediaType: string;
+  readonly body: unknown;
+}
+
+export function refusalOf(error: OttlaError): Refusal {
+  const mediaType = "application/json; charset=utf-8";
+  return { status: statusOf(error), mediaType, body: errorBody(error) };
+}
+
 export function invalid(field: string, value: unknown, allowed: string): OttlaError {
   return new OttlaError("INVALID_REQUEST", `${field} is ${shown(value)}; ${allowed}`, { field });
 }

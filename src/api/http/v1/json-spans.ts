@@ -4,7 +4,7 @@
  * be valid JSON.
  */
 
-const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
+const [SPACE, QUOTE, COMMA, COLON, BACKSLASH] = [0x20, 0x22, 0x2c, 0x3a, 0x5c];
 const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 /** The elements of a list, or the names and values of an object in turn, as they are written. */
@@ -36,6 +36,21 @@ export function memberOf(parts: readonly string[], name: string): string | undef
     if (found === name) return parts[at + 1];
   }
   return undefined;
+}
+
+/** Removes the white space outside strings. */
+export function compact(json: string): string {
+  let text = "";
+  let start = 0;
+  for (let at = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at);
+    if (code === QUOTE) at = closingQuote(json, at);
+    else if (code <= SPACE) {
+      text += json.slice(start, at);
+      start = at + 1;
+    }
+  }
+  return text + json.slice(start);
 }
 
 function closingQuote(json: string, opening: number): number {

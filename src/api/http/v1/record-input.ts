@@ -85,7 +85,11 @@ function isWrapped(value: unknown): value is { readonly base64: unknown } {
   return typeof value === "object" && value !== null && Object.keys(value).join() === "base64";
 }
 
-function bytesOf(field: string, value: unknown, encoding: "text" | "base64"): string | Buffer {
+export function bytesOf(
+  field: string,
+  value: unknown,
+  encoding: "text" | "base64",
+): string | Buffer {
   if (typeof value !== "string") throw invalid(field, value, `expected a string for ${encoding}`);
   if (encoding === "text") return wellFormed(field, value);
   // Node skips invalid characters when it decodes, so only a round trip detects them.

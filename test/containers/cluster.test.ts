@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import { eventually } from "../../tools/support/eventually.ts";
+import { expectConsoleAndApi } from "../support/served-files.ts";
 import { compose, docker, healthy, IMAGE, PREFIX, run } from "./docker.ts";
 
 async function readBack(bootstrapServers: string, topic: string, count: number): Promise<string[]> {
@@ -117,6 +118,14 @@ describe("three brokers by compose", () => {
       ...["--bootstrap-server", "broker-3:9192", "--from", "beginning", "--exit-at-end"],
     );
     expect(inside.split("\n")).toHaveLength(60);
+  });
+
+  it("serve the console and the HTTP API, but not on the metrics port", async () => {
+    await expectConsoleAndApi(`http://127.0.0.1:${environment["OTTLA_API_PORT_1"]}`);
+    for (const path of ["/console/", "/api/v1/cluster", "/topics"]) {
+      const response = await fetch(`http://127.0.0.1:${environment["OTTLA_HTTP_PORT_1"]}${path}`);
+      expect(response.status, path).toBe(404);
+    }
   });
 
   it("lose nothing when one is stopped and another is killed", async () => {

@@ -1,5 +1,6 @@
 /** The installed package runs the examples in every module format, test runner and bundle. */
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build, transformSync } from "esbuild";
@@ -7,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Admin, COMPRESSIONS, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { LongRun, run } from "../../tools/compat/programs.ts";
+import { expectConsoleAndApi } from "../support/served-files.ts";
 import { ROOT } from "../tidy/source-files.ts";
 import {
   gitUrl,
@@ -98,6 +100,13 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
   it("has the command", async () => {
     const command = [join(project, "node_modules/.bin/ottla"), "topic", "list"];
     expect(await output(command)).toContain("new-orders");
+  });
+
+  it("serves the console and the HTTP API", async () => {
+    const require = createRequire(join(project, "package.json"));
+    const installed: { startCluster: typeof startCluster } = require("ottla/testing");
+    await using served = await installed.startCluster({ brokers: 1 });
+    await expectConsoleAndApi(served.httpUrl);
   });
 
   it("runs the examples as ES modules", async () => {

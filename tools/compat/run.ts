@@ -12,6 +12,7 @@ import { scriptCommand } from "../support/script-command.ts";
 import type { ClientFacts } from "./client.ts";
 import { debianPython, pipPython } from "./confluent-kafka.ts";
 import { franzGo } from "./franz-go.ts";
+import { recordsSuite } from "./grpc-records.ts";
 import { checkGrpcurl, GRPCURL } from "./grpcurl.ts";
 import { javaTools } from "./java-tools.ts";
 import { Judge } from "./judge.ts";
@@ -33,10 +34,16 @@ const CLIENTS: readonly ClientFacts[] = [
   javaTools,
 ];
 /** They run last, because Streams and Connect kill brokers. */
-const SUITES: readonly Suite[] = [...TRANSACTION_SUITES, kafkaStreams, kafkaConnect];
+const SUITES: readonly Suite[] = [
+  recordsSuite(reportNotRun),
+  ...TRANSACTION_SUITES,
+  kafkaStreams,
+  kafkaConnect,
+];
 const START_MS = 120_000;
 
 const checks = new Checks();
+const notRun: string[] = [];
 // The exit handlers kill the brokers and clients. A signal alone would leave them running.
 process.once("SIGTERM", () => process.exit(143));
 process.once("SIGINT", () => process.exit(130));
@@ -45,6 +52,10 @@ const began = performance.now();
 function say(text: string): void {
   const seconds = ((performance.now() - began) / 1000).toFixed(1).padStart(6);
   process.stdout.write(`${seconds} s  ${text}\n`);
+}
+
+function reportNotRun(name: string, reason: unknown): void {
+  notRun.push(`!!! ${name} WAS NOT RUN: ${String(reason).slice(0, 300)}`);
 }
 
 /** The names of the clients that start with one of `prefixes`. Throws if a prefix matches none. */
@@ -77,7 +88,6 @@ async function main(names: readonly string[], directory: string): Promise<void> 
     cacheDirectory: cache,
     directory,
   };
-  const notRun: string[] = [];
   for (const facts of CLIENTS.filter(({ name }) => names.includes(name))) {
     const found = await facts.find(workshop).catch((thrown: unknown) => {
       checks.fail(facts.name, String(thrown));
@@ -102,9 +112,7 @@ async function main(names: readonly string[], directory: string): Promise<void> 
   const context = { ...workshop, ...world, cluster, kafkaServers };
   for (const { name, install } of SUITES.filter((suite) => names.includes(suite.name))) {
     say(name);
-    const runChecks = await install(context).catch((thrown: unknown) => {
-      notRun.push(`!!! ${name} WAS NOT RUN: ${String(thrown).slice(0, 300)}`);
-    });
+    const runChecks = await install(context).catch((thrown: unknown) => reportNotRun(name, thrown));
     await runChecks?.().catch((thrown: unknown) => checks.fail(name, String(thrown)));
   }
   for (const line of notRun) say(line);

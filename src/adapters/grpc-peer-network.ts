@@ -14,6 +14,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { cutOff } from "../grpc/cut-off.ts";
+import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
 import { closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -28,7 +29,6 @@ import type {
   PeerStream,
 } from "../ports/peer-network.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
-import type { OutgoingMessage } from "./replication-frames.ts";
 
 /** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -215,6 +215,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
   onDrain: () => void = () => {};
   onEnd: (reason: string) => void = () => {};
   readonly #call: Call;
+  readonly #writer: Pick<DirectWriter, "write">;
   readonly #encode: (message: Out) => OutgoingMessage;
   #queuedBytes = 0;
   #full: boolean = false;
@@ -222,6 +223,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
 
   constructor(call: Call, encode: (message: Out) => OutgoingMessage) {
     this.#call = call;
+    this.#writer = "cancel" in call ? call : new DirectWriter(call);
     this.#encode = encode;
     call.on("data", (message: unknown) => {
       if (this.#open) this.onMessage(message);
@@ -237,7 +239,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
       return false;
     }
     this.#queuedBytes += bytes.length;
-    this.#call.write(bytes, () => this.#written(bytes.length));
+    this.#writer.write(bytes, () => this.#written(bytes.length));
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
       this.ended(`${this.#queuedBytes} bytes wait for a peer that is not reading`);
       return false;

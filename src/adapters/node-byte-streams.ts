@@ -1,5 +1,11 @@
 /** Byte streams over TCP. */
-import { createServer, type Server, type Socket } from "node:net";
+import {
+  createServer,
+  type OnReadOpts,
+  type Server,
+  Socket,
+  type SocketConstructorOpts,
+} from "node:net";
 import { OttlaError } from "../model/errors.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../ports/byte-streams.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -7,6 +13,9 @@ import type { PeerAddress } from "../ports/peer-network.ts";
 
 /** TCP keepalive detects a peer that has vanished, even on an idle connection. */
 const KEEP_ALIVE_MS = 60_000;
+/** All sockets read into this buffer, unless the receiver has its own. Each read is copied out. */
+const SHARED_BUFFER = new Uint8Array(64 * 1024);
+
 export class NodeByteStreams implements ByteStreams {
   readonly #logger: Logger;
   readonly #backlogCount: number;
@@ -25,6 +34,7 @@ export class NodeByteStreams implements ByteStreams {
     onStream: (stream: ByteStream) => void,
   ): Promise<ByteListener> {
     const server = createServer({
+      pauseOnConnect: true,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_MS,
@@ -42,25 +52,38 @@ class SocketStream implements ByteStream {
   readonly remoteHost: string;
   readonly remotePort: number;
   onData: (chunk: Uint8Array) => void = () => undefined;
+  nextBuffer: () => Uint8Array | undefined = () => undefined;
   onDrain: () => void = () => undefined;
   onEnd: (reason: string) => void = () => undefined;
   readonly #socket: Socket;
   #corked = false;
   #reason = "closed";
+  #paused = false;
+  /** A paused socket reads until data arrives, so that it notices a disconnect. This is that data. */
+  #early: Uint8Array | undefined;
 
-  constructor(socket: Socket) {
-    this.#socket = socket;
-    this.remoteHost = plainAddress(socket.remoteAddress ?? "");
-    this.remotePort = socket.remotePort ?? 0;
-    socket.on("data", (chunk: Buffer) => {
-      // A plain view, because `Buffer.slice` shares its bytes, whereas callers expect a copy.
-      this.onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
+  constructor(accepted: Socket) {
+    this.remoteHost = plainAddress(accepted.remoteAddress ?? "");
+    this.remotePort = accepted.remotePort ?? 0;
+    const socket = withReadBuffers(accepted, {
+      buffer: () => (this.#early === undefined && this.nextBuffer()) || SHARED_BUFFER,
+      callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
     });
+    this.#socket = socket;
     socket.on("drain", () => this.onDrain());
     socket.on("error", (error) => {
       this.#reason = error.message;
     });
     socket.on("close", () => this.onEnd(this.#reason));
+  }
+
+  /** Returns whether to go on reading. */
+  #onRead(bytesCount: number, buffer: Uint8Array): boolean {
+    const isShared = buffer === SHARED_BUFFER;
+    const chunk = isShared ? buffer.slice(0, bytesCount) : buffer.subarray(0, bytesCount);
+    if (this.#paused) this.#early = chunk;
+    else this.onData(chunk);
+    return this.#early === undefined;
   }
 
   get queuedBytes(): number {
@@ -86,22 +109,43 @@ class SocketStream implements ByteStream {
   };
 
   pause(): void {
-    this.#socket.pause();
+    this.#paused = true;
   }
 
   resume(): void {
-    this.#socket.resume();
+    this.#paused = false;
+    if (this.#early !== undefined) process.nextTick(this.#deliverEarly);
   }
+
+  readonly #deliverEarly = (): void => {
+    const chunk = this.#early;
+    if (chunk === undefined || this.#paused || this.#socket.destroyed) return;
+    this.#early = undefined;
+    this.onData(chunk);
+    this.#socket.resume();
+  };
 
   end(): void {
     this.#socket.end();
     // Keep reading, so that data from the peer does not delay the end of its stream.
-    this.#socket.resume();
+    this.resume();
   }
 
   destroy(): void {
     this.#socket.destroy();
   }
+}
+
+/**
+ * Node reads into the caller's buffers only on a socket that was created with `onread`, and a
+ * server has no such option. So the connection moves to a new socket.
+ */
+function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket {
+  const owner = accepted as unknown as { _handle: unknown };
+  const handle = owner._handle;
+  owner._handle = null;
+  accepted.destroy();
+  return new Socket({ handle, onread } as SocketConstructorOpts);
 }
 
 /** A dual-stack socket reports IPv4 addresses in IPv4-mapped IPv6 form. */

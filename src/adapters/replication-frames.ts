@@ -2,15 +2,18 @@
  * The frames that a leader sends to its followers. They carry all replicated bytes, so they have a
  * custom encoder. The field numbers are those of `internal.proto`.
  */
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { bytesTag, uintSize, varintTag, writeUint } from "../base/protobuf.ts";
 import { varlongSize, writeVarlong } from "../base/varint.ts";
 import { ottla } from "../gen/internal.js";
+import type { OutgoingMessage } from "../grpc/direct-writer.ts";
 import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
 import { type ErrorCode, isErrorCode, OttlaError } from "../model/errors.ts";
 import type { FetchedPartition, FetchRefusal, ReplicationDown } from "../replica/messages.ts";
 import type { ProducerState } from "../replica/producer-states.ts";
+
+export type { OutgoingMessage };
 
 const v1 = ottla.internal.v1;
 
@@ -22,17 +25,8 @@ const LOG_START_FIELD = 3;
 const BATCHES_FIELD = 4;
 const ALL_CLEANED_FIELD = 5;
 const FOUR_TAGS_BYTES = 4;
-
-/**
- * The part of `Buffer` that gRPC uses for an outgoing message. gRPC allocates its own buffer,
- * writes a five-byte prefix, and calls `copy` for the rest.
- */
-export interface OutgoingMessage {
-  readonly length: number;
-  readonly byteLength: number;
-  /** Returns how many bytes it wrote. */
-  copy(target: Buffer, at: number): number;
-}
+/** Smaller batches are copied, because a separate piece costs more. */
+const PIECE_BYTES = 8 * 1024;
 
 export function encodeReplicationDown(message: ReplicationDown): OutgoingMessage {
   if (message.type === "frame") return new OutgoingFrame(message.partitions);
@@ -51,8 +45,8 @@ export function encodeReplicationDown(message: ReplicationDown): OutgoingMessage
 }
 
 /**
- * A frame is encoded once, directly into gRPC's buffer. Batches are large, and cold memory costs
- * more than the copy into it. Encoding late is safe, because batches in the log never change.
+ * A frame is encoded late, and its large batches are not copied. That is safe, because batches in
+ * the log never change.
  */
 class OutgoingFrame implements OutgoingMessage {
   readonly length: number;
@@ -72,15 +66,51 @@ class OutgoingFrame implements OutgoingMessage {
   }
 
   copy(target: Buffer, from: number): number {
+    return this.#encode(target, from, () => false) - from;
+  }
+
+  pieces(): readonly Uint8Array[] {
+    let copiedBytes = this.length;
+    for (const { batches } of this.#partitions) if (isPiece(batches)) copiedBytes -= batches.length;
+    const copied = Buffer.allocUnsafe(copiedBytes);
+    const pieces: Uint8Array[] = [];
+    let from = 0;
+    this.#encode(copied, 0, (batches, at) => {
+      if (!isPiece(batches)) return false;
+      pieces.push(copied.subarray(from, at), batches);
+      from = at;
+      return true;
+    });
+    if (from < copiedBytes) pieces.push(copied.subarray(from));
+    return pieces;
+  }
+
+  /** Leaves out the batches for which `omits` returns true. Returns the position at the end. */
+  #encode(
+    target: Buffer,
+    from: number,
+    omits: (batches: Uint8Array, at: number) => boolean,
+  ): number {
     target[from] = bytesTag(FRAME_FIELD);
     let at = writeUint(target, from + 1, this.#frameSize);
     for (const [index, partition] of this.#partitions.entries()) {
+      const { batches, allCleanedOffset } = partition;
       target[at] = bytesTag(PARTITIONS_FIELD);
-      const size = this.#sizes[index] as number;
-      at = writePartition(target, writeUint(target, at + 1, size), partition);
+      at = writeHead(target, writeUint(target, at + 1, this.#sizes[index] as number), partition);
+      if (!omits(batches, at)) {
+        target.set(batches, at);
+        at += batches.length;
+      }
+      if (allCleanedOffset === undefined) continue;
+      target[at] = varintTag(ALL_CLEANED_FIELD);
+      at = writeVarlong(target, at + 1, allCleanedOffset);
     }
-    return at - from;
+    return at;
   }
+}
+
+function isPiece(batches: Uint8Array): boolean {
+  return batches.length >= PIECE_BYTES;
 }
 
 function partitionSize({
@@ -101,7 +131,8 @@ function partitionSize({
   );
 }
 
-function writePartition(bytes: Buffer, from: number, partition: FetchedPartition): number {
+/** Writes what precedes the partition's batches. */
+function writeHead(bytes: Buffer, from: number, partition: FetchedPartition): number {
   let at = from;
   bytes[at++] = varintTag(HANDLE_FIELD);
   at = writeUint(bytes, at, partition.handle);
@@ -110,12 +141,7 @@ function writePartition(bytes: Buffer, from: number, partition: FetchedPartition
   bytes[at++] = varintTag(LOG_START_FIELD);
   at = writeVarlong(bytes, at, partition.logStartOffset);
   bytes[at++] = bytesTag(BATCHES_FIELD);
-  at = writeUint(bytes, at, partition.batches.length);
-  bytes.set(partition.batches, at);
-  at += partition.batches.length;
-  if (partition.allCleanedOffset === undefined) return at;
-  bytes[at++] = varintTag(ALL_CLEANED_FIELD);
-  return writeVarlong(bytes, at, partition.allCleanedOffset);
+  return writeUint(bytes, at, partition.batches.length);
 }
 
 export function decodeReplicationDown(bytes: Buffer): ReplicationDown {

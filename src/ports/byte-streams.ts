@@ -26,6 +26,11 @@ export interface ByteStream {
   destroy(): void;
   /** Must be set in the current turn, or bytes are lost. The receiver may keep the chunk. */
   onData: (chunk: Uint8Array) => void;
+  /**
+   * Where the receiver wants the next bytes, if it has a place for them. The stream may receive
+   * them there and pass a view of that place to `onData`, which saves a copy.
+   */
+  nextBuffer?: () => Uint8Array | undefined;
   /** Called after `queuedBytes` was large and has fallen to 0. */
   onDrain: () => void;
   /** Called once, whichever side ended the stream. */

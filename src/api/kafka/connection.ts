@@ -120,6 +120,7 @@ export class Connection {
     this.#splitter = new FrameSplitter(requestMaxBytes);
     this.#heardMs = ports.clock.monotonicMs();
     stream.onData = (chunk) => this.#onData(chunk);
+    stream.nextBuffer = () => this.#splitter.space;
     stream.onDrain = () => this.#onDrain();
     stream.onEnd = (reason) => this.#onEnd({ ours: false, reason });
   }
@@ -331,7 +332,7 @@ export class Connection {
 
   #account(): void {
     if (this.#closed) return;
-    const held = this.#runningBytes + this.#waitingBytes + this.#splitter.heldBytes;
+    const held = this.#runningBytes + this.#waitingBytes + this.#splitter.allocatedBytes;
     const change = held - this.#heldBytes;
     if (change === 0) return;
     this.#heldBytes = held;

@@ -1,7 +1,7 @@
 /**
  * Kafka's framing: a 4-byte length, then that many bytes. A frame within one chunk is a view of the
- * chunk. A frame that spans chunks is joined once it is complete, so memory depends on the bytes
- * received and never on the declared length.
+ * chunk. A frame that spans chunks gets a buffer of its own once enough of it has arrived, and the
+ * stream can receive the rest in place. A declared length alone never allocates memory.
  */
 import { concatBytes, readInt32 } from "../../base/bytes.ts";
 
@@ -12,6 +12,10 @@ const FRAME_LEAST_BYTES = 10;
  * Small chunks are merged up to this size, because each chunk costs about 200 bytes of overhead.
  */
 const PART_BYTES = 1_024;
+/** A frame gets its buffer when this share of it has arrived, and at most this much is missing. */
+const ALLOCATE_AT = { share: 1 / 32, missingBytes: 2 * 1024 * 1024 } as const;
+/** A smaller frame takes few chunks, and is joined when it is complete. */
+const ALLOCATED_LEAST_BYTES = 128 * 1024;
 
 /** Why the stream is malformed. Nothing after that point can be read. */
 export type FrameRefusal = "tls" | "http" | "too-large" | "too-small";
@@ -25,6 +29,8 @@ export class FrameSplitter {
   readonly #limitBytes: number;
   /** The received chunks of the incomplete frame, including its length prefix. */
   #parts: Uint8Array[] = [];
+  /** The buffer of the incomplete frame, which replaces `#parts`. */
+  #whole: Uint8Array | undefined;
   #heldBytes = 0;
   /** The size of the incomplete frame; -1 until its length prefix has arrived. */
   #sizeBytes = -1;
@@ -38,6 +44,16 @@ export class FrameSplitter {
   /** The bytes received of the incomplete frame. */
   get heldBytes(): number {
     return this.#heldBytes;
+  }
+
+  /** The memory of the incomplete frame. */
+  get allocatedBytes(): number {
+    return this.#whole?.length ?? this.#heldBytes;
+  }
+
+  /** The place of the bytes that the incomplete frame lacks, if it has a buffer. */
+  get space(): Uint8Array | undefined {
+    return this.#whole?.subarray(this.#heldBytes);
   }
 
   /** Takes the next bytes of the stream; returns the frames that they complete, in order. */
@@ -61,19 +77,42 @@ export class FrameSplitter {
       const missing = this.#sizeBytes - this.#heldBytes;
       if (rest.length < missing) {
         this.#hold(rest);
+        this.#allocateIfDue();
         break;
       }
       const last = rest.subarray(0, missing);
       rest = rest.subarray(missing);
-      const whole = this.#heldBytes === 0 ? last : concatBytes([...this.#release(), last]);
+      const whole = this.#heldBytes === 0 ? last : this.#complete(last);
       this.#sizeBytes = -1;
       frames.push(whole.subarray(LENGTH_BYTES));
     }
     return { frames, refusal: undefined };
   }
 
+  #complete(last: Uint8Array): Uint8Array {
+    this.#hold(last);
+    return concatBytes(this.#release());
+  }
+
+  #allocateIfDue(): void {
+    const size = this.#sizeBytes;
+    if (this.#whole !== undefined || size < ALLOCATED_LEAST_BYTES) return;
+    if (this.#heldBytes < size * ALLOCATE_AT.share) return;
+    if (size - this.#heldBytes > ALLOCATE_AT.missingBytes) return;
+    const parts = this.#release();
+    this.#whole = new Uint8Array(size);
+    for (const part of parts) this.#hold(part);
+  }
+
   #hold(bytes: Uint8Array): void {
+    const whole = this.#whole;
+    const at = this.#heldBytes;
     this.#heldBytes += bytes.length;
+    if (whole !== undefined) {
+      const isInPlace = bytes.buffer === whole.buffer && bytes.byteOffset === at;
+      if (!isInPlace) whole.set(bytes, at);
+      return;
+    }
     const last = this.#parts.at(-1);
     if (last !== undefined && last.length + bytes.length <= PART_BYTES) {
       this.#parts[this.#parts.length - 1] = concatBytes([last, bytes]);
@@ -81,7 +120,8 @@ export class FrameSplitter {
   }
 
   #release(): Uint8Array[] {
-    const parts = this.#parts;
+    const parts = this.#whole === undefined ? this.#parts : [this.#whole];
+    this.#whole = undefined;
     this.#parts = [];
     this.#heldBytes = 0;
     return parts;

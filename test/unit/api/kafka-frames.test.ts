@@ -51,6 +51,25 @@ describe("FrameSplitter", () => {
     expect(splitter.heldBytes).toBe(10);
   });
 
+  it("allocates a large frame only when a share of it has arrived, and reports that memory", () => {
+    const splitter = new FrameSplitter(2 ** 31 - 1);
+    splitter.take(length(1_000_000, 20_000));
+    expect([splitter.allocatedBytes, splitter.space]).toEqual([20_004, undefined]);
+    splitter.take(new Uint8Array(20_000));
+    expect([splitter.heldBytes, splitter.allocatedBytes]).toEqual([40_004, 1_000_004]);
+    const space = (splitter.space as Uint8Array).fill(7);
+    const [frame] = splitter.take(space).frames;
+    expect(frame?.buffer).toBe(space.buffer);
+    expect([frame?.length, frame?.[39_999], frame?.[40_000]]).toEqual([1_000_000, 0, 7]);
+    expect([splitter.allocatedBytes, splitter.space]).toEqual([0, undefined]);
+  });
+
+  it("never allocates more than 2 MiB ahead of the sender", () => {
+    const splitter = new FrameSplitter(2 ** 31 - 1);
+    splitter.take(length(10_000_000, 5_000_000));
+    expect(splitter.allocatedBytes).toBe(5_000_004);
+  });
+
   it.each([
     ["too-large", length(LIMIT_BYTES + 1)],
     ["too-small", length(9)],

@@ -1,0 +1,66 @@
+/**
+ * Writes a server's messages straight to the call's HTTP/2 stream. grpc-js copies every message
+ * into a new buffer, and starts a write only after the previous one has completed. Here a message
+ * is a list of pieces that are not copied, and the messages of one turn share a system call.
+ *
+ * All messages of the call must go through one writer. The call itself still sends the status.
+ */
+import { Buffer } from "node:buffer";
+import type { Writable } from "node:stream";
+import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
+
+/** The compression flag and the length of a message. */
+const PREFIX_BYTES = 5;
+/** A message up to this size is copied, because separate pieces cost more. */
+const COPIED_BYTES = 16 * 1024;
+
+/**
+ * The part of `Buffer` that gRPC uses for an outgoing message. gRPC allocates its own buffer,
+ * writes a five-byte prefix, and calls `copy` for the rest.
+ */
+export interface OutgoingMessage {
+  readonly length: number;
+  readonly byteLength: number;
+  /** Returns how many bytes it wrote. */
+  copy(target: Buffer, at: number): number;
+  /** The same bytes in pieces that never change. */
+  pieces?(): readonly Uint8Array[];
+}
+
+interface Below {
+  readonly call: { readonly stream: Writable };
+}
+
+export class DirectWriter {
+  readonly #call: Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;
+  readonly #stream: Writable;
+  #hasHeaders = false;
+
+  constructor(call: ServerDuplexStream<unknown, OutgoingMessage>) {
+    this.#call = call;
+    this.#stream = (call as unknown as Below).call.stream;
+  }
+
+  /** A message for a stream that has ended is dropped, and `onWritten` is not called. */
+  write(message: OutgoingMessage, onWritten: () => void): void {
+    const stream = this.#stream;
+    if (stream.destroyed || stream.writableEnded) return;
+    if (!this.#hasHeaders) this.#call.sendMetadata(new Metadata());
+    this.#hasHeaders = true;
+    if (stream.writableCorked === 0) {
+      stream.cork();
+      process.nextTick(this.#uncork);
+    }
+    const pieces = message.length > COPIED_BYTES ? message.pieces?.() : undefined;
+    const head = Buffer.allocUnsafe(PREFIX_BYTES + (pieces === undefined ? message.length : 0));
+    head[0] = 0;
+    head.writeUInt32BE(message.length, 1);
+    if (pieces === undefined) message.copy(head, PREFIX_BYTES);
+    const chunks = [head, ...(pieces ?? [])];
+    const last = chunks.pop();
+    for (const chunk of chunks) stream.write(chunk);
+    stream.write(last, onWritten);
+  }
+
+  readonly #uncork = (): void => this.#stream.uncork();
+}

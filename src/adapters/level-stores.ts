@@ -21,12 +21,13 @@ import type {
   KeyRange,
   KeyValueStore,
   KeyValueStores,
+  NextOptions,
   StoreOptions,
   WriteOperation,
 } from "../ports/key-value-store.ts";
 import { isMissing, makeDurableDirectory, syncDirectory } from "./durable-directory.ts";
 import { IdleWriteBuffer } from "./idle-write-buffer.ts";
-import { isPointer, ValueFile } from "./value-file.ts";
+import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** Fewer, larger tables: batches come in key order, so that tables are moved, never merged. */
@@ -190,7 +191,7 @@ class LevelStore implements KeyValueStore {
   async #get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const value = await this.#level.get(key);
     if (value === undefined) return undefined;
-    return isPointer(value) ? await this.#values.read(value) : plain(value);
+    return isPointer(value) ? (await this.#values.read([value]))[0] : plain(value);
   }
 
   async #write(
@@ -292,12 +293,12 @@ class LevelEntryIterator implements EntryIterator {
     this.#source = source;
   }
 
-  async next(limit: number, maxBytes: number): Promise<readonly Entry[]> {
+  async next(limit: number, maxBytes: number, options?: NextOptions): Promise<readonly Entry[]> {
     if (this.#closing !== undefined) {
       throw new OttlaError("CLOSED", `an iterator of ${this.#source.path} is closed`);
     }
     // Calls run one at a time, because LevelDB's iterator is busy until it has replied.
-    const call = this.#running.then(() => this.#next(limit, maxBytes));
+    const call = this.#running.then(() => this.#next(limit, maxBytes, options?.mayStop ?? false));
     this.#running = call.catch(() => undefined);
     return await call;
   }
@@ -307,25 +308,38 @@ class LevelEntryIterator implements EntryIterator {
     return this.#closing;
   }
 
-  async #next(limit: number, maxBytes: number): Promise<readonly Entry[]> {
+  async #next(limit: number, maxBytes: number, mayStop: boolean): Promise<readonly Entry[]> {
     const out: Entry[] = [];
+    /** The indexes of the entries whose value is still a pointer. */
+    const external: number[] = [];
     let bytes = 0;
     while (out.length < limit && bytes < maxBytes) {
       if (this.#from === this.#ahead.length) {
         if ((await this.#readAhead(limit - out.length)) === 0) break;
         continue;
       }
-      const [key, stored] = this.#ahead[this.#from++] as [Uint8Array, Uint8Array];
-      const value = isPointer(stored) ? await this.#valueAt(stored) : plain(stored);
-      bytes += key.length + value.length;
-      out.push({ key: plain(key), value });
+      const [key, stored] = this.#ahead[this.#from] as [Uint8Array, Uint8Array];
+      if (isPointer(stored)) {
+        const size = pointedBytes(stored);
+        // A value that exceeds the limit is left for the next call, which may never come.
+        if (bytes + size > maxBytes && (mayStop || out.length > 0)) break;
+        external.push(out.length);
+        bytes += key.length + size;
+      } else bytes += key.length + stored.length;
+      this.#from++;
+      out.push({ key: plain(key), value: plain(stored) });
+    }
+    if (external.length === 0) return out;
+    const values = await this.#valuesAt(external.map((index) => (out[index] as Entry).value));
+    for (const [at, index] of external.entries()) {
+      out[index] = { key: (out[index] as Entry).key, value: values[at] as Uint8Array };
     }
     return out;
   }
 
-  async #valueAt(pointer: Uint8Array): Promise<Uint8Array> {
+  async #valuesAt(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
     try {
-      return await this.#source.values.read(pointer);
+      return await this.#source.values.read(pointers);
     } catch (thrown) {
       throw levelError(thrown, `cannot read ${this.#source.path}`);
     }

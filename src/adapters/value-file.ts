@@ -10,6 +10,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
+import { readInt64, readUint32 } from "../base/bytes.ts";
 import { isMissing, syncDirectory } from "./durable-directory.ts";
 
 const NAME = "values";
@@ -18,12 +19,24 @@ const MARK = Uint8Array.of(0x93, 0x1f, 0xc5, 0x7a, 0xe8, 0x0b, 0x5d, 0xb6);
 const OFFSET_AT = 8;
 const LENGTH_AT = 16;
 const POINTER_BYTES = 24;
+/** Neighboring values share a buffer of up to this size, so one value pins little memory. */
+const SHARED_BYTES = 256 * 1024;
 
 /**
  * Whether `value` is a pointer. A value that happens to look like one must be stored in the file.
  */
 export function isPointer(value: Uint8Array): boolean {
   return value.length === POINTER_BYTES && MARK.every((byte, index) => byte === value[index]);
+}
+
+/** The size of the value that `pointer` refers to. */
+export function pointedBytes(pointer: Uint8Array): number {
+  return readUint32(pointer, LENGTH_AT);
+}
+
+interface Place {
+  readonly at: number;
+  readonly size: number;
 }
 
 export class ValueFile {
@@ -80,21 +93,47 @@ export class ValueFile {
     this.#hasUnsynced = false;
   }
 
-  /** Reads the value at a pointer, or as much of it as the file holds. */
-  async read(pointer: Uint8Array): Promise<Uint8Array> {
-    const view = new DataView(pointer.buffer, pointer.byteOffset, pointer.length);
-    const at = Number(view.getBigUint64(OFFSET_AT));
-    // The pointer may be damaged too, so the allocation is limited by the file's real size.
-    const size = Math.min(view.getUint32(LENGTH_AT), Math.max(0, this.#endBytes - at));
-    // This skips the zero fill that a plain array would get.
-    const value = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
-    let done = 0;
-    while (done < size) {
-      const read = await this.#file?.read(value, done, size - done, at + done);
-      if (!read?.bytesRead) return value.slice(0, done);
-      done += read.bytesRead;
+  /**
+   * Reads the value at each pointer, or as much of it as the file holds. Values that follow each
+   * other in the file are read in one call.
+   */
+  async read(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    const runs: Place[][] = [];
+    let end = -1;
+    for (const pointer of pointers) {
+      const place = this.#placeOf(pointer);
+      if (place.at === end) runs.at(-1)?.push(place);
+      else runs.push([place]);
+      end = place.at + place.size;
     }
-    return value;
+    const values: Uint8Array[] = [];
+    for (const run of runs) values.push(...(await this.#readRun(run)));
+    return values;
+  }
+
+  /** The pointer may be damaged too, so the place is limited to the file's real size. */
+  #placeOf(pointer: Uint8Array): Place {
+    const stated = readInt64(pointer, OFFSET_AT);
+    const at = stated < 0 ? this.#endBytes : Math.min(stated, this.#endBytes);
+    return { at, size: Math.min(pointedBytes(pointer), this.#endBytes - at) };
+  }
+
+  async #readRun(run: readonly Place[]): Promise<readonly Uint8Array[]> {
+    const { buffers, values } = allocate(run);
+    const begin = (run[0] as Place).at;
+    let end = begin;
+    for (let left = after(buffers, 0); left.length > 0; ) {
+      const read = await this.#file?.readv(left, end);
+      if (!read?.bytesRead) {
+        // The rest of the buffers is uninitialized memory, which no caller may see.
+        return values.map((value, index) =>
+          value.slice(0, Math.max(0, end - (run[index] as Place).at)),
+        );
+      }
+      end += read.bytesRead;
+      left = after(left, read.bytesRead);
+    }
+    return values;
   }
 
   async close(): Promise<void> {
@@ -109,6 +148,36 @@ async function openExisting(path: string): Promise<FileHandle | undefined> {
     if (isMissing(thrown)) return undefined;
     throw thrown;
   }
+}
+
+/** Buffers for the values of a run, and a view for each value. */
+function allocate(run: readonly Place[]): { buffers: Uint8Array[]; values: Uint8Array[] } {
+  const buffers: Uint8Array[] = [];
+  const values: Uint8Array[] = [];
+  let first = 0;
+  for (const [index, { at, size }] of run.entries()) {
+    const begin = (run[first] as Place).at;
+    const next = run[index + 1];
+    if (next !== undefined && next.at + next.size - begin <= SHARED_BYTES) continue;
+    // This skips the zero fill that a plain array would get.
+    const { buffer } = Buffer.allocUnsafeSlow(at + size - begin);
+    buffers.push(new Uint8Array(buffer));
+    for (const place of run.slice(first, index + 1)) {
+      values.push(new Uint8Array(buffer, place.at - begin, place.size));
+    }
+    first = index + 1;
+  }
+  return { buffers, values };
+}
+
+/** What remains of `parts` after their first `bytes`. Empty if no byte remains. */
+function after(parts: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
+  let skipped = bytes;
+  for (const [index, part] of parts.entries()) {
+    if (skipped < part.length) return [part.subarray(skipped), ...parts.slice(index + 1)];
+    skipped -= part.length;
+  }
+  return [];
 }
 
 function pointerOf(at: number, length: number): Uint8Array {
@@ -129,14 +198,8 @@ async function writeAll(
   let at = begin;
   let left = values;
   while (left.length > 0) {
-    let { bytesWritten } = await file.writev(left, at);
+    const { bytesWritten } = await file.writev(left, at);
     at += bytesWritten;
-    const cut = left.findIndex(({ length }) => {
-      if (bytesWritten < length) return true;
-      bytesWritten -= length;
-      return false;
-    });
-    if (cut < 0) return;
-    left = [(left[cut] as Uint8Array).subarray(bytesWritten), ...left.slice(cut + 1)];
+    left = after(left, bytesWritten);
   }
 }

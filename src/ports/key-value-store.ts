@@ -33,10 +33,18 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
+export interface NextOptions {
+  /**
+   * The caller has no use for a value larger than `maxBytes`. The result may then be empty before
+   * the end, which saves reading that value. Default false.
+   */
+  readonly mayStop?: boolean;
+}
+
 /** Iterates over a snapshot. It must be closed before its store. */
 export interface EntryIterator {
   /** Up to `limit` next entries whose sizes sum to about `maxBytes`; empty at the end. */
-  next(limit: number, maxBytes: number): Promise<readonly Entry[]>;
+  next(limit: number, maxBytes: number, options?: NextOptions): Promise<readonly Entry[]>;
   close(): Promise<void>;
 }
 

@@ -170,3 +170,27 @@ test("a value that looks like a place is given back as it was", async () => {
   expect(await other.get(keyOf(1))).toEqual(new Uint8Array(place));
   await other.close();
 });
+
+test("an iterator leaves a large value that exceeds its limit for the next call", async () => {
+  const store = await levelStores.open(fresh(), { appendOnly: true });
+  await store.write([put(1), put(2), put(3), put(4)], { sync: true });
+  const iterator = store.iterate({});
+  const keys = async (maxBytes: number, mayStop: boolean) =>
+    (await iterator.next(10, maxBytes, { mayStop })).map(({ key }) => key[0]);
+  expect(await keys(2.5 * LARGE_BYTES, false)).toEqual([1, 2]);
+  expect(await keys(LARGE_BYTES - 1, true)).toEqual([]);
+  expect(await keys(1, false)).toEqual([3]);
+  expect(await keys(LARGE_BYTES, true)).toEqual([4]);
+  await iterator.close();
+  await store.close();
+});
+
+test("a run of values that the file lost while open ends where the file does", async () => {
+  const path = fresh();
+  const store = await levelStores.open(path, { appendOnly: true });
+  await store.write([put(1), put(2), put(3), put(4), put(5)], { sync: true });
+  await truncate(`${path}/values`, 3.5 * LARGE_BYTES);
+  const sizes = (await lengths(store)).map(([, size]) => (size as number) / LARGE_BYTES);
+  expect(sizes).toEqual([1, 1, 1, 0.5, 0]);
+  await store.close();
+});

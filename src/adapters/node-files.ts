@@ -1,6 +1,6 @@
 import { open, readdir, readFile, rename as renameFile, rm, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { FileLock, Files, SlotFile } from "../ports/files.ts";
+import type { FileLock, Files, JournalFile, SlotFile } from "../ports/files.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import {
   existingAncestor,
@@ -9,6 +9,7 @@ import {
   storageError,
   syncDirectory,
 } from "./durable-directory.ts";
+import { createJournalFile } from "./journal-file.ts";
 import { openSlotFile } from "./slot-file.ts";
 
 /** The temporary file of `replace`. The next call in the same directory overwrites a leftover. */
@@ -121,6 +122,10 @@ class NodeFiles implements Files {
 
   openSlotFile(path: string): Promise<SlotFile> {
     return openSlotFile(path);
+  }
+
+  createJournalFile(path: string, sizeBytes: number): Promise<JournalFile> {
+    return createJournalFile(path, sizeBytes);
   }
 }
 

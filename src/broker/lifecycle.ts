@@ -153,6 +153,7 @@ export class Lifecycle {
     const logs = await LevelLogs.open(ports, {
       brokerId: config.nodeId,
       logDirs: config.logDirs,
+      journalMaxBytes: config.journalMaxBytes,
       // `configs` is set before the metadata can ask for any compaction.
       cleanerConfig: () => configs?.logCleaner() ?? DEFAULT_LOG_CLEANER_CONFIG,
     });

@@ -60,6 +60,8 @@ export interface BrokerConfig {
   readonly fetchMaxBytes: number;
   /** `replica.selector.class` is RackAwareReplicaSelector. */
   readonly rackAwareReads: boolean;
+  /** `log.journal.max.bytes`; 0 turns the journal off. */
+  readonly journalMaxBytes: number;
   readonly metadataMaxRecordBytesBetweenSnapshots: number;
   /** `max.connections.per.ip.overrides` by IP address; absent until its host names are resolved. */
   readonly connectionsPerIpOverrides?: ReadonlyMap<string, number>;

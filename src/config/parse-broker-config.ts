@@ -102,6 +102,7 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
       ? number("controlled.shutdown.max.ms")
       : 0,
     retentionCheckIntervalMs: number("log.retention.check.interval.ms"),
+    journalMaxBytes: number("log.journal.max.bytes"),
     producerIdExpirationMs: number("producer.id.expiration.ms"),
     requestTimeoutMs: atLeast("request.timeout.ms", number, 1),
     fetchMaxBytes: number("fetch.max.bytes"),

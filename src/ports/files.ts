@@ -29,6 +29,18 @@ export interface Files {
   /** Locks the directory for this process. Rejects with DIRECTORY_LOCKED. */
   lock(path: string): Promise<FileLock>;
   openSlotFile(path: string): Promise<SlotFile>;
+  /** Creates an empty journal file with `sizeBytes` allocated. Its name is durable once settled. */
+  createJournalFile(path: string, sizeBytes: number): Promise<JournalFile>;
+}
+
+/** A file for synced appends. `Files.read` returns what was appended, possibly followed by zeros. */
+export interface JournalFile {
+  /**
+   * Resolves when `bytes` survive a power loss, also beyond the allocated size. After a crash or a
+   * rejection, any part of them may be there. Calls must not overlap, nor follow a rejection.
+   */
+  append(bytes: Uint8Array): Promise<void>;
+  close(): Promise<void>;
 }
 
 export interface FileLock {

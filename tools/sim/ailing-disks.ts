@@ -2,11 +2,17 @@
  * L12 for disks whose trouble only one watch can notice. In the faulty phase so much goes wrong at
  * once that another would: a broker that hangs as a whole is fenced for either of its logs.
  */
+
+import { utf8 } from "../../src/base/bytes.ts";
+import { encodeChecked } from "../../src/storage/directory/checked-value.ts";
 import { batchKey } from "../../src/storage/segments/keys.ts";
 import { askController } from "./asker.ts";
 import type { SimBroker } from "./cluster/cluster.ts";
+import { isInJournalOnly, STATES_PATH } from "./cluster/observed-journal.ts";
 import { logEnd, partitionByKey } from "./cluster/run-context.ts";
+import { loseJournaled } from "./faults/journal-damage.ts";
 import { FirstPartition, type LateStep } from "./late-step.ts";
+import { crc32c } from "./world/sim-codecs.ts";
 
 const FENCED_MS = 15_000;
 /** A mark is a second late at most, and takes a sync. */
@@ -49,6 +55,15 @@ async function stallLogs(step: LateStep): Promise<void> {
   await mend(step, broker);
 }
 
+/** A clean log opens no database. A crash just before a write to its segment leaves it like this. */
+function clearCleanFlag(cluster: LateStep["cluster"], { node }: SimBroker, key: string): void {
+  const head = cluster.states.head(node.name, key);
+  if (head?.journalId === undefined) return;
+  const value = encodeChecked({ ...head, cleanEnd: null }, crc32c);
+  const put = { type: "put", key: utf8(`s/${key}/head`), value } as const;
+  node.disk.store(STATES_PATH, false).perform([put], true);
+}
+
 /** To unfence a broker is to count on its replicas: first the controller has to know that they fail. */
 async function startWithoutLogs(step: LateStep): Promise<void> {
   const { cluster, come, prng } = step;
@@ -58,6 +73,7 @@ async function startWithoutLogs(step: LateStep): Promise<void> {
   cluster.kill(broker, "crash");
   await come("a dead broker is noticed", () => cluster.isFenced(broker));
   cluster.world.note(`broker ${broker.id} will not be able to open its logs`);
+  clearCleanFlag(cluster, broker, partition.key);
   broker.node.disk.arm("open-error", { path: "/logs/", times: EVER });
   let isTold: boolean | undefined;
   cluster.watch([
@@ -96,7 +112,9 @@ export async function loseVouchedTail(step: LateStep): Promise<void> {
   cluster.damage(broker);
   const lost = cluster.logs.log(name, key)?.batches.slice(-prng.between(1, LOST_MAX)) ?? [];
   cluster.world.note(`broker ${broker.id} loses the last ${lost.length} batches of ${key}`);
-  for (const { endOffset, store } of lost.reverse()) {
+  const stored = lost.filter((batch) => !isInJournalOnly(batch));
+  loseJournaled(disk, key, lost[0]?.baseOffset ?? end);
+  for (const { endOffset, store } of stored.reverse()) {
     disk.store(store, false).perform([{ type: "delete", key: batchKey(endOffset - 1) }], true);
   }
   cluster.start(broker);

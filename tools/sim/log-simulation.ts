@@ -9,6 +9,7 @@ import type { Prng } from "../../src/base/prng.ts";
 import type { TopicConfig } from "../../src/config/topic-config.ts";
 import { toOttlaError } from "../../src/model/errors.ts";
 import { type Offset, partitionKey } from "../../src/model/ids.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
 import type { Ports } from "../../src/ports/ports.ts";
 import { type Batch, lastOffset, placeBatch, readBatchHeader } from "../../src/record/batch.ts";
 import { BatchBuilder } from "../../src/record/records.ts";
@@ -47,6 +48,8 @@ class LogRun implements Play {
   readonly #node: SimNode;
   readonly #network: SimNetwork;
   readonly #config: TopicConfig;
+  /** Each start draws `log.journal.max.bytes` from these. */
+  readonly #journalSizes: readonly number[];
   /** What was appended and not cut off since; the log holds a part of it, from its start. */
   #batches: Batch[] = [];
   #startOffset: Offset = 0;
@@ -70,6 +73,8 @@ class LogRun implements Play {
     this.#node = new SimNode({ world, name: "node", prng: world.prng.fork("node") });
     this.#network = new SimNetwork(world, world.prng.fork("network"));
     const prng = this.#prng;
+    this.#journalSizes =
+      options.seed % 4 === 0 ? [0] : [0, 8_000, 64_000, 64_000, 2 ** 26, 2 ** 26];
     this.#config = {
       cleanupPolicy: ["delete"],
       deleteRetentionMs: 86_400_000,
@@ -178,7 +183,12 @@ class LogRun implements Play {
   }
 
   async #open(ports: Ports): Promise<{ logs: LevelLogs; log: PartitionLog }> {
-    const logs = await LevelLogs.open(ports, { brokerId: 1, logDirs: ["/data"] });
+    const logs = await LevelLogs.open(ports, {
+      brokerId: 1,
+      logDirs: ["/data"],
+      journalMaxBytes: this.#prng.pick(this.#journalSizes),
+    });
+    await logs.raiseFormat(HIGHEST_METADATA_VERSION);
     if (logs.clusterId === undefined) await logs.adoptCluster("cluster");
     const report = await logs.recover();
     for (const { from, to } of report.truncated) this.#world.note(`cut from ${from} to ${to}`);

@@ -72,6 +72,7 @@ function withoutMarks(ports: Ports): Ports {
       totalBytes: (path) => files.totalBytes(path),
       lock: (path) => files.lock(path),
       openSlotFile,
+      createJournalFile: (path, sizeBytes) => files.createJournalFile(path, sizeBytes),
     },
   };
 }

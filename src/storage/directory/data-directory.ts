@@ -1,12 +1,13 @@
 /**
  * One entry of `log.dirs`: its owner (`meta.json`), its lock, the stored replica states, the
- * durable marks and its free space.
+ * durable marks, the journal and its free space.
  */
 
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId, ClusterId, DirectoryId } from "../../model/ids.ts";
 import type { FileLock } from "../../ports/files.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { Journal } from "../journal/journal.ts";
 import type { LogDirectory } from "../log/log-context.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import { Serial } from "../serial.ts";
@@ -34,11 +35,13 @@ export interface DataDirectoryOptions {
   readonly brokerId: BrokerId;
   readonly pending: PendingOperations;
   readonly reserveBytes: number;
+  readonly journalMaxBytes: number;
 }
 
 export class DataDirectory implements LogDirectory {
   readonly path: string;
   readonly marks: DurableMarks;
+  readonly journal: Journal;
   readonly #ports: Ports;
   readonly #options: DataDirectoryOptions;
   readonly #lock: FileLock;
@@ -59,6 +62,7 @@ export class DataDirectory implements LogDirectory {
       readonly meta: DirectoryMeta;
       readonly states: ReplicaStates;
       readonly marks: DurableMarks;
+      readonly journal: Journal;
     },
   ) {
     this.#ports = ports;
@@ -68,6 +72,7 @@ export class DataDirectory implements LogDirectory {
     this.#meta = parts.meta;
     this.#states = parts.states;
     this.marks = parts.marks;
+    this.journal = parts.journal;
   }
 
   /**
@@ -78,6 +83,7 @@ export class DataDirectory implements LogDirectory {
     const { path } = options;
     await ports.files.makeDirectory(path);
     const lock = await takeLock(ports, path);
+    let states: ReplicaStates | undefined;
     try {
       const meta = await readOrMakeMeta(ports, options);
       await ports.files.makeDirectory(`${path}/logs`);
@@ -93,11 +99,15 @@ export class DataDirectory implements LogDirectory {
           },
         );
       }
-      const states = await openStates(ports, options);
-      const directory = new DataDirectory(ports, options, { lock, meta, states, marks });
+      states = await openStates(ports, options);
+      const { journalMaxBytes: maxBytes, pending } = options;
+      const journalOptions = { path: `${path}/journal`, maxBytes, pending };
+      const journal = await Journal.open(ports, journalOptions, states);
+      const directory = new DataDirectory(ports, options, { lock, meta, states, marks, journal });
       await directory.measure();
       return directory;
     } catch (error) {
+      await states?.close().catch(() => undefined);
       await lock.release();
       throw storageErrorOrRefusal(error, path);
     }
@@ -192,6 +202,7 @@ export class DataDirectory implements LogDirectory {
 
   async close(): Promise<void> {
     try {
+      await this.journal.close();
       await this.#states.close();
     } finally {
       await this.#lock.release();

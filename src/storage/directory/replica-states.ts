@@ -55,12 +55,20 @@ export interface ReplicaHead {
   /** The full topic name. The directory name may hold only a prefix of it. */
   readonly topic: string;
   readonly logStartOffset: Offset;
-  /** The log end, if the log was closed cleanly and not written since. Otherwise null. */
+  /**
+   * The end of the segments, if they were closed cleanly and not written since. Otherwise null. The
+   * journal may hold later batches.
+   */
   readonly cleanEnd: Offset | null;
   /** A truncation that has begun. */
   readonly cut: LogCut | null;
   /** `ProducerStates.inheritedBelow`, stored before the first write. */
   readonly inheritedProducersBelow?: number | undefined;
+  /**
+   * Only the journal's entries with this id belong to the log. It is stored before the first such
+   * entry, and removed whenever the log is truncated or verified.
+   */
+  readonly journalId?: number | undefined;
 }
 
 /** The intent to swap in a cleaned segment that is complete on disk. See `swap.ts`. */

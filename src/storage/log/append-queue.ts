@@ -94,7 +94,7 @@ export class AppendQueue {
  * LevelDB collects a write in one string, and a few bytes after a batch that just fits would make
  * it copy everything into a string of twice the size, on the event loop.
  */
-export function writeOf(run: readonly QueuedBatch[]): {
+export function writeOf(run: readonly Pick<QueuedBatch, "batch" | "timeIndex">[]): {
   readonly operations: readonly WriteOperation[];
   readonly bytes: number;
   readonly messages: number;

@@ -11,6 +11,7 @@ import {
   type TopicPartition,
 } from "../../model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
+import type { SetGauge } from "../../ports/meter.ts";
 import type { Ports } from "../../ports/ports.ts";
 import {
   type CleanerLog,
@@ -21,6 +22,7 @@ import {
 import { DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
 import { Quarantine } from "../directory/quarantine.ts";
 import { DELETED_SUFFIX, directoryName, parseDirectoryName } from "../directory/replica-names.ts";
+import { continuation } from "../journal/replay.ts";
 import type {
   DirectorySpace,
   LocalReplica,
@@ -48,6 +50,12 @@ const CLOSES_AT_ONCE_COUNT = 32;
  * states.
  */
 const SETTLING_AT_ONCE_COUNT = 32;
+/** Few, so that the thread pool stays free for the writes that clients wait for. */
+const LEAVING_JOURNAL_AT_ONCE_COUNT = 2;
+/** How long a graceful shutdown drains the journals. The next start reads what is left. */
+const DRAIN_MS = 1_000;
+const DRAINING_AT_ONCE_COUNT = 8;
+const DEFAULT_JOURNAL_MAX_BYTES = 64 * 1024 * 1024;
 /** A replica counts as damaged after this many consecutive storage errors during verification. */
 const FAILED_VERIFICATIONS_COUNT = 3;
 
@@ -57,6 +65,8 @@ export interface LevelLogsOptions {
   readonly logDirs: readonly string[];
   /** Appends are refused with DISK_FULL below this much free space. Default 256 MiB. */
   readonly freeSpaceReserveBytes?: number;
+  /** `log.journal.max.bytes`, for each directory. 0 turns the journal off. Default 64 MiB. */
+  readonly journalMaxBytes?: number | undefined;
   /** Called on each use, because the settings may change. Default: Kafka's defaults. */
   readonly cleanerConfig?: () => LogCleanerConfig;
 }
@@ -100,6 +110,8 @@ export class LevelLogs implements Logs {
   readonly #lost = new Map<string, TopicPartition>();
   #tickTimer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
+  /** Defined while logs move their batches out of a journal. */
+  #relieving: Promise<void> | undefined;
   #ticksCount = 0;
   #isTicking = false;
   #closed = false;
@@ -141,9 +153,15 @@ export class LevelLogs implements Logs {
     try {
       for (const path of options.logDirs) {
         const reserveBytes = options.freeSpaceReserveBytes ?? FREE_SPACE_RESERVE_BYTES;
-        const { brokerId } = options;
+        const { brokerId, journalMaxBytes = DEFAULT_JOURNAL_MAX_BYTES } = options;
         directories.push(
-          await DataDirectory.open(ports, { path, brokerId, pending, reserveBytes }),
+          await DataDirectory.open(ports, {
+            path,
+            brokerId,
+            pending,
+            reserveBytes,
+            journalMaxBytes,
+          }),
         );
       }
       await agreeOnIdentity(directories);
@@ -159,6 +177,7 @@ export class LevelLogs implements Logs {
         options.cleanerConfig ?? (() => DEFAULT_LOG_CLEANER_CONFIG),
       );
       await logs.#listReplicas();
+      ports.meter.onCollect((set) => logs.#collect(set));
       logs.#tickTimer = ports.timers.every(TICK_MS, () => logs.#tick());
       return logs;
     } catch (error) {
@@ -274,6 +293,7 @@ export class LevelLogs implements Logs {
       if (slot.deletionStarted) await files.makeDirectory(path);
       slot.deletionStarted = true;
       await directory.states.forget(key, () => files.rename(path, path + DELETED_SUFFIX));
+      directory.journal.release(key);
       // The replica stays listed until its space is freed, so that a failed removal is retried.
       await files.remove(path + DELETED_SUFFIX);
       this.#slots.delete(key);
@@ -308,7 +328,9 @@ export class LevelLogs implements Logs {
     this.#closed = true;
     this.#tickTimer?.cancel();
     await this.#ticking;
+    await this.#relieving;
     await this.#cleaner.close();
+    await this.#drainJournals();
     let clean = true;
     await inParallel([...this.#slots.values()], CLOSES_AT_ONCE_COUNT, async (slot) => {
       try {
@@ -342,6 +364,14 @@ export class LevelLogs implements Logs {
     }
   }
 
+  #collect(set: SetGauge): void {
+    for (const { path: directory, journal } of this.#directories) {
+      set("ottla_storage_journal_size_bytes", { directory }, journal.sizeBytes);
+      set("ottla_storage_journal_memory_bytes", { directory }, journal.memoryBytes);
+      set("ottla_storage_journal_lag_seconds", { directory }, journal.lagMs() / 1_000);
+    }
+  }
+
   #assertOpen(): void {
     if (this.#closed) throw new OttlaError("CLOSED", "the logs are closed");
   }
@@ -362,6 +392,7 @@ export class LevelLogs implements Logs {
         // The broker crashed between removing the log and removing its state.
         if (this.#slots.get(key)?.directory !== directory) {
           await states.forget(key, () => Promise.resolve());
+          directory.journal.release(key);
         }
       }
       for (const key of directory.marks.replicas()) {
@@ -448,7 +479,8 @@ export class LevelLogs implements Logs {
     const { head, damaged } = directory.states.get(key);
     const cleanEnd = head?.cleanEnd ?? undefined;
     if (damaged || head?.cut || cleanEnd === undefined) return false;
-    return cleanEnd >= directory.marks.get(key).end;
+    const { end, hasGap } = continuation(directory.journal.batchesOf(key), cleanEnd);
+    return !hasGap && end >= directory.marks.get(key).end;
   }
 
   #context({ key, name, directory, path }: ReplicaSlot): LogContext {
@@ -607,6 +639,7 @@ export class LevelLogs implements Logs {
     directory.marks.forgetEpoch(key);
     await directory.marks.write();
     await directory.states.forget(key, () => files.rename(path, quarantined));
+    directory.journal.release(key);
     await files.makeDirectory(path);
     this.#quarantine.add(directory, quarantined.slice(quarantined.lastIndexOf("/") + 1));
     slot.damage = undefined;
@@ -641,6 +674,9 @@ export class LevelLogs implements Logs {
         this.#failDirectory(directory, error);
       }
     }
+    this.#relieving ??= this.#relieveJournals().finally(() => {
+      this.#relieving = undefined;
+    });
     if (!slow) return;
     await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
       // A failure has already taken the log offline.
@@ -651,6 +687,38 @@ export class LevelLogs implements Logs {
       const end = this.#slots.get(key)?.log?.durableEndOffset ?? 0;
       return end >= marks.get(key).end;
     });
+  }
+
+  /** Keeps space free in the journals. It may take longer than a tick, so no tick waits for it. */
+  async #relieveJournals(): Promise<void> {
+    for (const directory of this.#directories) {
+      const overdue = directory.journal.overdue();
+      const worker = async (): Promise<void> => {
+        for (const key of overdue) {
+          if (this.#closed || directory.full) return;
+          await this.#leaveJournal(key);
+        }
+      };
+      await Promise.all(Array.from({ length: LEAVING_JOURNAL_AT_ONCE_COUNT }, worker));
+    }
+  }
+
+  async #drainJournals(): Promise<void> {
+    const { clock } = this.#ports;
+    const deadlineMs = clock.monotonicMs() + DRAIN_MS;
+    const keys = this.#directories.flatMap(({ full, journal }) => (full ? [] : journal.replicas()));
+    await inParallel(keys, DRAINING_AT_ONCE_COUNT, async (key) => {
+      if (clock.monotonicMs() < deadlineMs) await this.#leaveJournal(key);
+    });
+  }
+
+  /** The batches of a log that is offline or not open stay in the journal until it is loaded. */
+  async #leaveJournal(key: string): Promise<void> {
+    // A failure has already taken the log offline.
+    await this.#slots
+      .get(key)
+      ?.log?.leaveJournal()
+      .catch(() => undefined);
   }
 
   /** Takes all logs of a directory offline, because its states or marks cannot be written. */

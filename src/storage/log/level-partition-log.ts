@@ -145,7 +145,11 @@ export class LevelPartitionLog implements PartitionLog {
     const cached = (): readonly Batch[] | undefined => {
       state.assertInRange(from);
       if (from >= limits.upTo || from === state.logEndOffset) return [];
-      return state.cache.read(from, limits.maxBytes, limits.upTo);
+      const { directory, key } = this.#context;
+      return (
+        state.cache.read(from, limits.maxBytes, limits.upTo) ??
+        directory.journal.read(key, from, limits.maxBytes, limits.upTo)
+      );
     };
     return cached() ?? this.#reads.retrying(async () => cached() ?? this.#reads.read(from, limits));
   }
@@ -207,6 +211,11 @@ export class LevelPartitionLog implements PartitionLog {
 
   settleIfIdle(): Promise<void> {
     return this.#writer.settleIfIdle();
+  }
+
+  /** Moves the log's batches from the journal to its segment. A failure takes the log offline. */
+  leaveJournal(): Promise<void> {
+    return this.#writer.leaveJournal();
   }
 
   /** Writes and fsyncs everything, marks the log clean and closes its databases. */

@@ -2,6 +2,7 @@
 import type { Ports } from "../../ports/ports.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
+import type { Journal } from "../journal/journal.ts";
 import type { ReplicaName } from "../log-api.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import type { StorePool } from "../segments/store-pool.ts";
@@ -18,6 +19,7 @@ export interface LogDirectory {
   readonly path: string;
   readonly states: ReplicaStates;
   readonly marks: DurableMarks;
+  readonly journal: Journal;
   /** Free space is below the reserve: nothing may be appended. */
   readonly full: boolean;
   /** How many bytes the log cleaner may write, as of the last measurement. */

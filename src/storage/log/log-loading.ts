@@ -3,6 +3,10 @@
  * other log, every batch after a checkpoint is read and verified. Loading also completes a pending
  * truncation, whether it was just requested or interrupted by a crash.
  *
+ * The log's batches in the journal continue its segments. They stay there if the segments are clean,
+ * so that no database is opened. Otherwise they are written to the last segment, and the log gives up
+ * its journal id, which voids any entry that a gap or a failed write left behind.
+ *
  * The durable mark decides what a defect (hole, bad CRC, decreasing epoch, damaged database) means.
  * At or above the mark, it is the torn end of unacknowledged writes and is truncated. Below the
  * mark, durable batches are gone and the replica must be rebuilt from its peers. An intact log that
@@ -22,6 +26,8 @@ import type {
   StateChange,
   StoredAbort,
 } from "../directory/replica-states.ts";
+import type { JournaledBatch } from "../journal/journal.ts";
+import { continuation } from "../journal/replay.ts";
 import { batchKey, isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
 import {
   barrier,
@@ -32,6 +38,7 @@ import {
   visitEntries,
 } from "../segments/segment.ts";
 import { recoverSwap } from "../segments/swap.ts";
+import { writeOf } from "./append-queue.ts";
 import { type Checkpoint, emptySegmentSummary, type SegmentSummary } from "./checkpoint.ts";
 import type { LogContext } from "./log-context.ts";
 import { abortedFloor, checkpointOf, linkedAborts, storingAborts } from "./stored-aborts.ts";
@@ -47,6 +54,8 @@ export interface LoadedLog {
   readonly head: ReplicaHead;
   readonly highWatermark: Offset;
   readonly logEndOffset: Offset;
+  /** The batches from here to the log end are only in the journal. */
+  readonly storedEnd: Offset;
   /** At least one; the last is the active one. */
   readonly segments: readonly Segment[];
   readonly epochs: LeaderEpochs;
@@ -138,8 +147,8 @@ class Fold {
     this.segment = new Segment(this.#path, emptySegmentSummary(baseOffset), true);
   }
 
-  /** Throws CORRUPT_MESSAGE if the batch does not continue the log. */
-  add(batch: Batch): void {
+  /** Returns as `Segment.add`. Throws CORRUPT_MESSAGE if the batch does not continue the log. */
+  add(batch: Batch): number | undefined {
     const { header } = batch;
     if (header.baseOffset !== this.end) {
       throw new OttlaError(
@@ -159,7 +168,7 @@ class Fold {
       this.transactions.add(ended);
       this.transactions.replicatedUpTo(this.#highWatermark);
     }
-    this.segment.add(batch, this.#nowMs);
+    return this.segment.add(batch, this.#nowMs);
   }
 }
 
@@ -197,6 +206,11 @@ class LogLoader {
     if (this.#state.damaged) {
       return { type: "damaged", reason: "the replica's stored state fails its CRC" };
     }
+    const { directory, key } = this.#context;
+    directory.journal.releaseOthers(
+      key,
+      this.#head.cut === null ? this.#head.journalId : undefined,
+    );
     await this.#syncDirectory();
     await this.#finishSwap();
     await this.#listSegments();
@@ -281,15 +295,22 @@ class LogLoader {
 
   async #loadClean(): Promise<LoadedLog | undefined> {
     const { cleanEnd, cut } = this.#head;
-    if (cleanEnd === null || cut !== null || cleanEnd < this.#mark) return undefined;
-    const { states } = this.#context.directory;
-    const checkpoint = await states.checkpoint(this.#context.key, cleanEnd);
+    if (cleanEnd === null || cut !== null) return undefined;
+    const { directory, key, path, ports } = this.#context;
+    const { states, journal } = directory;
+    const journaled = continuation(journal.batchesOf(key), cleanEnd);
+    if (journaled.hasGap || journaled.end < this.#mark) return undefined;
+    const checkpoint = await states.checkpoint(key, cleanEnd);
     if (checkpoint === undefined || !this.#covers(checkpoint)) return undefined;
     const last = this.#bases.at(-1);
     if (last !== undefined && last > checkpoint.segment.baseOffset) return undefined;
     const start = await this.#withAborts(checkpoint);
     if (start === undefined) return undefined;
-    return this.#loaded(new Fold(this.#context.path, start, -1), this.#head);
+    const { highWatermark } = this.#state;
+    const fold = new Fold(path, { ...start, highWatermark }, ports.clock.wallMs());
+    for (const entry of journaled.entries) entry.timeIndex = fold.add(entry.batch);
+    journal.release(key, cleanEnd);
+    return this.#loaded(fold, this.#head, cleanEnd);
   }
 
   /** Returns undefined if an aborted transaction below the checkpoint is missing or damaged. */
@@ -384,6 +405,8 @@ class LogLoader {
     const { highWatermark } = this.#state;
     let fold = new Fold(this.#context.path, { ...start, highWatermark }, nowMs);
     const defect = await this.#scan(fold);
+    const storedEnd = fold.end;
+    const journaled = this.#foldJournaled(fold);
     const { logStartOffset } = this.#head;
     const lost = this.#isLost(Math.max(fold.end, logStartOffset));
     const otherEpoch = this.#otherEpoch(fold);
@@ -395,11 +418,11 @@ class LogLoader {
     }
     let truncated: { from: Offset; to: Offset } | undefined;
     if (defect !== undefined) {
-      const reason = `at offset ${fold.end}, durable mark ${this.#mark}: ${defect}`;
+      const reason = `at offset ${storedEnd}, durable mark ${this.#mark}: ${defect}`;
       if (fold.end < this.#mark || lost) return { type: "damaged", reason };
       truncated = { from: await this.#foundEnd(fold.end), to: fold.end };
       try {
-        await this.#deleteFrom(fold.end, false);
+        await this.#deleteFrom(storedEnd, false);
       } catch (error) {
         // The database cannot be opened, and it also holds batches below the truncation point.
         if (toOttlaError(error).code === "DIRECTORY_DAMAGED") return { type: "damaged", reason };
@@ -416,9 +439,30 @@ class LogLoader {
       await this.#deleteFrom(logStartOffset, true);
       this.#emptied = true;
       fold = new Fold(this.#context.path, emptyCheckpoint(logStartOffset), nowMs);
-    }
+    } else if (journaled.length > 0) await this.#store(fold.segment, journaled);
     const log = await this.#settle(fold);
     return { type: "loaded", log, verified: true, truncated, lost };
+  }
+
+  /** Adds the journaled batches that continue the log, and returns them. */
+  #foldJournaled(fold: Fold): readonly JournaledBatch[] {
+    // Below the cleaned offset, the journal's batches may hold records that the cleaner removed.
+    if (fold.end < (this.#state.cleanedOffset ?? 0)) return [];
+    const { directory, key } = this.#context;
+    const { entries } = continuation(directory.journal.batchesOf(key), fold.end);
+    return entries.map(({ batch }) => ({ batch, timeIndex: fold.add(batch) }));
+  }
+
+  async #store(segment: Segment, batches: readonly JournaledBatch[]): Promise<void> {
+    const { directory, key, pool } = this.#context;
+    if (this.#head.cleanEnd !== null) {
+      this.#head = { ...this.#head, cleanEnd: null };
+      await directory.states.commit([{ type: "head", replica: key, head: this.#head }]);
+    }
+    await pool.use(segment.path, { active: true, create: true }, (store) =>
+      store.write(writeOf(batches).operations, { sync: true }),
+    );
+    if (!this.#bases.includes(segment.baseOffset)) this.#bases.push(segment.baseOffset);
   }
 
   #isLost(end: Offset): boolean {
@@ -510,6 +554,7 @@ class LogLoader {
       ...this.#head,
       cleanEnd: end,
       cut: null,
+      journalId: undefined,
     };
     raiseEpochStart(fold.epochs, head.logStartOffset, end);
     const changes: StateChange[] = [
@@ -550,10 +595,11 @@ class LogLoader {
       }
     }
     await states.commit(changes);
-    return this.#loaded(fold, head);
+    directory.journal.release(key);
+    return this.#loaded(fold, head, end);
   }
 
-  async #loaded(fold: Fold, head: ReplicaHead): Promise<LoadedLog> {
+  async #loaded(fold: Fold, head: ReplicaHead, storedEnd: Offset): Promise<LoadedLog> {
     const { key, path, directory } = this.#context;
     const scanned = new Map(fold.sealed.map((summary) => [summary.baseOffset, summary]));
     const segments: Segment[] = [];
@@ -573,6 +619,7 @@ class LogLoader {
         Math.max(head.logStartOffset, directory.states.get(key).highWatermark),
       ),
       logEndOffset: fold.end,
+      storedEnd,
       segments,
       epochs: fold.epochs,
       producers: fold.producers,

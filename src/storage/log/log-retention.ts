@@ -27,6 +27,7 @@ export class LogRetention {
     await this.#writer.exclusively(async () => {
       if (offset <= state.logStartOffset) return;
       state.assertInRange(offset);
+      if (offset > this.#writer.storedEnd) await this.#writer.storeJournaled();
       await this.#dropBelow(offset);
     });
   }

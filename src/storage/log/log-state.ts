@@ -41,7 +41,7 @@ export class LogState {
     this.epochs = loaded.epochs;
     this.producers = loaded.producers;
     this.transactions = loaded.transactions;
-    this.#abortsStoredUpTo = loaded.logEndOffset;
+    this.#abortsStoredUpTo = loaded.storedEnd;
     const { inheritedProducersBelow } = loaded.head;
     if (inheritedProducersBelow !== undefined) this.producers.inherit(inheritedProducersBelow);
     this.layout = new SegmentLayout(context, loaded.segments);

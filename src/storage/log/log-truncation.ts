@@ -71,7 +71,13 @@ export class LogTruncation {
       .stop()
       // No segment is rolled from here on. One that was rolled must be sealed while it still exists.
       .then(() => this.#writer.drained())
-      .then(() => this.#writer.exclusively(async () => this.#carryOut(await plan())))
+      .then(() =>
+        this.#writer.exclusively(async () => {
+          // The intent voids the log's journal entries, including those below the cut.
+          await this.#writer.storeJournaled();
+          await this.#carryOut(await plan());
+        }),
+      )
       .finally(() => {
         this.#running = undefined;
       });

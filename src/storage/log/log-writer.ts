@@ -4,13 +4,20 @@
  *
  *   logStartOffset <= flushedEnd <= writtenEnd <= logEndOffset, durableEndOffset <= writtenEnd
  *
+ * A small write goes to the directory's journal, and counts as written and fsynced then. The next
+ * write to the segment takes the journaled batches along, so they always follow the segments' end
+ * (`storedEnd`) without a gap, and belong to one segment.
+ *
  * Disk operations run one at a time: a write, or a truncation, a change of the log start or closing
  * (see `exclusively`). Batches that are appended during an operation go into the next write.
  */
 import { AssertionError, assert } from "../../base/assert.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { Offset } from "../../model/ids.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import {
+  JOURNAL_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
 import { type Batch, isTransactional, lastOffset } from "../../record/batch.ts";
 import { rollAfterMs } from "../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../directory/replica-states.ts";
@@ -28,6 +35,10 @@ import { observeWrite } from "./write-times.ts";
 
 /** The largest single write. LevelDB copies a write whole, so a larger one only costs memory. */
 const WRITE_BYTES = 2 * 1024 * 1024;
+/** From this size on, a write is worth its own fsync, and the journal would write it twice. */
+const JOURNAL_WRITE_BYTES = 64 * 1024;
+/** With this much memory in the journal, a log's next write goes to its segment. */
+const JOURNALED_BYTES_MAX = 512 * 1024;
 /** After this long without an append, a log is marked clean and its cache is released. */
 const IDLE_MS = 60_000;
 
@@ -79,6 +90,12 @@ export class LogWriter {
 
   get durableEndOffset(): Offset {
     return this.#durableEndOffset;
+  }
+
+  /** The end of the batches in the segments. Those from here to the written end are journaled. */
+  get storedEnd(): Offset {
+    const { directory, key } = this.#context;
+    return directory.journal.batchesOf(key)[0]?.batch.header.baseOffset ?? this.#writtenEnd;
   }
 
   get queuedBytes(): number {
@@ -140,7 +157,8 @@ export class LogWriter {
     if (next === undefined) return this.#writeBarrier();
     if (next.type === "checkpoint") {
       this.#queue.shift();
-      // A checkpoint asserts that everything below it is fsynced.
+      // A checkpoint asserts that everything below it is fsynced in the segments.
+      await this.storeJournaled();
       await this.#writeBarrier();
       const { states } = this.#context.directory;
       this.#health.inBackground(states.commit(this.#state.storing(next.checkpoint)));
@@ -150,7 +168,27 @@ export class LogWriter {
       this.#queue.shift();
       return this.#seal(next.segment, next.checkpoint);
     }
-    return this.#writeRun();
+    return this.#fitsJournal() ? this.#writeToJournal() : this.#writeToSegment(WRITE_BYTES);
+  }
+
+  /** Writes the journaled batches to their segment. Other parts call this within `exclusively`. */
+  async storeJournaled(): Promise<void> {
+    if (this.storedEnd < this.#writtenEnd) await this.#writeToSegment(0);
+  }
+
+  /**
+   * Stores the journaled batches because the journal needs the space. A log that was not using its
+   * database is then marked clean and closes it again, so that memory and recovery time do not grow
+   * with the number of logs.
+   */
+  leaveJournal(): Promise<void> {
+    return this.exclusively(async () => {
+      const wasClean = this.#state.head.cleanEnd !== null;
+      await this.storeJournaled();
+      if (!wasClean) return;
+      await this.#becomeClean();
+      void this.#context.pool.close(this.#state.layout.active.path);
+    });
   }
 
   /** Resolves when the writer is idle, which includes after a failure. */
@@ -235,7 +273,7 @@ export class LogWriter {
   async #drain(): Promise<void> {
     while (!this.#queue.isEmpty || this.#flushes.isDue) {
       if (!this.#health.isUsable) break;
-      const waitMs = this.#shared.pacer.waitMs(this.#queue.bytes);
+      const waitMs = this.#fitsJournal() ? 0 : this.#shared.pacer.waitMs(this.#queue.bytes);
       try {
         if (waitMs > 0) await this.#context.ports.timers.sleep(waitMs);
         await this.#serial.run(() => this.writeNext());
@@ -247,32 +285,72 @@ export class LogWriter {
     this.#draining = undefined;
   }
 
-  async #writeRun(): Promise<void> {
+  #fitsJournal(): boolean {
+    const { directory, key } = this.#context;
+    const { journal } = directory;
+    return (
+      directory.formatVersion >= JOURNAL_METADATA_VERSION &&
+      isStrict(this.#state.config) &&
+      // The journal's sync does not cover earlier writes to the segment.
+      this.flushedEnd === this.#writtenEnd &&
+      this.#queue.bytes < JOURNAL_WRITE_BYTES &&
+      journal.memoryBytesOf(key) < JOURNALED_BYTES_MAX &&
+      journal.hasSpace
+    );
+  }
+
+  async #writeToJournal(): Promise<void> {
+    const { directory, key } = this.#context;
+    const state = this.#state;
+    const journalId = state.head.journalId ?? directory.journal.newId();
+    const inheritedProducersBelow = state.producers.inheritedBelow;
+    if (
+      journalId !== state.head.journalId ||
+      inheritedProducersBelow !== state.head.inheritedProducersBelow
+    ) {
+      state.head = { ...state.head, journalId, inheritedProducersBelow };
+      await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
+      if (!this.#health.isUsable) return;
+    }
+    const run = this.#queue.takeRun(JOURNAL_WRITE_BYTES);
+    await directory.journal.append(key, journalId, run);
+    if (!this.#health.isUsable) return;
+    this.#queue.settled(bytesOf(run));
+    this.#advance(lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1, true);
+  }
+
+  /** Writes the journaled batches, and about `queuedBytes` of the queued ones. */
+  async #writeToSegment(queuedBytes: number): Promise<void> {
     if (this.#state.head.cleanEnd !== null) await this.#becomeDirty();
-    const { ports, pool, directory } = this.#context;
+    const { ports, pool, directory, key } = this.#context;
     // An older release would write checkpoints without the open transactions. The cluster's level
     // does not tell when to raise the format, because a follower's metadata may lag behind its log.
     if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_METADATA_VERSION) {
       await directory.raiseFormat(TRANSACTIONS_METADATA_VERSION);
     }
-    if (!this.#health.isUsable) return;
-    const run = this.#queue.takeRun(WRITE_BYTES);
-    const { segment, batch } = run.at(-1) as QueuedBatch;
+    this.#health.assertUsable();
+    const journaled = directory.journal.batchesOf(key);
+    const run = queuedBytes > 0 ? this.#queue.takeRun(queuedBytes) : [];
+    const segment = run[0]?.segment ?? this.#state.layout.before(this.#writtenEnd);
+    assert(segment !== undefined, "journaled batches belong to a segment");
     if (!segment.onDisk) {
       await ports.files.makeDirectory(segment.path);
       segment.onDisk = true;
     }
-    const { operations, bytes, messages } = writeOf(run);
-    const sync = isStrict(this.#state.config) || this.#flushes.isDue;
+    const { operations, bytes, messages } = writeOf([...journaled, ...run]);
+    const sync = journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
     await pool.use(segment.path, { active: true, create: true }, (store) =>
       store.write(operations, { sync }),
     );
+    directory.journal.release(key);
     if (this.#health.failure !== undefined) return;
     observeWrite(ports, startedMs, sync);
     directory.noteWritten(bytes);
-    this.#queue.settled(bytes);
-    const end = lastOffset(batch.header) + 1;
+    const last = run.at(-1);
+    if (last === undefined) return;
+    this.#queue.settled(bytesOf(run));
+    const end = lastOffset(last.batch.header) + 1;
     if (!sync) this.#flushes.written(end, messages, this.#state.config);
     this.#advance(end, sync);
   }
@@ -297,6 +375,7 @@ export class LogWriter {
   }
 
   async #seal(segment: Segment, checkpoint: Checkpoint): Promise<void> {
+    await this.storeJournaled();
     if (this.flushedEnd < segment.endOffset) {
       await this.#writeBarrierAt(segment, segment.endOffset);
       this.#advance(segment.endOffset, true);
@@ -351,7 +430,7 @@ export class LogWriter {
   async #becomeDirty(): Promise<void> {
     const { directory, key } = this.#context;
     const state = this.#state;
-    const end = this.#writtenEnd;
+    const end = this.storedEnd;
     if (!(await this.#reads.reach(end))) {
       const message = `the log closed at offset ${end} lost its last batch`;
       throw new OttlaError("KAFKA_STORAGE_ERROR", message);
@@ -364,6 +443,7 @@ export class LogWriter {
   async #becomeClean(): Promise<void> {
     const state = this.#state;
     if (state.head.cleanEnd !== null || !this.#queue.isEmpty) return;
+    await this.storeJournaled();
     await this.#writeBarrier();
     // The checkpoint is taken in the same turn that finds the queue empty and the log fsynced.
     if (!this.#queue.isEmpty || this.flushedEnd !== state.logEndOffset) return;
@@ -373,4 +453,8 @@ export class LogWriter {
     state.head = head;
     await directory.states.commit([...changes, { type: "head", replica: key, head }]);
   }
+}
+
+function bytesOf(run: readonly QueuedBatch[]): number {
+  return run.reduce((sum, { batch }) => sum + batch.bytes.length, 0);
 }

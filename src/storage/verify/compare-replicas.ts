@@ -336,7 +336,7 @@ function describeDifference(one: Batch, other: Batch): string | undefined {
   return `batches of ${range(one)} differ at byte ${at < 0 ? other.bytes.length : at}`;
 }
 
-/** Walks a replica's batches in order, across its segments. */
+/** Walks a replica's batches in order, across its segments and then the journal. */
 class BatchCursor {
   readonly #ports: VerifyPorts;
   readonly #replica: ReplicaOnDisk;
@@ -346,6 +346,9 @@ class BatchCursor {
   #iterator: EntryIterator | undefined;
   #entries: readonly Entry[] = [];
   #at = 0;
+  #journaledAt = 0;
+  /** One past the last batch that was returned. */
+  #end: Offset = 0;
 
   constructor(ports: VerifyPorts, replica: ReplicaOnDisk, from: Offset) {
     this.#ports = ports;
@@ -359,13 +362,22 @@ class BatchCursor {
       if (entry !== undefined) {
         if (!isBatchKey(entry.key)) continue;
         const batch = parseStoredBatch(entry, this.#ports.codecs.crc32c);
+        this.#end = lastOffset(batch.header) + 1;
         return lastOffset(batch.header) < this.#replica.cutOffset ? batch : undefined;
       }
       this.#at = 0;
       this.#entries = (await this.#iterator?.next(CHUNK_ENTRIES_COUNT, CHUNK_BYTES)) ?? [];
       if (this.#entries.length > 0) continue;
       await this.close();
-      if (!(await this.#openNext())) return undefined;
+      if (!(await this.#openNext())) return this.#nextJournaled();
+    }
+  }
+
+  #nextJournaled(): Batch | undefined {
+    const from = Math.max(this.#from, this.#end);
+    for (;;) {
+      const batch = this.#replica.journaled[this.#journaledAt++];
+      if (batch === undefined || lastOffset(batch.header) >= from) return batch;
     }
   }
 

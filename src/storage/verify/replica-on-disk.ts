@@ -1,6 +1,7 @@
 /** A replica of a stopped broker, as the offline checks see it. */
 import type { Offset } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { Batch } from "../../record/batch.ts";
 import type { ReplicaName } from "../log-api.ts";
 
 /** The most that one read takes from a segment. */
@@ -26,6 +27,8 @@ export interface ReplicaOnDisk {
   readonly path: string;
   readonly name: ReplicaName;
   readonly segments: readonly SegmentOnDisk[];
+  /** Its batches in the directory's journal. Some of them may be in the segments too. */
+  readonly journaled: readonly Batch[];
   readonly logStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly durableMark: Offset;

@@ -11,6 +11,7 @@ import { type EpochStart, LeaderEpochs } from "../../replica/leader-epochs.ts";
 import { decodeMarks } from "../directory/durable-marks.ts";
 import { parseDirectoryName } from "../directory/replica-names.ts";
 import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts";
+import { readJournal } from "../journal/replay.ts";
 import type { ReplicaName } from "../log-api.ts";
 import { PendingOperations } from "../pending-operations.ts";
 import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
@@ -177,6 +178,15 @@ async function describeReplicas(
         createIfMissing: false,
       })
     : undefined;
+  const journaled = new Map<string, Batch[]>();
+  if (states !== undefined) {
+    for await (const { entries } of readJournal(ports, `${root}/journal`, states)) {
+      for (const { replica, batch } of entries) {
+        if (!journaled.has(replica)) journaled.set(replica, []);
+        journaled.get(replica)?.push(batch);
+      }
+    }
+  }
   const out: ReplicaOnDisk[] = [];
   for (const directory of names) {
     const name = parseDirectoryName(directory);
@@ -194,10 +204,11 @@ async function describeReplicas(
       path,
       name: { ...name, topic: state?.head?.topic ?? name.topic },
       segments,
+      journaled: journaled.get(keyOf(name)) ?? [],
       logStartOffset: state?.head?.logStartOffset ?? segments[0]?.base ?? 0,
       highWatermark: state?.highWatermark ?? 0,
       durableMark: marks?.get(keyOf(name))?.end ?? 0,
-      clean: typeof state?.head?.cleanEnd === "number",
+      clean: typeof state?.head?.cleanEnd === "number" && !journaled.has(keyOf(name)),
       cutOffset: state?.head?.cut?.offset ?? Number.POSITIVE_INFINITY,
       defects,
     });
@@ -263,6 +274,9 @@ class ReplicaCheck {
         this.#defect("database", toOttlaError(error).message);
       }
     }
+    for (const batch of this.#replica.journaled) {
+      if (lastOffset(batch.header) >= this.#expected) this.#batch(batch);
+    }
     if (this.#expected < Math.min(durableMark, cutOffset)) {
       const message = `the log ends at ${this.#expected}, below its durable mark ${durableMark}`;
       this.#defect("lost-tail", message);
@@ -312,6 +326,10 @@ class ReplicaCheck {
       this.#defect("malformed", toOttlaError(error).message);
       return;
     }
+    this.#batch(batch);
+  }
+
+  #batch(batch: Batch): void {
     const { header } = batch;
     if (!hasValidCrc(batch, this.#ports.codecs.crc32c)) {
       this.#defect("crc", `the batch up to offset ${lastOffset(header)} fails its CRC`);

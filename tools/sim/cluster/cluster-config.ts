@@ -9,6 +9,9 @@ export const KAFKA_PORT = 9_092;
 export const SESSION_TIMEOUT_MS = 2_000;
 export const LOG_DIR = "/data";
 
+/** What a seed draws for `log.journal.max.bytes`. Small journals fill up and change files often. */
+export const JOURNAL_SIZES: readonly number[] = [0, 16_000, 200_000, 2 ** 26, 2 ** 26];
+
 export interface ClusterShape {
   readonly brokersCount: number;
   readonly votersCount: number;
@@ -19,6 +22,8 @@ export interface ClusterShape {
   readonly propertiesOf?: ReadonlyMap<number, ReadonlyMap<string, string>>;
   /** How often brokers look for what retention may remove. Default 300,000. */
   readonly retentionCheckMs?: number;
+  /** `log.journal.max.bytes`. Default 0: no journal. */
+  readonly journalMaxBytes?: number;
   /** Default: a day. */
   readonly producerIdExpirationMs?: number;
   /** Each broker is in a rack of its own, `brokerRack`. Default: in none. */
@@ -150,6 +155,7 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
     requestTimeoutMs: 30_000,
     fetchMaxBytes: 1024 * 1024,
     rackAwareReads: true,
+    journalMaxBytes: shape.journalMaxBytes ?? 0,
     metadataMaxRecordBytesBetweenSnapshots: shape.snapshotBytes,
     properties: new Map([...shape.properties, ...own]),
     ...(own.size === 0 ? {} : given(id, own)),

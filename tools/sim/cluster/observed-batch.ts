@@ -25,7 +25,7 @@ export interface ObservedBatch {
   readonly baseSequence: number;
   readonly recordsCount: number;
   readonly bytes: Uint8Array;
-  /** Path of the store that it lies in. Only the observer changes it. */
+  /** Path of its store, or of its journal file if it is in no store. Only the observer changes it. */
   store: string;
   /** What the log cleaner has left of it there, and perhaps of its neighbours. As `store`. */
   compacted: CompactedBatch | undefined;

@@ -1,6 +1,6 @@
 /**
  * Every replica's log as it lies on its disk, kept in step with each write, truncation and crash
- * by watching the stores themselves: what an invariant compares is what a restart would find, not
+ * by watching the stores and the journal: what an invariant compares is what a restart would find, not
  * what a process believes. Of a compacted log it is what it stands for: see `observed-compaction.ts`.
  */
 import type { Offset, PartitionIndex, TopicId } from "../../../src/model/ids.ts";
@@ -13,6 +13,12 @@ import { crc32c } from "../world/sim-codecs.ts";
 import type { SimNode } from "../world/sim-node.ts";
 import type { CompactedBatch, ObservedBatch } from "./observed-batch.ts";
 import { isSwappedOut, Originals } from "./observed-compaction.ts";
+import {
+  isInJournalOnly,
+  type ObservedEntry,
+  ObservedJournal,
+  STATES_PATH,
+} from "./observed-journal.ts";
 import { keyOfPlace } from "./partition-keys.ts";
 
 /** By its process, entry by entry or with a whole segment's directory; or by a loss of power. */
@@ -104,18 +110,28 @@ export class ObservedLogs {
   readonly #originals = new Map<string, Originals | undefined>();
   readonly #replicas = new Map<string, ObservedLog[]>();
 
+  readonly #journals = new Map<string, ObservedJournal>();
+
   attach(node: SimNode): void {
+    const journal = this.#attachJournal(node);
     const byPath = new Map<string, ObservedLog | undefined>();
     const logOf = (path: string): ObservedLog | undefined => {
       if (!byPath.has(path)) byPath.set(path, this.#logOfPath(node.name, path));
       return byPath.get(path);
     };
     node.disk.onStoreChange = (path, key, before, after) => {
+      if (path === STATES_PATH) {
+        const replica = journal.stateChanged(key, after);
+        const voided = replica === undefined ? undefined : this.log(node.name, replica);
+        const how = after === undefined ? "directory" : "truncated";
+        if (voided !== undefined) this.#dropUnjournaled(node, voided, how);
+      }
       if (!isBatchKey(key)) return;
       const log = logOf(path);
       if (log === undefined) return;
       const alive = node.incarnation !== undefined;
       const end = keyOffset(key) + 1;
+      if (this.#moveJournaled(journal, log, end, after === undefined ? undefined : path)) return;
       if (log.originals !== undefined && before === undefined && after !== undefined) {
         if (this.#place(log, log.originals, { path, bytes: after, restored: !alive })) return;
       }
@@ -134,7 +150,10 @@ export class ObservedLogs {
       if (log === undefined || base === undefined) return;
       if (log.originals !== undefined && isSwappedOut(node, log.key, path, base)) return;
       const next = this.#nextSegment(node, path, base);
-      this.#remove(log, base + 1, next, "directory");
+      const journaled = log.batches.find(
+        (batch) => batch.baseOffset >= base && isInJournalOnly(batch),
+      );
+      this.#remove(log, base + 1, Math.min(next, journaled?.baseOffset ?? next), "directory");
     };
   }
 
@@ -152,9 +171,83 @@ export class ObservedLogs {
     return this.#replicas.get(key) ?? [];
   }
 
+  /** Whether the machine's journal would hold the batch after a power loss. */
+  isSyncedInJournal(node: string, key: string, batch: ObservedBatch): boolean {
+    return this.#journals.get(node)?.hasSynced(key, batch) === true;
+  }
+
+  #attachJournal(node: SimNode): ObservedJournal {
+    const journal = new ObservedJournal(node.disk);
+    this.#journals.set(node.name, journal);
+    const dropAll = (how: Removal): void => {
+      for (const log of this.#logs) {
+        if (log.node === node.name) this.#dropUnjournaled(node, log, how);
+      }
+    };
+    node.disk.onJournalChange = (path, fromBytes) => {
+      if (fromBytes === undefined) {
+        journal.removed(path);
+        dropAll("truncated");
+      } else for (const entry of journal.grew(path, fromBytes)) this.#addJournaled(node, entry);
+    };
+    node.disk.onAtRest = () => {
+      const entries = journal.reread();
+      dropAll("lost");
+      for (const entry of entries) this.#addJournaled(node, entry);
+    };
+    return journal;
+  }
+
+  #addJournaled(node: SimNode, { replica, batch, path }: ObservedEntry): void {
+    const at = replica.lastIndexOf("-");
+    const log = this.#logOf(node.name, [replica.slice(0, at), Number(replica.slice(at + 1))]);
+    const restored = node.incarnation === undefined;
+    if (restored && batch.header.baseOffset < log.endOffset) return;
+    const { bytes } = batch;
+    if (log.originals !== undefined && this.#place(log, log.originals, { path, bytes, restored })) {
+      return;
+    }
+    this.#insert(log, path, bytes, restored);
+  }
+
+  /**
+   * Follows a journaled batch into the segment `store`, or out of it again (undefined). The log
+   * stays the same. Returns false if the batch that ends at `end` is not in the journal.
+   */
+  #moveJournaled(
+    journal: ObservedJournal,
+    log: ObservedLog,
+    end: Offset,
+    store: string | undefined,
+  ): boolean {
+    const index = log.indexOf(end - 1);
+    const batch = log.batches[index];
+    if (batch?.endOffset !== end || isInJournalOnly(batch) === (store === undefined)) return false;
+    const entry = journal.find(log.key, batch);
+    if (entry === undefined) return false;
+    for (let at = log.indexOf(entry.batch.header.baseOffset); at <= index; at++) {
+      (log.batches[at] as ObservedBatch).store = store ?? entry.path;
+    }
+    return true;
+  }
+
+  /** Removes the batches that were only in the journal, and no longer count there. */
+  #dropUnjournaled(node: SimNode, log: ObservedLog, how: Removal): void {
+    const journal = this.#journals.get(node.name) as ObservedJournal;
+    const gone = log.batches.filter(
+      (batch) => isInJournalOnly(batch) && journal.find(log.key, batch) === undefined,
+    );
+    for (const { endOffset } of gone) {
+      this.#remove(log, endOffset, endOffset, node.incarnation === undefined ? "lost" : how);
+    }
+  }
+
   #logOfPath(node: string, path: string): ObservedLog | undefined {
     const of = partitionOfSegment(path);
-    if (of === undefined) return undefined;
+    return of === undefined ? undefined : this.#logOf(node, of);
+  }
+
+  #logOf(node: string, of: readonly [TopicId, PartitionIndex]): ObservedLog {
     const existing = this.log(node, partitionKey(...of));
     if (existing !== undefined) return existing;
     const [topicId, partition] = of;

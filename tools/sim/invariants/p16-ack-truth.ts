@@ -8,6 +8,7 @@ import { batchKey, segmentBase, segmentName } from "../../../src/storage/segment
 import { CLEANED_SUFFIX } from "../../../src/storage/segments/swap.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import { swapOf } from "../cluster/observed-compaction.ts";
+import { isInJournalOnly } from "../cluster/observed-journal.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
 import { type Invariant, logStart, type RunContext, topicOfKey } from "../cluster/run-context.ts";
 
@@ -20,11 +21,13 @@ export function isSynced(
   { node, key }: Pick<ObservedLog, "node" | "key">,
   batch: ObservedBatch,
 ): boolean {
+  if (context.logs.isSyncedInJournal(node, key, batch)) return true;
   const disk = context.diskOf(node);
   const store = disk.node(batch.store);
   if (store?.type === "store") {
     return store.state.isSynced(batchKey((batch.compacted ?? batch).endOffset - 1));
   }
+  if (isInJournalOnly(batch)) return false;
   const slash = batch.store.lastIndexOf("/");
   const base = segmentBase(batch.store.slice(slash + 1));
   const swap = swapOf({ disk }, key);

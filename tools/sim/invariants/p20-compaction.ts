@@ -36,6 +36,7 @@ import { isBatchKey, segmentBase, segmentName } from "../../../src/storage/segme
 import { CLEANED_SUFFIX } from "../../../src/storage/segments/swap.ts";
 import type { CompactedBatch, ObservedBatch } from "../cluster/observed-batch.ts";
 import { saysItsProducer, swapOf } from "../cluster/observed-compaction.ts";
+import { isInJournalOnly } from "../cluster/observed-journal.ts";
 import type { CompactedWrite, ObservedLog } from "../cluster/observed-logs.ts";
 import { kindOf, ObservedOutcomes } from "../cluster/observed-outcomes.ts";
 import {
@@ -290,7 +291,16 @@ export function compaction(context: RunContext): Invariant {
 
   /** As a start would find it; undefined if something of it is damaged. */
   function stored(log: ObservedLog): readonly CompactedBatch[] | undefined {
-    const path = log.batches[0]?.store;
+    const inSegments = storedInSegments(log);
+    if (inSegments === undefined) return undefined;
+    const journaled = log.batches.filter(isInJournalOnly).map((batch) => batch.compacted ?? batch);
+    return [...inSegments, ...new Set(journaled)];
+  }
+
+  function storedInSegments(log: ObservedLog): readonly CompactedBatch[] | undefined {
+    const [first] = log.batches;
+    if (first !== undefined && isInJournalOnly(first)) return [];
+    const path = first?.store;
     const node = context.lifeOf(log.node)?.node;
     if (path === undefined || node === undefined) return undefined;
     const replica = path.slice(0, path.lastIndexOf("/"));

@@ -19,9 +19,18 @@ export interface SlotNode {
   failed?: Uint8Array | undefined;
 }
 
+export interface PlainFileNode {
+  readonly type: "file";
+  content: Uint8Array;
+  /** In a journal file, a power loss may tear what lies beyond. Undefined: all of it is synced. */
+  syncedBytes?: number | undefined;
+  /** The disk lied about the syncs of what lies beyond. */
+  honestBytes?: number | undefined;
+}
+
 export type FileNode =
   | { readonly type: "directory" }
-  | { readonly type: "file"; content: Uint8Array }
+  | PlainFileNode
   | SlotNode
   | { readonly type: "store"; readonly state: StoreState };
 
@@ -104,6 +113,19 @@ export class DiskTree {
     const kept = prng.below(changes.length + 1);
     for (const { names } of changes.slice(kept).reverse()) {
       for (const { path, before } of [...names].reverse()) this.#set(path, before);
+    }
+  }
+
+  /** A power loss keeps the unsynced end of a journal file, or cuts it anywhere. */
+  tearFiles(prng: Prng): void {
+    for (const node of this.#nodes.values()) {
+      if (node.type !== "file") continue;
+      const { content, syncedBytes, honestBytes } = node;
+      const safe = honestBytes ?? syncedBytes;
+      if (safe === undefined) continue;
+      if (prng.chance(3, 4)) node.content = content.slice(0, prng.between(safe, content.length));
+      node.syncedBytes = undefined;
+      node.honestBytes = undefined;
     }
   }
 

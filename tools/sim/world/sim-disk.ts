@@ -56,6 +56,8 @@ export interface DiskOperation<Value> {
   readonly path: string;
   /** Where a crash may be wanted; absent for reads. */
   readonly point?: PointKind;
+  /** It waits during `stallLogs`. */
+  readonly isLogWrite?: boolean;
   readonly apply: () => Value;
   /** What half of it does, if the process dies before it is done. Default: all of `apply`, or none. */
   readonly applyHalf?: (prng: Prng) => void;
@@ -98,6 +100,10 @@ export class SimDisk {
   onStoreChange: (path: string, ...change: Parameters<OnChange>) => void = () => {};
   /** Told of each store that is gone from its path: removed, or renamed to somewhere else. */
   onStoreGone: (path: string) => void = () => {};
+  /** Called when a journal file has synced bytes from `fromBytes` on, or is removed (undefined). */
+  onJournalChange: (path: string, fromBytes: number | undefined) => void = () => {};
+  /** Called when the disk has reached the state in which the next process finds it. */
+  onAtRest: () => void = () => {};
   /**
    * Told of each write that is handed to a store although an earlier one of the same opening had
    * failed, and its caller had been told.
@@ -236,7 +242,8 @@ export class SimDisk {
         if (incarnation.alive) resolve(value);
       };
       const delayMs = this.delayMs(latency);
-      const end = (): void => this.#hang.pass(incarnation, run);
+      const pass = (): void => this.#hang.pass(incarnation, run);
+      const end = operation.isLogWrite ? () => this.#logsStall.pass(incarnation, pass) : pass;
       if (slowMs === undefined) incarnation.later(delayMs, "disk", label, end);
       else {
         const waiting = incarnation.later(delayMs + slowMs, "disk", label, () => {
@@ -271,17 +278,22 @@ export class SimDisk {
     this.#storesStall.clear();
     this.#logsStall.clear();
     this.#slow.clear();
-    if (powerLost) this.#tree.losePower(this.#powerLosses);
+    if (powerLost) {
+      this.#tree.losePower(this.#powerLosses);
+      this.#tree.tearFiles(this.#powerLosses);
+    }
     const powerLoss = powerLost
       ? { prng: this.#powerLosses, shape: this.powerLossShape }
       : undefined;
     for (const [, state] of this.#tree.stores()) state.processEnded(this.#crashes, powerLoss);
     if (powerLost && this.#lying) this.#tree.forgetSlots(this.#powerLosses);
+    this.onAtRest();
   }
 
   /** Everything is gone: a new disk. */
   wipe(): void {
     this.#tree.clear();
+    this.onAtRest();
   }
 
   /** One bit of one stored value or file below `path`; undefined if there is nothing. */
@@ -392,6 +404,7 @@ export class SimDisk {
 
   remove(path: string): void {
     this.#tree.unsynced(() => this.#tree.remove(path));
+    if (path.includes("/journal/")) this.onJournalChange(path, undefined);
   }
 
   removeHalf(path: string, prng: Prng): void {

@@ -1,8 +1,10 @@
 /** Files of one incarnation, on its machine's disk. */
 import { assert } from "../../../src/base/assert.ts";
 import { OttlaError } from "../../../src/model/errors.ts";
-import type { FileLock, Files, SlotFile } from "../../../src/ports/files.ts";
+import type { FileLock, Files, JournalFile, SlotFile } from "../../../src/ports/files.ts";
+import type { PlainFileNode } from "./disk-tree.ts";
 import type { DiskOperation, SimDisk } from "./sim-disk.ts";
+import { SimJournalFile } from "./sim-journal-file.ts";
 import type { Incarnation } from "./sim-node.ts";
 
 const SLOT_BYTES = 4_000;
@@ -130,6 +132,16 @@ export class SimFiles implements Files {
       return new SimSlotFile(this.#incarnation, this.#disk, path);
     };
     return this.#operation({ latency: "writeMs", label: "slot open", path, apply });
+  }
+
+  createJournalFile(path: string, _sizeBytes: number): Promise<JournalFile> {
+    const apply = (): JournalFile => {
+      this.#disk.refuseIfFull(`create ${path}`);
+      this.#disk.putFile(path, new Uint8Array(0));
+      return new SimJournalFile(this.#incarnation, path, this.#disk.node(path) as PlainFileNode);
+    };
+    const point = "replace";
+    return this.#operation({ latency: "syncMs", label: "journal create", path, point, apply });
   }
 
   #read<Value>(label: string, run: () => Value): Promise<Value> {

@@ -1,0 +1,35 @@
+/** Damage to the journal of a machine that is down. */
+import type { Offset } from "../../../src/model/ids.ts";
+import { decodeFrames, encodeFrame } from "../../../src/storage/journal/frames.ts";
+import { JOURNAL_PATH } from "../cluster/observed-journal.ts";
+import type { PlainFileNode } from "../world/disk-tree.ts";
+import { crc32c } from "../world/sim-codecs.ts";
+import type { SimDisk } from "../world/sim-disk.ts";
+
+function filesOf(disk: SimDisk): readonly PlainFileNode[] {
+  return [...disk.below(JOURNAL_PATH)].flatMap(([, node]) => (node.type === "file" ? [node] : []));
+}
+
+/** The journal loses one replica's batches from `offset` on, although they were synced. */
+export function loseJournaled(disk: SimDisk, replica: string, offset: Offset): void {
+  for (const file of filesOf(disk)) {
+    const kept = decodeFrames(file.content, crc32c).entries.filter(
+      (entry) => entry.replica !== replica || entry.batch.header.baseOffset < offset,
+    );
+    file.content = encodeFrame(kept, crc32c);
+    file.syncedBytes = undefined;
+    file.honestBytes = undefined;
+  }
+  disk.onAtRest();
+}
+
+/** Flips a bit in the last frame of the newest file. */
+export function flipLastFrame(disk: SimDisk): void {
+  const file = filesOf(disk).findLast(({ content }) => content.length > 0);
+  if (file === undefined) throw new Error("the journal is empty");
+  const content = file.content.slice();
+  content[content.length - 2] = (content.at(-2) as number) ^ 1;
+  file.content = content;
+  disk.faultsCount++;
+  disk.onAtRest();
+}

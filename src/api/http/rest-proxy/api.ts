@@ -25,11 +25,13 @@ const ROUTES: Readonly<Record<string, (call: Call) => unknown>> = {
       .map(({ id }) => id)
       .sort((left, right) => left - right),
   }),
-  "GET /topics": ({ exchange }) =>
-    [...exchange.broker.image().topics.values()]
+  "GET /topics": ({ exchange }) => {
+    const { metadataVersion, topics } = exchange.broker.image();
+    return [...topics.values()]
       .map(({ name }) => name)
-      .filter((name) => !isInternalTopic(name))
-      .sort((left, right) => (left < right ? -1 : 1)),
+      .filter((name) => !isInternalTopic(name, metadataVersion))
+      .sort((left, right) => (left < right ? -1 : 1));
+  },
   "GET /topics/{topic}": async (call) => {
     const topic = await topicOf(call);
     return { name: topic.name, configs: await configsOf(call), partitions: partitionsOf(topic) };

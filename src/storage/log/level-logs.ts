@@ -38,6 +38,7 @@ import { CommitPacer } from "./commit-pacer.ts";
 import { LevelPartitionLog } from "./level-partition-log.ts";
 import type { LogContext, SharedResources } from "./log-context.ts";
 import { type LoadMode, loadLog } from "./log-loading.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import { TailBudget } from "./tail-cache.ts";
 
 const TICK_MS = 1_000;
@@ -135,6 +136,7 @@ export class LevelLogs implements Logs {
     });
     this.#shared = {
       tailBudget: new TailBudget(),
+      readAhead: new ReadAhead(),
       pacer: new CommitPacer(ports.clock),
       onCompacted: () => this.#cleaner.begin(),
       onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),
@@ -661,6 +663,7 @@ export class LevelLogs implements Logs {
   async #work(): Promise<void> {
     const slow = this.#ticksCount++ % SLOW_TICKS_COUNT === 0;
     this.#shared.tailBudget.trimIdle();
+    this.#shared.readAhead.trimIdle();
     for (const directory of this.#directories) {
       try {
         if (directory.states.failure !== undefined) throw directory.states.failure;

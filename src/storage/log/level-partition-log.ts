@@ -55,6 +55,7 @@ export class LevelPartitionLog implements PartitionLog {
     const state = new LogState(context, loaded, config, shared.tailBudget);
     const reads = new StoredReads({
       context,
+      readAhead: shared.readAhead,
       segments: () => state.layout.segments,
       assertUsable: () => health.assertUsable(),
       onFailed: (error) => health.readFailed(error),

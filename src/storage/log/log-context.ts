@@ -7,6 +7,7 @@ import type { ReplicaName } from "../log-api.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import type { StorePool } from "../segments/store-pool.ts";
 import type { CommitPacer } from "./commit-pacer.ts";
+import type { ReadAhead } from "./read-ahead.ts";
 import type { TailBudget } from "./tail-cache.ts";
 
 export type LogPorts = Pick<
@@ -47,6 +48,7 @@ export interface LogContext {
 /** The resources that all logs of a broker share. */
 export interface SharedResources {
   readonly tailBudget: TailBudget;
+  readonly readAhead: ReadAhead;
   readonly pacer: CommitPacer;
   /** Called when a log is configured for compaction. */
   readonly onCompacted: () => void;

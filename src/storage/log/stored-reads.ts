@@ -14,11 +14,13 @@ import { batchKey, isBatchKey } from "../segments/keys.ts";
 import { parseStoredBatch, type Segment, SegmentGone } from "../segments/segment.ts";
 import type { StoreUse } from "../segments/store-pool.ts";
 import type { LogContext } from "./log-context.ts";
+import type { ReadAhead } from "./read-ahead.ts";
 
 const CHUNK_ENTRIES_COUNT = 4_096;
 
 export interface StoredReadsSource {
   readonly context: LogContext;
+  readonly readAhead: ReadAhead;
   readonly segments: () => readonly Segment[];
   /** Throws the error for the reader if the log is closed or offline. */
   readonly assertUsable: () => void;
@@ -39,12 +41,24 @@ export class StoredReads {
 
   /** Like `PartitionLog.read`, for an offset that is on disk. May also reject with SegmentGone. */
   read(from: Offset, limits: ReadLimits): Promise<readonly Batch[]> {
-    const { crc32c } = this.#source.context.ports.codecs;
     const segment = this.#source.segments().findLast(({ baseOffset }) => baseOffset <= from);
     assert(segment !== undefined, `a segment holds offset ${from}`);
-    return this.#checkEpochs(
-      this.search(segment, (store) => readSegment(store, from, limits, crc32c)),
-    );
+    return this.#checkEpochs(this.#readFrom(segment, from, limits));
+  }
+
+  async #readFrom(segment: Segment, offset: Offset, wanted: ReadLimits): Promise<readonly Batch[]> {
+    const { context, readAhead } = this.#source;
+    const { crc32c } = context.ports.codecs;
+    const batches = await readAhead.read(segment, offset, wanted, {
+      read: (from, limits, known) =>
+        this.search(segment, (store) => readSegment(store, from, limits, crc32c, known)),
+      readAhead: (from, limits) =>
+        context.pool.use(segment.path, useOf(segment), (store) =>
+          readSegment(store, from, limits, crc32c),
+        ),
+    });
+    segment.assertPresent();
+    return batches;
   }
 
   /** Runs `work` after any running truncation, and again if a segment leaves the log during it. */

@@ -10,22 +10,27 @@ import { parseStoredBatch } from "./segment.ts";
 const READ_ENTRIES_COUNT = 2_048;
 
 /**
- * Like `PartitionLog.read`, but stops at the end of the segment. Throws CORRUPT_MESSAGE for a batch
- * that fails its CRC, and for a hole.
+ * Reads the batches that `PartitionLog.read` would return, up to the end of the segment. One more
+ * may follow that exceeds the limits. `known` are the first batches, if they were read before.
+ * Throws CORRUPT_MESSAGE for a batch that fails its CRC, and for a hole.
  */
 export async function readSegment(
   store: KeyValueStore,
   from: Offset,
   limits: ReadLimits,
   crc32c: Crc32c,
+  known: readonly Batch[] = [],
 ): Promise<Batch[]> {
-  const out: Batch[] = [];
-  let bytes = 0;
-  let expected = from;
-  const iterator = store.iterate({ gte: batchKey(from) });
+  const out = [...known];
+  let bytes = known.reduce((sum, batch) => sum + batch.bytes.length, 0);
+  const last = known.at(-1);
+  let expected = last === undefined ? from : lastOffset(last.header) + 1;
+  const iterator = store.iterate({ gte: batchKey(expected) });
   try {
     while (expected < limits.upTo && (out.length === 0 || bytes < limits.maxBytes)) {
-      const entries = await iterator.next(READ_ENTRIES_COUNT, Math.max(1, limits.maxBytes - bytes));
+      const freeBytes = Math.max(1, limits.maxBytes - bytes);
+      const mayStop = out.length > 0;
+      const entries = await iterator.next(READ_ENTRIES_COUNT, freeBytes, { mayStop });
       if (entries.length === 0) break;
       for (const entry of entries) {
         if (!isBatchKey(entry.key)) continue;
@@ -34,10 +39,9 @@ export async function readSegment(
         const follows = out.length === 0 ? baseOffset <= from : baseOffset === expected;
         if (!follows) throw missing(expected);
         expected = lastOffset(batch.header) + 1;
-        if (expected > limits.upTo) return out;
-        if (out.length > 0 && bytes + batch.bytes.length > limits.maxBytes) return out;
         out.push(batch);
         bytes += batch.bytes.length;
+        if (expected > limits.upTo || bytes > limits.maxBytes) return out;
       }
     }
   } finally {

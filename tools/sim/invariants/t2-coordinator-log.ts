@@ -82,16 +82,22 @@ export function coordinatorLog(context: RunContext): Invariant {
     context.fail("T5 a producer's epoch never falls", `${where} goes from epoch ${old} to ${now}`);
   }
 
-  function takeRecords(log: ObservedLog, batch: ObservedBatch, index: number): Logged {
+  function checkSteps(log: ObservedLog, index: number, { records }: Logged): void {
+    const where = `${log.key}${describeBatch(log.batches[index] as ObservedBatch)} on ${log.node}`;
+    const latest = new Map<string, Transaction | undefined>();
+    for (const { transactionalId: id, value } of records) {
+      const before = latest.has(id) ? latest.get(id) : previousOf(log, index, id);
+      checkStep(`${id} in ${where}`, before, value);
+      latest.set(id, value);
+    }
+  }
+
+  function takeRecords(log: ObservedLog, batch: ObservedBatch): Logged {
     const image = context.newestImage();
     const partition = partitionByKey(image, log.key);
     const minIsr = partition ? minIsrOf(image, TRANSACTION_STATE_TOPIC, partition) : 1;
     const entry = { records: transactionRecords(batch), holders: new Set<string>(), minIsr };
-    const latest = new Map<string, Transaction | undefined>();
-    for (const { transactionalId: id, value } of entry.records) {
-      const before = latest.has(id) ? latest.get(id) : previousOf(log, index, id);
-      checkStep(`${id} in ${log.key}${describeBatch(batch)} on ${log.node}`, before, value);
-      latest.set(id, value);
+    for (const { value } of entry.records) {
       if (value === undefined) continue;
       const { producerId, producerEpoch } = value.marker ?? value.producer;
       for (const key of value.partitions.keys()) {
@@ -123,14 +129,16 @@ export function coordinatorLog(context: RunContext): Invariant {
 
   return {
     onWritten(log, batch, index, restored) {
-      if (restored) return;
       if (isTransactionalBatch(batch)) {
-        checkPermitted(log, batch);
+        if (!restored) checkPermitted(log, batch);
         return;
       }
       if (topicOfKey(context.newestImage(), log.key) !== TRANSACTION_STATE_TOPIC) return;
       const known = logged.get(log.key, batch.leaderEpoch, batch.baseOffset);
-      (known ?? takeRecords(log, batch, index)).holders.add(log.node);
+      // A write that was in flight at a crash may reach the disk, and its replica then holds it too.
+      const entry = known ?? takeRecords(log, batch);
+      entry.holders.add(log.node);
+      if (known === undefined && !restored) checkSteps(log, index, entry);
     },
   };
 }

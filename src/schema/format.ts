@@ -1,0 +1,97 @@
+/** What each format implements, and the parts that they share. */
+import { createHash } from "node:crypto";
+import { SCHEMA_LIMITS } from "./limits.ts";
+import {
+  type CheckOptions,
+  type Difference,
+  errorAt,
+  type ResolvedReference,
+  type SchemaCodec,
+  type SchemaDescription,
+  SchemaError,
+} from "./types.ts";
+
+export interface Format<Model> {
+  parse(text: string, references: readonly ResolvedReference[]): Model;
+  describe(model: Model): SchemaDescription;
+  codec(model: Model): SchemaCodec;
+  compare(reader: Model, writer: Model, report: Report): void;
+}
+
+/** Collects the differences of one comparison. */
+export class Report {
+  readonly differences: Difference[] = [];
+  readonly options: CheckOptions;
+  readonly readerIsNew: boolean;
+  /** "the new schema" or "the old schema". */
+  readonly reader: string;
+  readonly writer: string;
+
+  constructor(options: CheckOptions) {
+    this.options = options;
+    this.readerIsNew = options.newer !== "writer";
+    this.reader = this.readerIsNew ? "the new schema" : "the old schema";
+    this.writer = this.readerIsNew ? "the old schema" : "the new schema";
+  }
+
+  /** Only the new schema can change, so a remedy may come in two forms: as reader, and as writer. */
+  add(path: string, rule: string, message: string, remedy: string, writerRemedy = remedy): void {
+    if (this.differences.length >= SCHEMA_LIMITS.differences) return;
+    this.differences.push({
+      path,
+      rule,
+      message,
+      remedy: this.readerIsNew ? remedy : writerRemedy,
+    });
+  }
+}
+
+export function keyOf(canonical: string | Uint8Array): string {
+  return createHash("sha256").update(canonical).digest("hex");
+}
+
+/** Says in an error that it comes from a reference. */
+export function inReference<Result>(name: string, parse: () => Result): Result {
+  try {
+    return parse();
+  } catch (thrown) {
+    if (!(thrown instanceof SchemaError)) throw thrown;
+    throw new SchemaError(thrown.kind, `in the reference ${name}: ${thrown.message}`, thrown.path);
+  }
+}
+
+/** A value that does not fit. Its path is built while the stack unwinds, so success costs nothing. */
+export class Mismatch {
+  path = "";
+  readonly problem: string;
+
+  constructor(problem: string) {
+    this.problem = problem;
+  }
+
+  toError(kind: "INVALID_VALUE" | "UNDECODABLE"): SchemaError {
+    return errorAt(kind, this.path.replace(/^\./, ""), this.problem);
+  }
+}
+
+/** Adds a step to the path of a `Mismatch`: a field's name, an index, or a map key in an array. */
+export function below(step: string | number | readonly [string], thrown: unknown): unknown {
+  if (thrown instanceof Mismatch) {
+    const text = typeof step === "string" ? `.${step}` : JSON.stringify([step].flat());
+    thrown.path = text + thrown.path;
+  }
+  return thrown;
+}
+
+export function mapItems<Item, Result>(
+  items: readonly Item[],
+  convert: (item: Item) => Result,
+): Result[] {
+  const results: Result[] = [];
+  try {
+    for (const item of items) results.push(convert(item));
+  } catch (thrown) {
+    throw below(results.length, thrown);
+  }
+  return results;
+}

@@ -1,0 +1,104 @@
+/** The three schema formats behind one interface. The broker uses `SchemaWorker` instead. */
+import { AVRO } from "./avro/format.ts";
+import { type Format, Mismatch, Report } from "./format.ts";
+import { SCHEMA_LIMITS } from "./limits.ts";
+import {
+  type CheckOptions,
+  type Difference,
+  type ParsedSchema,
+  type SchemaCodec,
+  type SchemaDescription,
+  SchemaError,
+  type SchemaSource,
+  type SchemaType,
+} from "./types.ts";
+
+const FORMATS = new Map<SchemaType, Format<unknown>>([["AVRO", AVRO]]);
+
+const models = new WeakMap<ParsedSchema, unknown>();
+
+/** Parses a schema, or throws a `SchemaError` that names the place. */
+export function parseSchema(source: SchemaSource): ParsedSchema {
+  const { references = [], schema, type } = source;
+  const format = FORMATS.get(type);
+  if (format === undefined) {
+    const known = [...FORMATS.keys()].join(", ");
+    throw new SchemaError("INVALID_SCHEMA", `the schema type ${type} is not one of ${known}`);
+  }
+  checkSize(source);
+  const model = failAs("INVALID_SCHEMA", () => format.parse(schema, references));
+  let description: SchemaDescription | undefined;
+  let built: SchemaCodec | undefined;
+  const codec = (): SchemaCodec => {
+    built ??= failAs("INVALID_SCHEMA", () => format.codec(model));
+    return built;
+  };
+  const parsed: ParsedSchema = {
+    type,
+    describe() {
+      description ??= failAs("INVALID_SCHEMA", () => format.describe(model));
+      return description;
+    },
+    encode: (value, options) => failAs("INVALID_VALUE", () => codec().encode(value, options)),
+    encodeJson: (json, options) => failAs("INVALID_VALUE", () => codec().encodeJson(json, options)),
+    decode: (payload) => failAs("UNDECODABLE", () => codec().decode(payload)),
+    decodeJson: (payload) => failAs("UNDECODABLE", () => codec().decodeJson(payload)),
+  };
+  models.set(parsed, model);
+  return parsed;
+}
+
+/** Lists the reasons why `reader` cannot read what `writer` wrote. None means compatible. */
+export function canRead(
+  reader: ParsedSchema,
+  writer: ParsedSchema,
+  options: CheckOptions = {},
+): readonly Difference[] {
+  const report = new Report(options);
+  if (reader.type === writer.type) {
+    const format = FORMATS.get(reader.type)!;
+    failAs("INVALID_SCHEMA", () => format.compare(models.get(reader), models.get(writer), report));
+  } else {
+    report.add(
+      "schemaType",
+      "SCHEMA_TYPE_CHANGED",
+      `${report.reader} is ${reader.type}, but ${report.writer} is ${writer.type}`,
+      "Keep the format, or use another subject",
+    );
+  }
+  return report.differences;
+}
+
+function checkSize({ references = [], schema }: SchemaSource): void {
+  const check = (what: string, amount: number, unit: string, limit: number): void => {
+    if (amount <= limit) return;
+    throw new SchemaError("TOO_LARGE", `${what} has ${amount} ${unit}; the limit is ${limit}`);
+  };
+  let total = Buffer.byteLength(schema);
+  check("the schema", total, "bytes", SCHEMA_LIMITS.schemaBytes);
+  check(
+    "the schema",
+    references.length,
+    "direct and indirect references",
+    SCHEMA_LIMITS.references,
+  );
+  for (const reference of references) total += Buffer.byteLength(reference.schema);
+  check("the schema with its references", total, "bytes", SCHEMA_LIMITS.totalBytes);
+}
+
+/** Turns whatever a library throws into a `SchemaError`. */
+function failAs<Result>(
+  kind: "INVALID_SCHEMA" | "INVALID_VALUE" | "UNDECODABLE",
+  work: () => Result,
+): Result {
+  try {
+    return work();
+  } catch (thrown) {
+    if (thrown instanceof SchemaError) throw thrown;
+    if (thrown instanceof Mismatch && kind !== "INVALID_SCHEMA") throw thrown.toError(kind);
+    const { message } = thrown as Error;
+    if (!/call stack size/.test(message)) throw new SchemaError(kind, message);
+    const what = kind === "INVALID_SCHEMA" ? "schema" : "value";
+    throw new SchemaError(kind, `the ${what} is nested too deeply, or contains itself`);
+  }
+}

@@ -1,0 +1,24 @@
+/** Loads each format's library on first use. */
+import * as libraries from "./libraries.cts";
+
+interface Libraries {
+  avsc: typeof import("avsc");
+  ajvDraft4: typeof import("ajv");
+  ajvDraft6: object;
+  ajvDraft7: typeof import("ajv");
+  ajv2019: typeof import("ajv");
+  ajv2020: typeof import("ajv");
+  ajvFormats: typeof import("ajv-formats");
+  protobufjs: typeof import("protobufjs");
+  buf: typeof import("@bufbuild/protobuf");
+  bufWellKnown: typeof import("@bufbuild/protobuf/wkt");
+  bufWire: typeof import("@bufbuild/protobuf/wire");
+}
+
+const loaders = libraries as unknown as { [Name in keyof Libraries]: () => Libraries[Name] };
+const loaded: Partial<Libraries> = {};
+
+export function library<Name extends keyof Libraries>(name: Name): Libraries[Name] {
+  loaded[name] ??= loaders[name]();
+  return loaded[name] as Libraries[Name];
+}

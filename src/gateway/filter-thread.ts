@@ -1,5 +1,5 @@
 /** The entry point of the filter thread. It answers each job in turn. */
-import { parentPort } from "node:worker_threads";
+import { serveJobs } from "../adapters/job-thread.ts";
 import { compileFilter, type FilterInput } from "./filter-expression.ts";
 
 export interface FilterJob {
@@ -17,5 +17,4 @@ function answer({ expression, records }: FilterJob): FilterAnswer {
   }
 }
 
-parentPort?.on("message", (job: FilterJob) => parentPort?.postMessage(answer(job)));
-parentPort?.postMessage("ready");
+serveJobs(answer);

@@ -15,7 +15,7 @@ import {
   withTransactions,
 } from "./clients/workload-plan.ts";
 import { Cluster, type StartBroker } from "./cluster/cluster.ts";
-import { type ClusterShape, drawProperties } from "./cluster/cluster-config.ts";
+import { type ClusterShape, drawProperties, JOURNAL_SIZES } from "./cluster/cluster-config.ts";
 import { highWatermarkTap } from "./cluster/high-watermark-tap.ts";
 import { watchProbes } from "./cluster/probe-taps.ts";
 import type { ProbeCounts } from "./cluster/probes.ts";
@@ -102,6 +102,7 @@ function draw(seed: number, prng: Prng): Drawn {
       ...(extreme.chance(1, 3) ? { propertiesOf: drawnOf(brokersCount, extreme) } : {}),
       snapshotBytes: prng.pick([600, 3_000, 20 * 1024 * 1024]),
       retentionCheckMs: workload.admin?.deletes === true ? 1_000 : 3_000,
+      journalMaxBytes: new Prng(seed).fork("journal").pick(JOURNAL_SIZES),
       producerIdExpirationMs: PRODUCER_EXPIRATION_MS,
       racks: workload.consumers.some(({ besideBroker }) => besideBroker > 0),
     },

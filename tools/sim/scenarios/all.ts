@@ -30,6 +30,7 @@ import { isrChangeWithoutAnswer } from "./isr-change-without-answer.ts";
 import { isrProposalRefusals } from "./isr-proposal-refusals.ts";
 import { joinBeforeEpochStart } from "./join-before-epoch-start.ts";
 import { joinWhileBehind } from "./join-while-behind.ts";
+import { JOURNAL_SCENARIOS } from "./journal.ts";
 import { kafkaListener } from "./kafka-listener.ts";
 import { lastReplicaStanding } from "./last-replica-standing.ts";
 import { leaderWithoutFollowers } from "./leader-without-followers.ts";
@@ -135,4 +136,5 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentUnderDeaths,
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
+  ...JOURNAL_SCENARIOS,
 ];

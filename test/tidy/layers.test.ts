@@ -47,6 +47,11 @@ const LAYERS = {
     `${COMMON} record raft metadata replica ports grpc gen`,
     `${GRPC} ${CODECS} level pino prom-client re2js`,
   ),
+  schema: layer(
+    "edge",
+    "ports adapters",
+    "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
+  ),
   "api/kafka": layer("host", `${API} kafka-wire`),
   client: layer("edge", `${COMMON} record kafka-wire group transaction ports adapters gen`, "@grpc/grpc-js"),
   inspect: layer("edge", `${COMMON} client`),

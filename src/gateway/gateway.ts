@@ -19,6 +19,7 @@ import { LIMITS } from "../model/limits.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
+import type { ProbedReplica, ReplicaProbe } from "../ports/replica-probe.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters.ts";
@@ -139,6 +140,22 @@ export class Gateway {
       (bytes) => JSON.parse(new TextDecoder().decode(bytes)) as TrafficTotals,
       () => undefined,
     );
+  }
+
+  async probeReplicas(
+    caller: Caller,
+    id: BrokerId,
+    probe: ReplicaProbe,
+    timeoutMs: number,
+  ): Promise<readonly ProbedReplica[]> {
+    const address = this.#addressOf(caller, id);
+    if (address === undefined) {
+      throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${id} is not registered`);
+    }
+    const request = new TextEncoder().encode(JSON.stringify(probe));
+    const connection = this.#connect(caller, address);
+    const bytes = await connection.exchange("ProbeReplicas", request, { timeoutMs });
+    return JSON.parse(new TextDecoder().decode(bytes)) as readonly ProbedReplica[];
   }
 
   close(): void {

@@ -6,7 +6,7 @@ import type { ItemError } from "../metadata/commands.ts";
 
 export interface GatewayOpen {
   readonly type: "open";
-  /** A method of the public API, `Ping` or `Traffic`. */
+  /** A method of the public API, `Ping`, `Traffic` or `ProbeReplicas`. */
   readonly method: string;
   readonly principal: string;
   readonly clientAddress: string;

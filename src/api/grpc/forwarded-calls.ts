@@ -22,6 +22,7 @@ import type {
 } from "../../ports/gateway-messages.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { ProbedReplica, ReplicaProbe } from "../../ports/replica-probe.ts";
 import { ADMIN_METHODS, type AdminMethod } from "./admin.ts";
 import { BidiStream } from "./bidi-stream.ts";
 import { decoder } from "./decoder.ts";
@@ -45,7 +46,10 @@ const UNARY_METHODS = new Map(
 const RESPONSE_BYTES = LIMITS.grpcMessageBytes - 1_024;
 
 export interface ForwardedCallsOptions {
-  readonly broker: BrokerAccess & { trafficTotals(): TrafficTotals };
+  readonly broker: BrokerAccess & {
+    trafficTotals(): TrafficTotals;
+    probeReplicas(probe: ReplicaProbe): readonly ProbedReplica[];
+  };
   readonly ports: Ports;
   readonly config: Pick<
     BrokerConfig,
@@ -112,6 +116,10 @@ export class ForwardedCalls {
     if (name === "Ping") return bytes;
     if (name === "Traffic")
       return Buffer.from(JSON.stringify(this.#options.broker.trafficTotals()));
+    if (name === "ProbeReplicas") {
+      const probe = JSON.parse(asBuffer(bytes).toString()) as ReplicaProbe;
+      return Buffer.from(JSON.stringify(this.#options.broker.probeReplicas(probe)));
+    }
     const method = UNARY_METHODS.get(name);
     if (method === undefined) {
       const message = `broker ${broker.brokerId} runs an older release without ${name}; upgrade it first`;

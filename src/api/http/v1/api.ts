@@ -9,6 +9,7 @@ import { ApiInfo } from "./contract.ts";
 import { GROUP_ROUTES } from "./groups.ts";
 import { BASE_PATH, openApiDocument } from "./openapi.ts";
 import { RECORD_ROUTES } from "./records.ts";
+import { REPLICA_ROUTES } from "./replicas.ts";
 import { type Route, route, SENT } from "./route.ts";
 import { TOPIC_ROUTES } from "./topics.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
@@ -38,6 +39,7 @@ export const ROUTES: readonly Route[] = [
   ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
+  ...REPLICA_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,
 ];

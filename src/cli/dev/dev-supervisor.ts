@@ -4,7 +4,7 @@ import { constants } from "node:fs";
 import { access, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterUpgrade } from "../../client/index.ts";
-import { HTTP_APIS } from "../../config/http-config.ts";
+import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../config/http-config.ts";
 import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
 import {
   isPortFree,
@@ -18,6 +18,8 @@ import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
 import { withAdmin } from "../common.ts";
 import { note, UsageError } from "../output.ts";
+import type { ConsoleServer } from "./tour/console-server.ts";
+import type { SupervisedBroker } from "./tour/tour.ts";
 
 export interface DevOptions {
   readonly brokersCount: number;
@@ -57,10 +59,13 @@ export type DevEvent =
       readonly bootstrapServers: readonly string[];
       readonly kafkaBootstrapServers: readonly string[];
       readonly httpAddresses: readonly string[];
+      /** Null if `http.apis` leaves the console out. */
+      readonly consoleUrl: string | null;
     }
   | ({ readonly event: "upgraded" } & ClusterUpgrade)
   | { readonly event: "stopped" };
 
+const CONSOLE_PORT = 9290;
 /** Long enough to watch the other brokers fail over. */
 const RESTART_MS = 3_000;
 /** Restarts back off exponentially for a broker that cannot start. */
@@ -88,12 +93,16 @@ interface Member {
   /** Consecutive starts in which the broker did not become ready. */
   failures: number;
   restart: NodeJS.Timeout | undefined;
+  isReady: boolean;
+  /** The tour has killed the broker, and decides when it restarts. */
+  isHeld: boolean;
 }
 
 export class DevSupervisor {
   readonly #options: DevOptions;
   readonly #members: readonly Member[];
   readonly #report: (event: DevEvent) => void;
+  #console: ConsoleServer | undefined;
   #started = false;
   #stopping = false;
 
@@ -105,6 +114,8 @@ export class DevSupervisor {
       process: undefined,
       failures: 0,
       restart: undefined,
+      isReady: false,
+      isHeld: false,
     }));
   }
 
@@ -114,6 +125,34 @@ export class DevSupervisor {
 
   get kafkaBootstrapServers(): readonly string[] {
     return this.#members.map(({ broker }) => `${LOOPBACK}:${broker.kafkaPort}`);
+  }
+
+  get brokers(): readonly SupervisedBroker[] {
+    return this.#members.map(({ broker: { httpPort, id }, isReady, process }) => {
+      return { id, httpPort, isReady, pid: process?.running ? process.pid : null };
+    });
+  }
+
+  /** Sends SIGKILL and returns the pid. The broker stays down until `startStopped`. */
+  kill(id: BrokerId): number {
+    const member = this.#members.find(({ broker }) => broker.id === id);
+    if (member?.process?.running !== true) {
+      throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${id} is not running`);
+    }
+    member.isHeld = true;
+    member.isReady = false;
+    member.process.kill("SIGKILL");
+    return member.process.pid;
+  }
+
+  /** Starts each broker that is not running, without waiting for a pending restart. */
+  startStopped(): void {
+    for (const member of this.#members) {
+      if (this.#stopping || member.process?.running) continue;
+      clearTimeout(member.restart);
+      member.isHeld = false;
+      this.#launchAgain(member);
+    }
   }
 
   /** Settles when every broker is ready; rejects, with all of them stopped, if one cannot start. */
@@ -129,13 +168,19 @@ export class DevSupervisor {
       throw thrown;
     }
     this.#started = true;
-    await this.#upgrade();
-    if (this.#stopping) return;
+    const [consoleUrl] = await Promise.all([this.#serveConsole(), this.#upgrade()]);
+    if (this.#stopping) return await this.#console?.close();
     const { bootstrapServers, kafkaBootstrapServers } = this;
     const httpAddresses = this.#members.map(
       ({ broker }) => `http://${LOOPBACK}:${broker.httpPort}`,
     );
-    this.#report({ event: "ready", bootstrapServers, kafkaBootstrapServers, httpAddresses });
+    this.#report({
+      event: "ready",
+      bootstrapServers,
+      kafkaBootstrapServers,
+      httpAddresses,
+      consoleUrl,
+    });
   }
 
   /** Asks every broker to stop; called again, it kills them. */
@@ -145,12 +190,31 @@ export class DevSupervisor {
     }
     this.#stopping = true;
     for (const { restart } of this.#members) clearTimeout(restart);
+    // The tour's consumers leave their group while its coordinator still runs.
+    if (this.#console !== undefined) await this.#console.close();
     await Promise.all(this.#members.map(({ process }) => process?.stop(STOP_TIMEOUT_MS)));
   }
 
   /** Settles when no broker is running or waiting to restart. */
   async stopped(): Promise<void> {
     await Promise.all(this.#members.map(({ process }) => process?.exited));
+  }
+
+  /** Returns the console's URL. The tour needs every API, so without one a broker serves it. */
+  async #serveConsole(): Promise<string | null> {
+    const [first] = this.#members as [Member];
+    const { parseBrokerConfig } = await import("../../config/parse-broker-config.ts");
+    const config = parseBrokerConfig(this.#propertiesOf(first));
+    const apis = httpApisOf(config, { name: "HTTP" });
+    if (!apis.includes("console")) return null;
+    if (!apis.includes("admin") || !apis.includes("records")) {
+      return `http://${LOOPBACK}:${first.broker.httpPort}/console/`;
+    }
+    const { startConsoleServer } = await import("./tour/console-server.ts");
+    const port = CONSOLE_PORT + this.#options.portOffset;
+    const allowedHosts = httpAllowedHosts(config);
+    this.#console = await startConsoleServer({ cluster: this, port, allowedHosts });
+    return this.#console.url;
   }
 
   /** All brokers run this release, so data of an earlier one is raised to the highest level. */
@@ -208,6 +272,7 @@ export class DevSupervisor {
     process.ready.then(
       () => {
         member.failures = 0;
+        member.isReady = true;
         this.#report({ event: "broker-ready", broker: id, pid: process.pid });
       },
       () => {
@@ -222,8 +287,10 @@ export class DevSupervisor {
   }
 
   #exited(member: Member, process: BrokerProcess, exit: BrokerExit): void {
+    member.isReady = false;
     if (this.#stopping) return;
-    const restartInMs = this.#started && this.#options.restart ? delayMs(member) : null;
+    const restarts = this.#started && this.#options.restart && !member.isHeld;
+    const restartInMs = restarts ? delayMs(member) : null;
     const { id } = member.broker;
     this.#report({
       event: "broker-exited",

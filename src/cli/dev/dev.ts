@@ -38,7 +38,7 @@ export function registerDev(program: Command): void {
       .option("--data <directory>", "directory for data, configuration and logs", ".ottla/dev")
       .option(
         "--port-offset <n>",
-        "added to every port (Kafka 9092, gRPC 9192, HTTP 9292, internal 9392, each +1 per broker)",
+        "added to every port (Kafka 9092, gRPC 9192, HTTP 9292, internal 9392, each +1 per broker; console 9290)",
         integer(0, PORT_OFFSET_MAX),
         0,
       )
@@ -163,7 +163,6 @@ function readyText(
     : "";
   const settings = new Map(options.set.map((text) => parseAssignment(text, "--set")));
   const isAutoCreated = settings.get("auto.create.topics.enable")?.toLowerCase() !== "false";
-  const hasConsole = settings.get("http.apis")?.includes("console") ?? true;
   const hints = [
     ...(isAutoCreated ? [] : [`${command} topic create greetings${server}`]),
     `echo 'hello, world' | ${command} produce greetings${server}`,
@@ -174,7 +173,7 @@ function readyText(
 ${paint("good", "Ready")} after ${(tookMs / 1000).toFixed(1)} s: ${servers.length} ${brokers} on ${servers.join(", ")}; data in ${options.data}.
 Kafka clients connect to ${kafka.join(", ")}.
 HTTP (/metrics, /health/ready) is on ${ready.httpAddresses.join(", ")}.
-${hasConsole ? `The console is at http://${ready.httpAddresses[0]}/console/\n` : ""}In another terminal:
+${ready.consoleUrl === null ? "" : `The console is at ${ready.consoleUrl}\n`}In another terminal:
 
 ${hints.map((hint) => `  ${paint("command", hint)}`).join("\n")}
 

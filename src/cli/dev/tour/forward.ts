@@ -1,0 +1,63 @@
+/** Passes an HTTP request on to a broker that is up. */
+import {
+  request as httpRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type ServerResponse,
+} from "node:http";
+import { connect, type Socket } from "node:net";
+import { LOOPBACK } from "../../../main/local-cluster.ts";
+import { OttlaError } from "../../../model/errors.ts";
+
+/**
+ * Tries the ports in order and returns the first response. A write moves on to the next broker only
+ * if the connection was refused, because a broker that took it may have applied it.
+ */
+export async function forward(
+  request: IncomingMessage,
+  response: ServerResponse,
+  ports: readonly number[],
+): Promise<IncomingMessage> {
+  const isRead = request.method === "GET" || request.method === "HEAD";
+  for (const port of ports) {
+    const socket = await connected(port);
+    if (socket === undefined) continue;
+    if (response.destroyed) socket.destroy();
+    else response.once("close", () => socket.destroy());
+    const answer = await exchange(request, socket, isRead);
+    if (answer !== undefined) return answer;
+    if (response.destroyed) break;
+    if (isRead) continue;
+    const message = "the broker closed the connection; the change may have been applied";
+    throw new OttlaError("BROKER_NOT_AVAILABLE", message);
+  }
+  throw new OttlaError("BROKER_NOT_AVAILABLE", "no broker answers; see the output of ottla dev");
+}
+
+/** The headers without those that describe one connection. */
+export function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  const { connection: _connection, "keep-alive": _keepAlive, expect: _expect, ...rest } = headers;
+  return rest;
+}
+
+function connected(port: number): Promise<Socket | undefined> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: LOOPBACK, port, noDelay: true }, () => resolve(socket));
+    socket.on("error", () => resolve(undefined));
+  });
+}
+
+function exchange(
+  request: IncomingMessage,
+  socket: Socket,
+  isRead: boolean,
+): Promise<IncomingMessage | undefined> {
+  const { headers, method, url: path } = request;
+  return new Promise((resolve) => {
+    const options = { method, path, headers: endToEnd(headers), createConnection: () => socket };
+    const outgoing = httpRequest(options, resolve);
+    outgoing.on("error", () => resolve(undefined)).on("close", () => resolve(undefined));
+    if (isRead) outgoing.end();
+    else request.pipe(outgoing);
+  });
+}

@@ -1,5 +1,6 @@
 /** The sections of the console. The code of each loads on its first visit. */
 import type { FunctionComponent } from "preact";
+import { servedBy } from "./lib/connection.ts";
 import type { IconName } from "./ui/icon.tsx";
 
 export interface Section {
@@ -48,5 +49,12 @@ export const SECTIONS: readonly Section[] = [
     label: "Connect",
     icon: "connect",
     load: async () => (await import("./pages/connect/connect.tsx")).ConnectPage,
+  },
+  {
+    path: "tour",
+    label: "Tour",
+    icon: "tour",
+    load: async () => (await import("./pages/tour/tour.tsx")).TourPage,
+    listed: () => servedBy.value?.apis.includes("tour") === true,
   },
 ];

@@ -1,4 +1,4 @@
-/** The first page: health in sentences, totals, throughput and brokers. */
+/** The first page: health in sentences, totals, replication, throughput and brokers. */
 import type { VNode } from "preact";
 import { useCluster } from "../../lib/cluster.ts";
 import type { Cluster } from "../../lib/contract.ts";
@@ -9,6 +9,7 @@ import { Card, Page, Stats } from "../../ui/layout.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { BrokerTable } from "./broker-table.tsx";
+import { Replication } from "./replication.tsx";
 import { Throughput } from "./throughput.tsx";
 
 export function ClusterPage(): VNode {
@@ -24,6 +25,7 @@ export function ClusterPage(): VNode {
           <>
             <Health cluster={cluster} current={resource.error === undefined} />
             <Totals cluster={cluster} />
+            <Replication cluster={cluster} />
             <Throughput />
             <Card title="Brokers">
               <BrokerTable cluster={cluster} />

@@ -8,6 +8,8 @@ import { type Frame, type ReplicaFrame, type RowFrame, STRIP_COUNT } from "./fra
 
 type Broker = Frame["brokers"][number];
 
+/** From this offset on, the figures do not fit beside the role. */
+const LONG_OFFSET = 9990;
 const ROLES = { leader: "Leader", follower: "Follower", "out of sync": "Out of sync" } as const;
 
 export function Picture(props: { frame: Frame; controllerId?: number | null | undefined }): VNode {
@@ -57,6 +59,7 @@ export function Picture(props: { frame: Frame; controllerId?: number | null | un
         <li>
           <i class="picture-mark" /> High watermark (HW)
         </li>
+        <li class="picture-digits">Cells show the last two digits of an offset</li>
         <li>end: the next offset</li>
         <li>ISR: in-sync replicas</li>
       </ul>
@@ -143,13 +146,16 @@ function Replica({ replica, row }: { replica: ReplicaFrame; row: RowFrame }): VN
     <div
       class="picture-replica"
       data-role={end === null ? "offline" : role}
+      data-long={first >= LONG_OFFSET}
       data-current={traced?.brokerId === brokerId}
     >
       <div>
         <strong>{end === null ? "Offline" : ROLES[role]}</strong>
         {end !== null && (
           <span>
-            {highWatermark !== null && `HW ${number(highWatermark)} · `}end {number(end)}
+            {highWatermark !== null && <span>HW {number(highWatermark)}</span>}
+            {highWatermark !== null && <span class="wide-only"> · </span>}
+            <span>end {number(end)}</span>
           </span>
         )}
       </div>

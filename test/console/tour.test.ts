@@ -11,7 +11,7 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { DevEvent } from "../../src/cli/dev/dev-supervisor.ts";
 import type { TourState } from "../../src/cli/dev/tour/contract.ts";
-import { freePorts } from "../../src/main/local-cluster.ts";
+import { freeOffset } from "../support/free-offset.ts";
 import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
 
 const COMMAND = "dist/cli/main.js";
@@ -26,9 +26,7 @@ let brokerUrls: readonly string[];
 
 beforeAll(async () => {
   data = await mkdtemp(join(tmpdir(), "ottla-tour-"));
-  // This process reserves the whole thousand that a free port lies in.
-  const [free = 0] = await freePorts(1);
-  const portOffset = String(Math.floor(free / 1000) * 1000 - 9000);
+  const portOffset = String(await freeOffset());
   const options = ["--data", data, "--port-offset", portOffset, "--output", "json"];
   const child = spawn(process.execPath, [COMMAND, "dev", ...options], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -156,10 +154,19 @@ describe("the tour", () => {
     expect((await state()).brokers.filter(({ pid }) => pid === null)).toEqual([]);
   });
 
+  it("passes on a broker's refusal of a body that is too large", async () => {
+    const response = await fetch(new URL("/api/v1/topics/ottla-tour/records", consoleUrl), {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ value: "x".repeat(9 * 1024 * 1024) }),
+    });
+    expect(response.status).toBe(413);
+  });
+
   it("kills the leader, and finds every acknowledged record", async () => {
     await next();
     await click("Kill the leader of partition 0");
-    await shows("0 acknowledged records lost. 81 of 81 were read back, with 0 duplicates.");
+    await shows("0 acknowledged records lost. Read back: 81 of 81. Duplicates: 0.");
     const { failover } = await state();
     expect(failover?.elected.broker).not.toBe(failover?.killed.broker);
     await shows(`epoch ${failover?.elected.leaderEpoch}`, row(0));

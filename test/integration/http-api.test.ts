@@ -1,6 +1,7 @@
 /** `/api/v1` against a real cluster. Requests go to one broker, and partitions lie on all three. */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import * as contract from "../../src/api/http/v1/contract.ts";
+import { ReplicaSample, Trace } from "../../src/api/http/v1/replicas-contract.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { callApi, openTail } from "../support/http-api.ts";
@@ -52,6 +53,40 @@ async function allPages(path: string): Promise<number[]> {
   }
   return found;
 }
+
+describe("replication", () => {
+  test("samples each replica's offsets on its own broker", async () => {
+    await newTopic("sampled", 3, numbered(0, 5));
+    await eventually(async () => {
+      const { json } = await api("GET /topics/sampled/replicas?offset=1&limit=2");
+      const { brokers, partitions, total } = ReplicaSample.parse(json);
+      expect(total).toBe(3);
+      expect(brokers.map(({ answered }) => answered)).toEqual([true, true, true]);
+      const ends = partitions.map(({ replicas }) => replicas.map(({ log }) => log?.logEndOffset));
+      expect(ends).toEqual([
+        [2, 2, 2],
+        [1, 1, 1],
+      ]);
+    });
+    expect((await api("GET /topics/sampled/replicas?limit=33")).json.error.message).toBe(
+      'limit is "33"; expected an integer of 1 to 32',
+    );
+    expect((await api("GET /topics/absent/replicas")).status).toBe(404);
+  });
+
+  test("traces a record to the step that each acks setting waits for", async () => {
+    await newTopic("traced", 1, [{ value: "first" }]);
+    const typesOf = async (acks: string): Promise<string[]> => {
+      const { json } = await api("POST /topics/traced/trace", { key: "a", value: "b", acks });
+      return Trace.parse(json).steps.map(({ type }) => type);
+    };
+    const all = await typesOf("all");
+    expect(all.slice(0, 4).sort()).toEqual(["appended", "durable", "replicated", "replicated"]);
+    expect(all.slice(4)).toEqual(["committed", "acknowledged"]);
+    expect((await typesOf("1")).join()).toMatch(/durable,acknowledged.*committed/);
+    expect((await typesOf("0")).sort()).toEqual(all.slice(0, 5).sort());
+  });
+});
 
 describe("writing records", () => {
   test("keeps every digit, null, empty and binary, and accepts what it returns", async () => {

@@ -21,7 +21,7 @@ export function FailoverStep(props: StepProps): VNode {
   if (isTooSmall)
     hint = `This step needs ${BROKERS_MIN} brokers. Start ottla dev without --brokers.`;
   if (action.busy) hint = "A producer is writing to partition 0. Watch its leader below.";
-  const pid = down ? tour.failover?.killed.pid : leader?.pid;
+  const pid = down ? undefined : leader?.pid;
   return (
     <Step
       {...props}
@@ -76,8 +76,8 @@ function Outcome({ failover }: { failover: Failover }): VNode {
         ]}
       />
       <Notice tone={missingCount === 0 ? "good" : "bad"}>
-        <strong>{count(missingCount, "acknowledged record")} lost.</strong> {failover.foundCount} of{" "}
-        {times.length} were read back, with {count(failover.duplicatesCount, "duplicate")}.
+        <strong>{count(missingCount, "acknowledged record")} lost.</strong> Read back:{" "}
+        {failover.foundCount} of {times.length}. Duplicates: {failover.duplicatesCount}.
       </Notice>
     </>
   );

@@ -169,7 +169,7 @@ function sentenceOf({ type, brokerId }: TraceStep, { offset, partition }: Trace)
   return {
     appended: `Broker ${brokerId} appends offset ${offset} to partition ${partition}.`,
     durable: `Broker ${brokerId}, the leader, has it on disk.`,
-    replicated: `Broker ${brokerId}, a follower, reports that it has it on disk.`,
+    replicated: `Broker ${brokerId}, a follower, has it on disk.`,
     committed: `The high watermark passes offset ${offset}.`,
     acknowledged: "The leader acknowledges the record.",
   }[type];
@@ -178,7 +178,7 @@ function sentenceOf({ type, brokerId }: TraceStep, { offset, partition }: Trace)
 const MEANINGS = {
   0: "Waits for nothing, and never learns of a loss.",
   1: "Waits for the leader's disk. A failover can lose the record.",
-  all: "Waits for every in-sync replica. A failover loses nothing.",
+  all: "Waits for every in-sync replica. The record survives a failover.",
 } as const;
 
 export function AcksStep(props: StepProps): VNode {

@@ -1,4 +1,4 @@
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
+import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { RecentRate } from "../base/recent-rate.ts";
 import {
   COUNTERS,
@@ -9,6 +9,7 @@ import {
   type HistogramName,
 } from "../model/metrics.ts";
 import type { Labels, Meter, SetGauge } from "../ports/meter.ts";
+import { collectNodeMetrics } from "./event-loop-delay.ts";
 import { type Buckets, QUANTILES, RequestSummary } from "./request-summary.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemTimers } from "./system-timers.ts";
@@ -25,6 +26,11 @@ const REQUESTS = "kafka_network_requestmetrics_requests_total";
 const PAGE_SERIES_COUNT = 100;
 /** The HELP and TYPE lines. */
 const HEAD_LINES_COUNT = 2;
+/**
+ * The library hashes and validates the labels of every update, which costs far less in one run than
+ * spread over requests. So counts wait for the next scrape, and observations until there are this many.
+ */
+const PENDING_OBSERVATIONS_COUNT = 128;
 
 /**
  * The catalogue of `model/metrics.ts`, and Node's own metrics (event-loop delay, heap, garbage
@@ -42,6 +48,10 @@ export class PrometheusMeter implements Meter {
   readonly #requests: Counter;
   readonly #summaries = new Map<string, RequestSummary>();
   readonly #commits = { count: new RecentRate(), seconds: new RecentRate() };
+  /** Amounts that the library's counters do not have yet. */
+  readonly #counted = new Map<Counter.Internal, number>();
+  readonly #observed: { readonly series: Histogram.Internal<string>; readonly value: number }[] =
+    [];
   #scraping: Promise<string> | undefined;
 
   constructor() {
@@ -71,21 +81,30 @@ export class PrometheusMeter implements Meter {
     for (const [name, { help, labels }] of entries(GAUGES)) {
       this.#gauges.set(name, new Gauge({ name, help, labelNames: labels, registers }));
     }
-    collectDefaultMetrics({ register: this.#registry });
+    collectNodeMetrics(this.#registry);
   }
 
   readonly contentType = Registry.PROMETHEUS_CONTENT_TYPE;
 
   count(name: CounterName, labels: Labels, amount: number): void {
-    this.#counters.get(name)?.of(labels).inc(amount);
+    const series = this.#counters.get(name)?.of(labels);
+    if (series === undefined) return;
+    // The library throws at a negative or infinite amount, which must not fail a later scrape.
+    if (!(amount >= 0 && Number.isFinite(amount))) series.inc(amount);
+    else this.#counted.set(series, (this.#counted.get(series) ?? 0) + amount);
   }
 
   forget(name: CounterName, labels: Labels): void {
+    this.#flushCounted();
     this.#counters.get(name)?.drop(labels);
   }
 
   observe(name: HistogramName, labels: Labels, value: number): void {
-    this.#histograms.get(name)?.children.of(labels).observe(value);
+    const series = this.#histograms.get(name)?.children.of(labels);
+    if (series === undefined) return;
+    if (!Number.isFinite(value)) series.observe(value);
+    else if (this.#observed.push({ series, value }) >= PENDING_OBSERVATIONS_COUNT)
+      this.#flushObserved();
   }
 
   onCollect(collect: Collect): void {
@@ -103,6 +122,16 @@ export class PrometheusMeter implements Meter {
     return this.#scraping;
   }
 
+  #flushCounted(): void {
+    for (const [series, amount] of this.#counted) series.inc(amount);
+    this.#counted.clear();
+  }
+
+  #flushObserved(): void {
+    for (const { series, value } of this.#observed) series.observe(value);
+    this.#observed.length = 0;
+  }
+
   async #scrape(): Promise<string> {
     const rows = new Map<GaugeName, Rows>();
     const set: SetGauge = (name, labels, value) => {
@@ -112,6 +141,8 @@ export class PrometheusMeter implements Meter {
       own.set(values.join("\u0000"), { labels, value });
     };
     for (const collect of this.#collects) await collect(set);
+    this.#flushCounted();
+    this.#flushObserved();
     await this.#derive(set);
     const parts: string[] = [];
     const slice = new Slice();
@@ -225,11 +256,10 @@ class Children<Child> {
   }
 
   of(labels: Labels): Child {
-    const values = this.#valuesOf(labels);
-    const key = keyOf(values);
+    const key = this.#labels.length === 0 ? "" : keyOf(this.#valuesOf(labels));
     let child = this.#children.get(key);
     if (child === undefined) {
-      child = this.#make(values);
+      child = this.#make(this.#valuesOf(labels));
       this.#children.set(key, child);
     }
     return child;

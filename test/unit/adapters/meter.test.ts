@@ -127,3 +127,29 @@ test("the table of Node's metrics is the library's", async () => {
     if (own !== undefined) expect([name, own]).toEqual([name, labels]);
   }
 });
+
+test("a scrape includes every update since the last one, once", async () => {
+  const meter = new PrometheusMeter();
+  const counter = "kafka_server_brokertopicmetrics_replicationbytesin_total";
+  for (const round of [1, 2]) {
+    for (let index = 0; index < 300; index++) {
+      meter.count(counter, {}, 2);
+      meter.observe("ottla_request_duration_seconds", { request: "Produce" }, 0.5);
+    }
+    const text = await meter.scrape();
+    expect(sampleOf(text, counter)).toBe(600 * round);
+    const sum = 'ottla_request_duration_seconds_sum{request="Produce"}';
+    expect(sampleOf(text, sum)).toBe(150 * round);
+  }
+});
+
+test("the event loop delay shows a stall, and leaves out the sampling period", async () => {
+  const meter = new PrometheusMeter();
+  const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+  await sleep(350);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  await sleep(250);
+  const text = await meter.scrape();
+  expect(sampleOf(text, "nodejs_eventloop_lag_max_seconds")).toBeGreaterThan(0.19);
+  expect(sampleOf(text, "nodejs_eventloop_lag_min_seconds")).toBeLessThan(0.09);
+});

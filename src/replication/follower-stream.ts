@@ -153,17 +153,16 @@ export class FollowerStream implements FeedOwner {
   }
 
   /**
-   * Delays a watermark update briefly so that it can be piggybacked on data. Under steady load it
-   * then needs no message of its own. Followers tolerate a lagging high watermark.
+   * Delays a watermark update briefly so that it can be piggybacked on the next frame, whichever
+   * partition that is for. Under steady load it then needs no message of its own. Followers tolerate
+   * a lagging high watermark.
    */
   onWatermarkPending(feed: PartitionFeed): void {
     if (this.#closed) return;
     this.#watermarkPending.add(feed);
     this.#watermarkTimer ??= this.ports.timers.after(WATERMARK_DELAY_MS, () => {
-      this.#watermarkTimer = undefined;
-      const due = [...this.#watermarkPending];
-      this.#watermarkPending.clear();
-      for (const one of due) this.onReady(one);
+      this.#releaseWatermarks();
+      this.#pump.schedule();
     });
   }
 
@@ -357,8 +356,18 @@ export class FollowerStream implements FeedOwner {
     this.#ready.add(feed);
   }
 
+  #releaseWatermarks(): void {
+    this.#watermarkTimer?.cancel();
+    this.#watermarkTimer = undefined;
+    for (const feed of this.#watermarkPending) {
+      if (this.#feeds.get(feed.handle) === feed) this.#ready.add(feed);
+    }
+    this.#watermarkPending.clear();
+  }
+
   #send(): void {
     if (this.#closed) return;
+    if (this.#ready.size > 0 && this.#watermarkPending.size > 0) this.#releaseWatermarks();
     while (this.#refusals.length > 0) {
       this.#stream.send({ type: "refuse", partitions: this.#refusals.splice(0, REFUSALS_COUNT) });
     }

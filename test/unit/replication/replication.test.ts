@@ -62,6 +62,18 @@ describe("a compacted log", () => {
 });
 
 describe("a leader and its followers", () => {
+  test("a high watermark is sent with the next batch of any partition", async () => {
+    await cluster.begin(image([partition(), partition()]));
+    await cluster.run(100);
+    cluster.append(1, "a", 0);
+    await cluster.until(() => cluster.leader(1, 0)?.highWatermark === 1);
+    const follower = cluster.member(2).manager.get("topic-id", 0);
+    expect(follower?.highWatermark).toBe(0);
+    cluster.append(1, "b", 1);
+    await cluster.until(() => cluster.log(2, 1).logEndOffset === 1);
+    expect(follower?.highWatermark).toBe(1);
+  });
+
   test("every replica gets the same bytes, and the high watermark follows their disks", async () => {
     await cluster.begin(image([partition()]));
     for (const text of ["a", "b", "c"]) cluster.append(1, text);

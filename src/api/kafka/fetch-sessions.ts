@@ -135,8 +135,28 @@ export class FetchSessions {
 
 /** As in Kafka, the last entry counts for a partition that is named twice. */
 export function onceEach(targets: readonly FetchTarget[]): readonly FetchTarget[] {
-  if (targets.length < 2) return targets;
+  if (!mayRepeat(targets)) return targets;
   return [...new Map(targets.map((target) => [keyOf(target), target])).values()];
+}
+
+/** Rules out repeats without a key for each partition, if the partitions are grouped by topic. */
+function mayRepeat(targets: readonly FetchTarget[]): boolean {
+  if (targets.length < 2) return false;
+  const topics = new Set<string>();
+  const partitions = new Set<number>();
+  let current: string | undefined;
+  for (const target of targets) {
+    const topic = topicOf(target);
+    if (topic !== current) {
+      if (topics.has(topic)) return true;
+      topics.add(topic);
+      partitions.clear();
+      current = topic;
+    }
+    if (partitions.has(target.partition)) return true;
+    partitions.add(target.partition);
+  }
+  return false;
 }
 
 /** Moves a partition that returned data to the end, so that partitions take turns. */
@@ -150,7 +170,11 @@ function fresh(target: FetchTarget): SessionPartition {
   return { target, highWatermark: -1, logStartOffset: -1 };
 }
 
-/** Uses the topic id if the client sent one, because the name is then unknown or may change. */
 function keyOf(of: Pick<FetchTarget, "topic" | "topicId" | "partition">): string {
-  return `${of.topicId === ZERO_UUID ? of.topic : of.topicId}/${of.partition}`;
+  return `${topicOf(of)}/${of.partition}`;
+}
+
+/** Uses the topic id if the client sent one, because the name is then unknown or may change. */
+function topicOf({ topic, topicId }: Pick<FetchTarget, "topic" | "topicId">): string {
+  return topicId === ZERO_UUID ? topic : topicId;
 }

@@ -129,7 +129,11 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.done = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    const checks = this.#parts.flatMap((part) => this.#check(part) ?? []);
+    const checks: Promise<void>[] = [];
+    for (const part of this.#parts) {
+      const check = this.#check(part);
+      if (check !== undefined) checks.push(check);
+    }
     if (checks.length === 0) this.#gather();
     else this.#gatherAfter(checks);
   }
@@ -396,20 +400,20 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       this.#parts.map((part) => {
         if (part.ended !== undefined) return part.ended;
         const reader = part.reader as PartitionReader;
-        reader.countBytesOut(part.bytesCount);
+        if (part.bytesCount > 0) reader.countBytesOut(part.bytesCount);
         const { highWatermark, lastStableOffset } = reader.watermarks;
-        return {
+        const result = {
           error: undefined,
           highWatermark,
           lastStableOffset,
           // A deposed leader's high watermark is frozen, while its log start may still rise.
           logStartOffset: Math.min(reader.replica.log.logStartOffset, highWatermark),
           batches: part.batches,
-          ...(part.aborted && { abortedTransactions: part.aborted.entries }),
           leader: undefined,
           diverging: undefined,
           preferredReadReplica: NONE,
         };
+        return part.aborted ? { ...result, abortedTransactions: part.aborted.entries } : result;
       }),
     );
     this.#options.onSettled(this);

@@ -39,7 +39,7 @@ interface Served {
 
 export const fetch: Handler<"Fetch"> = async (request, context) => {
   const { version, server } = context;
-  const named = onceEach(request.topics.flatMap(targetsOf));
+  const named = onceEach(targetsOf(request));
   if (request.replicaId >= 0 || (request.replicaState?.replicaId ?? NONE) >= 0) {
     // Replication uses only the internal listener, so a fetch from a replica is refused here.
     const refused = named.map((target) => failure(target, "CLUSTER_AUTHORIZATION_FAILED"));
@@ -72,17 +72,23 @@ export const fetch: Handler<"Fetch"> = async (request, context) => {
   return { sessionId: created?.id ?? 0, ...answer(responses, served, context) };
 };
 
-function targetsOf(topic: Request["topics"][number]): FetchTarget[] {
-  return topic.partitions.map((partition) => ({
-    topic: topic.topic,
-    topicId: topic.topicId,
-    partition: partition.partition,
-    // Kafka reads every negative epoch as "not known".
-    currentLeaderEpoch: Math.max(NONE, partition.currentLeaderEpoch),
-    fetchOffset: partition.fetchOffset,
-    lastFetchedEpoch: partition.lastFetchedEpoch,
-    partitionMaxBytes: partition.partitionMaxBytes,
-  }));
+function targetsOf({ topics }: Request): FetchTarget[] {
+  const targets: FetchTarget[] = [];
+  for (const { topic, topicId, partitions } of topics) {
+    for (const partition of partitions) {
+      targets.push({
+        topic,
+        topicId,
+        partition: partition.partition,
+        // Kafka reads every negative epoch as "not known".
+        currentLeaderEpoch: Math.max(NONE, partition.currentLeaderEpoch),
+        fetchOffset: partition.fetchOffset,
+        lastFetchedEpoch: partition.lastFetchedEpoch,
+        partitionMaxBytes: partition.partitionMaxBytes,
+      });
+    }
+  }
+  return targets;
 }
 
 /** The session that the request continues, or else whether to create one. */
@@ -126,14 +132,15 @@ async function read(
   const names = targets.map(({ topic, topicId }) =>
     version >= TOPIC_IDS ? topics.get(topicId)?.name : topic,
   );
-  const ones = targets.flatMap((target, index) => {
+  const ones: PartitionFetch[] = [];
+  targets.forEach((target, index) => {
     const topic = names[index];
-    if (topic === undefined) return [];
+    if (topic === undefined) return;
     const { fetchOffset: offset, partitionMaxBytes: maxBytes } = target;
     const { partition, currentLeaderEpoch, lastFetchedEpoch } = target;
-    return [{ topic, partition, offset, currentLeaderEpoch, lastFetchedEpoch, maxBytes }];
+    ones.push({ topic, partition, offset, currentLeaderEpoch, lastFetchedEpoch, maxBytes });
   });
-  const results = await fetchInTurns(context, ones, {
+  const results = await (ones.length <= TURN_COUNT ? fetchAtOnce : fetchInTurns)(context, ones, {
     isolationLevel:
       request.isolationLevel === READ_COMMITTED ? "read_committed" : "read_uncommitted",
     minBytes: request.minBytes,
@@ -153,6 +160,18 @@ async function read(
 /** Partitions handled between two yields to the event loop, at about 5 us each. */
 const TURN_COUNT = 5_000;
 
+async function fetchAtOnce(
+  { broker, connection }: RequestContext,
+  ones: readonly PartitionFetch[],
+  options: FetchOptions,
+): Promise<readonly PartitionFetchResult[]> {
+  const pending = broker.fetchOnce(ones, options);
+  const forget = connection.whenClosed(() => pending.cancel());
+  const results = await pending.done;
+  forget();
+  return results;
+}
+
 /**
  * Splits a very large fetch, and yields between the parts. The first part with enough data ends the
  * wait.
@@ -162,7 +181,7 @@ async function fetchInTurns(
   ones: readonly PartitionFetch[],
   options: FetchOptions,
 ): Promise<readonly PartitionFetchResult[]> {
-  const turnsCount = Math.max(1, Math.ceil(ones.length / TURN_COUNT));
+  const turnsCount = Math.ceil(ones.length / TURN_COUNT);
   const maxBytes = Math.floor(options.maxBytes / turnsCount);
   // If all turns together have `minBytes`, at least one of them has its share.
   const minBytes = Math.ceil(options.minBytes / turnsCount);
@@ -261,22 +280,26 @@ function partitionResponse(
   { committed, version }: { readonly committed: boolean; readonly version: number },
 ): PartitionResponse {
   const { error, highWatermark, lastStableOffset, logStartOffset } = result;
-  const batches = visibleBatches(result.batches);
+  const batches = result.batches.length === 0 ? result.batches : visibleBatches(result.batches);
   const { leader, diverging, preferredReadReplica } = result;
-  return {
+  const response = {
     partitionIndex,
     errorCode: errorNumber(error && wireCode(error.code, version)),
     highWatermark,
     lastStableOffset,
     logStartOffset,
-    ...(diverging === undefined ? {} : { divergingEpoch: diverging }),
-    ...(leader === undefined
-      ? {}
-      : { currentLeader: { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch } }),
     abortedTransactions: committed ? (result.abortedTransactions ?? []) : null,
     preferredReadReplica,
     // Never null, which old clients treat differently from empty.
     records: batches.length === 0 ? EMPTY_BYTES : batches.map(({ bytes }) => bytes),
+  };
+  if (diverging === undefined && leader === undefined) return response;
+  return {
+    ...response,
+    ...(diverging === undefined ? {} : { divergingEpoch: diverging }),
+    ...(leader === undefined
+      ? {}
+      : { currentLeader: { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch } }),
   };
 }
 

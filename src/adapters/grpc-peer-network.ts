@@ -1,12 +1,12 @@
 /**
- * Streams between brokers over gRPC: one HTTP/2 connection to each peer and one bidirectional call
- * for each stream. The timeouts are chosen for fast failure detection. A refused or broken
- * connection ends its streams at once, and an unresponsive peer is detected within three seconds.
+ * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
+ * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
+ * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
+ * detected within three seconds.
  */
 import {
   type ChannelOptions,
   Client,
-  type ClientDuplexStream,
   credentials,
   Server,
   type ServerDuplexStream,
@@ -14,6 +14,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { cutOff } from "../grpc/cut-off.ts";
+import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
 import { closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
 import { LIMITS } from "../model/limits.ts";
@@ -37,11 +38,13 @@ const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** How long a peer may take to end its side of a stream that was closed. */
 const CLOSE_GRACE_MS = 1_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
+const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
+const PING_PERIOD_MS = 1_000;
 
 const COMMON_OPTIONS = {
-  "grpc.max_receive_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
-  "grpc.max_send_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
-  "grpc.keepalive_time_ms": 1_000,
+  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
+  "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
+  "grpc.keepalive_time_ms": PING_PERIOD_MS,
   "grpc.keepalive_timeout_ms": 2_000,
   "grpc.keepalive_permit_without_calls": 1,
   "grpc-node.flow_control_window": WINDOW_BYTES,
@@ -74,10 +77,6 @@ interface Connection {
   streamsCount: number;
 }
 
-type Call =
-  | ClientDuplexStream<OutgoingMessage, unknown>
-  | ServerDuplexStream<unknown, OutgoingMessage>;
-
 /** gRPC's types require a `Buffer`, but grpc-js uses only the members of `OutgoingMessage`. */
 const serialize = (message: OutgoingMessage): Buffer => message as Buffer;
 
@@ -85,6 +84,8 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
   readonly #connections = new Map<string, Connection>();
+  readonly #replicationCalls = new Set<Call>();
+  #closed = false;
 
   constructor(logger: Logger, meter: Pick<Meter, "count">) {
     this.#logger = logger;
@@ -95,21 +96,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
     to: PeerAddress,
     channel: Channel,
   ): PeerStream<PeerChannels[Channel]["up"], PeerChannels[Channel]["down"]> {
-    const { path, up, down } = this.#codecOf(channel);
-    const connection =
-      channel === "gateway" ? this.#gatewayConnection(to) : this.#connection(to, 0);
-    const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
-      path,
-      serialize,
-      down.decode,
-    );
-    connection.streamsCount++;
-    call.once("status", () => connection.streamsCount--);
-    const stream = new GrpcPeerStream(call, up.encode);
-    call.on("error", ({ code, details }: ServiceError) =>
-      stream.ended(`${status[code] ?? code}: ${details}`),
-    );
-    call.on("end", () => stream.ended("the peer ended the stream"));
+    const stream =
+      channel === "replication" && !this.#closed
+        ? this.#openReplication(to)
+        : this.#openShared(to, channel);
     return stream as unknown as PeerStream<
       PeerChannels[Channel]["up"],
       PeerChannels[Channel]["down"]
@@ -126,7 +116,19 @@ export class GrpcPeerNetwork implements PeerNetwork {
         | undefined;
       if (handle === undefined) continue;
       const accept = (call: ServerDuplexStream<unknown, OutgoingMessage>): void => {
-        const stream = new GrpcPeerStream(call, down.encode as MessageCodec<unknown>["encode"]);
+        const writer = new DirectWriter(call);
+        const served: Call = {
+          write: (message, onWritten) => writer.write(message, onWritten),
+          end: () => call.end(),
+          cancel: () => cutOff(call),
+          closed: new Promise((resolve) => call.once("close", resolve)),
+        };
+        const stream = new GrpcPeerStream(served, down.encode as MessageCodec<unknown>["encode"]);
+        readServedCall<unknown>(call, {
+          maxMessageBytes: MESSAGE_BYTES_MAX,
+          decode: up.decode,
+          onMessage: (message) => stream.received(message),
+        });
         streams.add(stream);
         call.on("end", () => stream.ended("the peer ended the stream"));
         call.on("cancelled", () => stream.ended("the connection broke"));
@@ -152,7 +154,53 @@ export class GrpcPeerNetwork implements PeerNetwork {
 
   /** Ends all connections to peers; `open` fails from then on. */
   close(): void {
+    this.#closed = true;
     for (const { client } of this.#connections.values()) client.close();
+    for (const call of this.#replicationCalls) call.cancel();
+  }
+
+  #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
+    const { path, up, down } = this.#codecOf(channel);
+    const connection =
+      channel === "gateway" ? this.#gatewayConnection(to) : this.#connection(to, 0);
+    const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
+      path,
+      serialize,
+      down.decode,
+    );
+    connection.streamsCount++;
+    call.once("status", () => connection.streamsCount--);
+    const opened: Call = {
+      write: (message, onWritten) => call.write(message, onWritten),
+      end: () => call.end(),
+      cancel: () => call.cancel(),
+      closed: new Promise((resolve) => call.once("status", () => resolve())),
+    };
+    const stream = new GrpcPeerStream<never>(opened, up.encode);
+    call.on("data", (message: unknown) => stream.received(message));
+    call.on("error", ({ code, details }: ServiceError) =>
+      stream.ended(`${status[code] ?? code}: ${details}`),
+    );
+    call.on("end", () => stream.ended("the peer ended the stream"));
+    return stream;
+  }
+
+  /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
+  #openReplication(to: PeerAddress): GrpcPeerStream<never> {
+    const { path, up, down } = PEER_CODECS.replication;
+    const call = connectCall(to, {
+      path,
+      windowBytes: WINDOW_BYTES,
+      pingPeriodMs: PING_PERIOD_MS,
+      maxMessageBytes: MESSAGE_BYTES_MAX,
+      decode: down.decode,
+      onMessage: (message) => stream.received(message),
+      onEnd: (reason) => stream.ended(reason),
+    });
+    const stream = new GrpcPeerStream<never>(call, up.encode);
+    this.#replicationCalls.add(call);
+    void call.closed.then(() => this.#replicationCalls.delete(call));
+    return stream;
   }
 
   /** Quorum traffic is counted here, per message. Replication counts its own batches. */
@@ -215,7 +263,6 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
   onDrain: () => void = () => {};
   onEnd: (reason: string) => void = () => {};
   readonly #call: Call;
-  readonly #writer: Pick<DirectWriter, "write">;
   readonly #encode: (message: Out) => OutgoingMessage;
   #queuedBytes = 0;
   #full: boolean = false;
@@ -223,11 +270,11 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
 
   constructor(call: Call, encode: (message: Out) => OutgoingMessage) {
     this.#call = call;
-    this.#writer = "cancel" in call ? call : new DirectWriter(call);
     this.#encode = encode;
-    call.on("data", (message: unknown) => {
-      if (this.#open) this.onMessage(message);
-    });
+  }
+
+  received(message: unknown): void {
+    if (this.#open) this.onMessage(message);
   }
 
   send(message: Out): boolean {
@@ -239,7 +286,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
       return false;
     }
     this.#queuedBytes += bytes.length;
-    this.#writer.write(bytes, () => this.#written(bytes.length));
+    this.#call.write(bytes, () => this.#written(bytes.length));
     if (this.#queuedBytes > QUEUE_BYTES_MAX) {
       this.ended(`${this.#queuedBytes} bytes wait for a peer that is not reading`);
       return false;
@@ -273,11 +320,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
   #finish(): void {
     const call = this.#call;
     call.end();
-    const cut = setTimeout(() => {
-      if ("cancel" in call) call.cancel();
-      else cutOff(call);
-    }, CLOSE_GRACE_MS);
-    cut.unref();
-    call.once("cancel" in call ? "status" : "close", () => clearTimeout(cut));
+    const cut = setTimeout(() => call.cancel(), CLOSE_GRACE_MS).unref();
+    void call.closed.then(() => clearTimeout(cut));
   }
 }

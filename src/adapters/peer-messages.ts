@@ -76,6 +76,12 @@ export const PEER_CODECS: PeerCodecs = {
 };
 
 function encodeReplicationUp(message: ReplicationUp): Buffer {
+  if (message.type === "progress") {
+    // Sent for every write, so it avoids the slow object operations of the general case.
+    const encoded = new v1.ReplicationUp();
+    encoded.progress = message as unknown as NonNullable<typeof encoded.progress>;
+    return encodeMessage(v1.ReplicationUp, encoded);
+  }
   const { type, ...body } = message;
   return encodeMessage(v1.ReplicationUp, new v1.ReplicationUp({ [type]: body }));
 }

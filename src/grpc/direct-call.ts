@@ -1,0 +1,153 @@
+/**
+ * Bidirectional gRPC calls whose messages are read and written directly on the HTTP/2 stream.
+ *
+ * grpc-js passes each message through filters, promises and an object stream, and pauses and resumes
+ * the HTTP/2 stream around it. That costs more than replicating a small batch. The bytes on the wire
+ * are the same, so the other side of a call may use grpc-js.
+ */
+import type { Buffer } from "node:buffer";
+import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
+import { connect as connectSocket } from "node:net";
+import { type ServerDuplexStream, status } from "@grpc/grpc-js";
+import type { OutgoingMessage } from "./direct-writer.ts";
+import { formatAddress, type HostPort } from "./listener.ts";
+import { MessageSplitter, prefixed } from "./message-framing.ts";
+
+/** A connection is given up after this many checks without data or a ping from the server. */
+const SILENT_CHECKS_COUNT = 3;
+
+export interface ReadOptions<In> {
+  readonly maxMessageBytes: number;
+  /** Throws if the message is malformed. */
+  readonly decode: (bytes: Buffer) => In;
+  readonly onMessage: (message: In) => void;
+}
+
+export interface ConnectOptions<In> extends ReadOptions<In> {
+  readonly path: string;
+  readonly windowBytes: number;
+  /** The server's `grpc.keepalive_time_ms`. */
+  readonly pingPeriodMs: number;
+  /** The call has ended or failed. May be called more than once, and never synchronously. */
+  readonly onEnd: (reason: string) => void;
+}
+
+/** The sending side of a call. */
+export interface Call {
+  /** Calls `onWritten` when the message has left the queue. */
+  write(message: OutgoingMessage, onWritten: () => void): void;
+  /** Ends this side of the call after the queued messages. */
+  end(): void;
+  /** Ends both sides at once. */
+  cancel(): void;
+  /** Resolves when both sides have ended. */
+  readonly closed: Promise<void>;
+}
+
+/** Starts a call on a connection of its own, which closes with the call. */
+export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call {
+  const { path, windowBytes, onEnd } = options;
+  const socket = connectSocket({ host: to.host, port: to.port, noDelay: true });
+  const session = connect("http://peer", {
+    createConnection: () => socket,
+    settings: { initialWindowSize: windowBytes },
+  });
+  const stream = session.request({
+    ":method": "POST",
+    ":authority": formatAddress(to),
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+  });
+  let reason = "the connection broke";
+  let silentCount = 0;
+  const onHeard = (): void => {
+    silentCount = 0;
+  };
+  const onHeaders = (headers: IncomingHttpHeaders): void => {
+    reason = reasonOf(headers) ?? reason;
+  };
+  const onError = (error: Error): void => onEnd(`UNAVAILABLE: ${error.message}`);
+  const cancel = (): void => {
+    session.destroy();
+    // The session would wait until an unresponsive peer has read what is queued.
+    socket.destroy();
+  };
+  const checks = setInterval(() => {
+    if (++silentCount < SILENT_CHECKS_COUNT) return;
+    onEnd("UNAVAILABLE: the peer is unresponsive");
+    cancel();
+  }, options.pingPeriodMs).unref();
+  session.on("connect", () => {
+    if (!session.destroyed) session.setLocalWindowSize(windowBytes);
+  });
+  session.on("ping", onHeard).on("error", onError);
+  stream.on("response", onHeaders).on("trailers", onHeaders).on("data", onHeard);
+  stream.on("error", onError).on("end", () => onEnd(reason));
+  const closed = new Promise<void>((resolve) => {
+    stream.on("close", () => {
+      clearInterval(checks);
+      cancel();
+      onEnd(reason);
+      resolve();
+    });
+  });
+  readMessages(stream, options, (details) => onEnd(`INTERNAL: ${details}`));
+  return {
+    write(message, onWritten) {
+      if (stream.writable) stream.write(prefixed(message), onWritten);
+    },
+    end: () => stream.end(),
+    cancel,
+    closed,
+  };
+}
+
+/** The internals of grpc-js that hold a served call's HTTP/2 stream. */
+interface Below {
+  readonly call: { readonly stream: Http2Stream };
+}
+
+/**
+ * Reads the messages of a call that grpc-js has accepted in this turn. grpc-js still reports the end
+ * of the call. A malformed message fails the call with INTERNAL.
+ */
+export function readServedCall<In>(
+  call: ServerDuplexStream<unknown, OutgoingMessage>,
+  options: ReadOptions<In>,
+): void {
+  const { stream } = (call as unknown as Below).call;
+  stream.removeAllListeners("data");
+  readMessages(stream, options, (details) =>
+    call.emit("error", { code: status.INTERNAL, details, message: details }),
+  );
+  call.resume();
+}
+
+function readMessages<In>(
+  stream: Http2Stream,
+  { decode, maxMessageBytes, onMessage }: ReadOptions<In>,
+  onMalformed: (details: string) => void,
+): void {
+  const splitter = new MessageSplitter(maxMessageBytes);
+  let isMalformed = false;
+  stream.on("data", (chunk: Buffer) => {
+    if (isMalformed) return;
+    let messages: In[];
+    try {
+      messages = splitter.take(chunk).map((bytes) => decode(bytes));
+    } catch (thrown) {
+      isMalformed = true;
+      onMalformed(thrown instanceof Error ? thrown.message : String(thrown));
+      return;
+    }
+    for (const message of messages) onMessage(message);
+  });
+}
+
+function reasonOf(headers: IncomingHttpHeaders): string | undefined {
+  if (headers["grpc-status"] === undefined) return undefined;
+  const code = Number(headers["grpc-status"]);
+  if (code === status.OK) return "the peer ended the stream";
+  return `${status[code] ?? code}: ${headers["grpc-message"] ?? ""}`;
+}

@@ -2,7 +2,7 @@
  * Bidirectional gRPC calls whose messages are read and written directly on the HTTP/2 stream.
  *
  * grpc-js passes each message through filters, promises and an object stream, and pauses and resumes
- * the HTTP/2 stream around it. That costs more than replicating a small batch. The bytes on the wire
+ * the HTTP/2 stream around it. That is costly for small messages. The bytes on the wire
  * are the same, so the other side of a call may use grpc-js.
  */
 import type { Buffer } from "node:buffer";

@@ -1,0 +1,42 @@
+/** Confluent's error codes. The HTTP status is the first three digits. */
+import { OttlaError } from "../model/errors.ts";
+
+export const REGISTRY_CODES = {
+  subjectNotFound: 40401,
+  versionNotFound: 40402,
+  schemaNotFound: 40403,
+  subjectSoftDeleted: 40404,
+  subjectNotSoftDeleted: 40405,
+  versionSoftDeleted: 40406,
+  versionNotSoftDeleted: 40407,
+  noSubjectConfig: 40408,
+  noSubjectMode: 40409,
+  incompatible: 40901,
+  invalidSchema: 42201,
+  invalidVersion: 42202,
+  invalidConfig: 42203,
+  invalidMode: 42204,
+  notPermitted: 42205,
+  referenced: 42206,
+  idMismatch: 42207,
+  invalidSubject: 42208,
+  tooLarge: 42209,
+  store: 50001,
+  timeout: 50002,
+  forwarding: 50003,
+  noLeader: 50004,
+} as const;
+
+export type RegistryProblem = keyof typeof REGISTRY_CODES;
+
+export class RegistryError extends OttlaError {
+  readonly problem: RegistryProblem;
+  readonly registryCode: number;
+
+  constructor(problem: RegistryProblem, message: string) {
+    const registryCode = REGISTRY_CODES[problem];
+    super(registryCode < 50_000 ? "INVALID_REQUEST" : "LEADER_NOT_AVAILABLE", message);
+    this.problem = problem;
+    this.registryCode = registryCode;
+  }
+}

@@ -623,6 +623,31 @@ export const ERRORS = {
     "INVALID_ARGUMENT",
     "Correct the file at the line that the message names.",
   ),
+  SCHEMA_NOT_FOUND: row(
+    -1,
+    false,
+    "NOT_FOUND",
+    "Check the subject, version or id, and the registry's URL. `ottla schema list` shows the subjects.",
+  ),
+  INVALID_SCHEMA: row(-1, false, "INVALID_ARGUMENT", "Correct the schema or its references."),
+  INCOMPATIBLE_SCHEMA: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Change the schema as the message says, use a new subject, or change the subject's compatibility level.",
+  ),
+  SCHEMA_REGISTRY_REFUSED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Correct what the message names: the request, the credentials, or the registry's URL or mode.",
+  ),
+  SCHEMA_REGISTRY_UNAVAILABLE: row(
+    -1,
+    true,
+    "UNAVAILABLE",
+    "Check the registry's URL, that it is running, and that the brokers' http.apis includes registry.",
+  ),
 } as const satisfies Record<string, ErrorRow>;
 
 export type ErrorCode = keyof typeof ERRORS;

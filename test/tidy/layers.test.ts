@@ -54,6 +54,7 @@ const LAYERS = {
   ),
   "api/kafka": layer("host", `${API} kafka-wire`),
   client: layer("edge", `${COMMON} record kafka-wire group transaction ports adapters gen`, "@grpc/grpc-js"),
+  "schema-client": layer("edge", `${COMMON} client schema`, "node:"),
   inspect: layer("edge", `${COMMON} client`),
   gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
   "api/grpc": layer(
@@ -66,7 +67,7 @@ const LAYERS = {
   testing: layer("edge", `${PROCESS} client main`, "node:"),
   cli: layer(
     "edge",
-    `${PROCESS} client inspect main`,
+    `${PROCESS} client schema schema-client inspect main`,
     "node: commander cli-progress csv-parse string-width",
   ),
 };

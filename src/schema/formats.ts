@@ -1,6 +1,7 @@
 /** The three schema formats behind one interface. The broker uses `SchemaWorker` instead. */
 import { AVRO } from "./avro/format.ts";
 import { type Format, Mismatch, Report } from "./format.ts";
+import { JSON_SCHEMA } from "./json/format.ts";
 import { SCHEMA_LIMITS } from "./limits.ts";
 import {
   type CheckOptions,
@@ -13,7 +14,10 @@ import {
   type SchemaType,
 } from "./types.ts";
 
-const FORMATS = new Map<SchemaType, Format<unknown>>([["AVRO", AVRO]]);
+const FORMATS = new Map<SchemaType, Format<unknown>>([
+  ["AVRO", AVRO],
+  ["JSON", JSON_SCHEMA],
+]);
 
 const models = new WeakMap<ParsedSchema, unknown>();
 

@@ -1,0 +1,65 @@
+import { isInteger, parse } from "lossless-json";
+import { type Format, keyOf } from "../format.ts";
+import { isObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
+import { SchemaError } from "../types.ts";
+import { compareJsonSchema } from "./compare.ts";
+import type { JsonSchema } from "./model.ts";
+import { parseJsonSchema } from "./parse.ts";
+import { checkAgainstDraft, validatorOf } from "./validator.ts";
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+export const JSON_SCHEMA: Format<JsonSchema> = {
+  parse: parseJsonSchema,
+  compare: compareJsonSchema,
+
+  describe({ draft, text }) {
+    checkAgainstDraft(JSON.parse(text), draft);
+    const json = parseJson(text, "schema");
+    const normalized = printJson(json, true);
+    const title = isObject(json) ? json["title"] : undefined;
+    const name = typeof title === "string" ? title : undefined;
+    const key = keyOf(normalized);
+    return {
+      text: printJson(json),
+      normalized,
+      key,
+      normalizedKey: key,
+      name,
+      serialized: undefined,
+    };
+  },
+
+  codec({ root }) {
+    // Decoding does not validate, so a consumer never loads ajv.
+    let validate: ReturnType<typeof validatorOf> | undefined;
+    const encode = (value: unknown): Uint8Array => {
+      const text = printJson(value);
+      validate ??= validatorOf(root);
+      const error = validate(JSON.parse(text));
+      if (error !== undefined) throw error;
+      return Buffer.from(text);
+    };
+    return {
+      encode,
+      encodeJson: (text) => encode(parseJson(text, "value")),
+      decode: (payload) => read(payload, parseWithBigInts),
+      decodeJson: (payload) => read(payload, (text) => printJson(parseJson(text, "value"))),
+    };
+  },
+};
+
+function parseWithBigInts(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return parse(text, null, (number) =>
+    isInteger(number) ? numberIfSafe(BigInt(number)) : Number(number),
+  );
+}
+
+function read<Value>(payload: Uint8Array, parseText: (text: string) => Value): Value {
+  try {
+    return parseText(UTF8.decode(payload));
+  } catch (thrown) {
+    throw new SchemaError("UNDECODABLE", (thrown as Error).message);
+  }
+}

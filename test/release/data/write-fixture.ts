@@ -59,7 +59,8 @@ export async function writeFixture(
   const producer = await newProducer(kafkaBootstrapServers);
   let batches = 0;
   // The restart leaves the first round in LevelDB's tables and in checkpoints, and starts a new
-  // leader epoch. After a kill, the second round must be recovered from LevelDB's logs.
+  // leader epoch. After a kill, the second round must be recovered from LevelDB's logs and,
+  // from format 3 on, the journal.
   for (const round of [0, 1]) {
     if (round === 1) {
       await cluster.stop(1);

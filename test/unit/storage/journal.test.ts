@@ -218,7 +218,7 @@ describe("recovery", () => {
       { logEndOffset: 5, batchesCount: 5, durableMark: 5, clean: false, defects: [] },
     ]);
     const { compared } = await compareReplicas(ports, "/data", "/other");
-    expect(compared).toMatchObject([{ from: 1, to: 5, difference: undefined }]);
+    expect(compared).toMatchObject([{ from: 1, upTo: 5, difference: undefined }]);
   });
 });
 

@@ -18,7 +18,11 @@ async function bundleCommand() {
 /** For loaders that cannot `require` an ES module, such as Jest's. */
 async function bundleCommonJs() {
   rmSync("dist/cjs", { recursive: true, force: true });
-  const input = { client: "dist/client/index.js", testing: "dist/testing/index.js" };
+  const input = {
+    client: "dist/client/index.js",
+    testing: "dist/testing/index.js",
+    "schema-client": "dist/schema-client/index.js",
+  };
   const bundle = await rolldown({ ...options, input });
   await bundle.write({
     dir: "dist/cjs",

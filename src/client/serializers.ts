@@ -30,6 +30,8 @@ export interface SerializerContext extends RecordContext {
 /** What the consumer passes to a deserializer. Header values share the receive buffer's memory. */
 export interface DeserializerContext extends RecordContext {
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  /** Aborts when the consumer closes, so that an async deserializer can stop waiting. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A `Serializer` that may read the record's headers and may return a promise. */

@@ -16,6 +16,7 @@ import {
 export interface Deserializers<Key, Value> {
   readonly key: AsyncDeserializer<Key> | undefined;
   readonly value: AsyncDeserializer<Value> | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface DecodedMessages<Key, Value> {
@@ -69,10 +70,10 @@ async function storeLater<Key, Value>(
 /** Returns a promise only if a deserializer does. Throws or rejects with DeserializationError. */
 export function deserialize<Key, Value>(
   raw: RawRecord,
-  { key: toKey, value: toValue }: Deserializers<Key, Value>,
+  { key: toKey, value: toValue, signal }: Deserializers<Key, Value>,
 ): Message<Key, Value> | Promise<Message<Key, Value>> {
   const { headers, offset, partition, timestamp, topic } = raw;
-  const context = { topic, headers };
+  const context = { topic, headers, signal };
   let key: unknown = raw.key;
   let value: unknown = raw.value;
   try {

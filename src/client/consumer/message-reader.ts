@@ -187,7 +187,11 @@ export class MessageReader<Key, Value> {
 
   /** Calls the deserializers again for a record that they failed on. */
   async deserialize(raw: RawRecord): Promise<Message<Key, Value>> {
-    return deserialize(raw, this.#options.deserializers);
+    return deserialize(raw, this.#deserializers());
+  }
+
+  #deserializers(): Deserializers<Key, Value> {
+    return { ...this.#options.deserializers, signal: this.#closing.signal };
   }
 
   /** Throws the next pending error, if there is one. */
@@ -329,7 +333,7 @@ export class MessageReader<Key, Value> {
     const { partition, position: fromOffset = 0, topic } = ready.state;
     const { header } = ready.batch;
     const source = { topic, partition, fromOffset, header, section: bufferOf(section) };
-    const decoded = decodeMessages(source, this.#options.deserializers);
+    const decoded = decodeMessages(source, this.#deserializers());
     if (decoded.pending.length === 0) return spansOf(ready, source, decoded);
     // A deserializer that hangs must not delay `close`.
     const settled = abortable(Promise.all(decoded.pending), this.#closing.signal);

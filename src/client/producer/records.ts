@@ -212,7 +212,7 @@ function addHeader(list: RecordHeader[], name: unknown, values: unknown): void {
 
 /**
  * Wraps an error of the application's serializer or partitioner as INVALID_RECORD, so that it is
- * not mistaken for a broker's.
+ * not mistaken for a broker's. A registry outage keeps its code, because the record is not at fault.
  */
 export function applicationError(name: string, topic: string, thrown: unknown): OttlaError {
   const why =
@@ -220,7 +220,10 @@ export function applicationError(name: string, topic: string, thrown: unknown): 
       ? thrown
       : ((thrown as Partial<Error> | undefined)?.message ?? describeValue(thrown));
   const message = `a record for ${topic}: the ${name} threw: ${why}`;
-  return new OttlaError("INVALID_RECORD", message, { field: name, cause: thrown });
+  const isOutage =
+    (thrown as Partial<OttlaError> | undefined)?.code === "SCHEMA_REGISTRY_UNAVAILABLE";
+  const code = isOutage ? "SCHEMA_REGISTRY_UNAVAILABLE" : "INVALID_RECORD";
+  return new OttlaError(code, message, { field: name, cause: thrown });
 }
 
 function serialized<Value>(

@@ -1,0 +1,156 @@
+/** Deserializers for Confluent's wire format. */
+import { abortable } from "../client/abort.ts";
+import { checkOptional } from "../client/arguments.ts";
+import type { DeserializerContext } from "../client/serializers.ts";
+import { OttlaError } from "../model/errors.ts";
+import { SCHEMA_ID_HEADERS, unframe } from "../schema/framing.ts";
+import type { ParsedSchema, SchemaType } from "../schema/types.ts";
+import { codecError, isRegistryFault } from "./errors.ts";
+import { checkKeys } from "./options.ts";
+import type { SchemaRegistry } from "./registry.ts";
+import { type Schemas, schemasOf } from "./schemas.ts";
+
+export interface SchemaDeserializerOptions {
+  /** Set it for a `keyDeserializer`, so that the key's schema id header is read. */
+  readonly isKey?: boolean | undefined;
+}
+
+/** Returns a promise only if the record's schema is not cached. A tombstone is null. */
+export type SchemaDeserializer<Value> = (
+  bytes: Uint8Array | null,
+  context?: Partial<DeserializerContext>,
+) => Value | null | Promise<Value | null>;
+
+export type DeserializerFactory = <Value = unknown>(
+  registry: SchemaRegistry,
+  options?: SchemaDeserializerOptions,
+) => SchemaDeserializer<Value>;
+
+const OUTAGE_PAUSE_MS = 1_000;
+
+/** Decodes each record by the schema that it names, in any format. */
+export const schemaDeserializer: DeserializerFactory = factory("schemaDeserializer", undefined);
+/** Like `schemaDeserializer`, but a record of another format is an error. */
+export const avroDeserializer: DeserializerFactory = factory("avroDeserializer", "AVRO");
+/** Like `schemaDeserializer`, but a record of another format is an error. */
+export const jsonSchemaDeserializer: DeserializerFactory = factory(
+  "jsonSchemaDeserializer",
+  "JSON",
+);
+/** Like `schemaDeserializer`, but a record of another format is an error. */
+export const protobufDeserializer: DeserializerFactory = factory(
+  "protobufDeserializer",
+  "PROTOBUF",
+);
+
+function factory(call: string, type: SchemaType | undefined): DeserializerFactory {
+  return <Value>(registry: SchemaRegistry, options: SchemaDeserializerOptions = {}) => {
+    const schemas = schemasOf(registry);
+    checkKeys(`${call}()`, options, ["isKey"]);
+    checkOptional("isKey", options.isKey, "boolean");
+    const field = options.isKey === true ? "key" : "value";
+    const patience = new OutageWaits(schemas, registry.onOutage);
+    const decode = (schema: ParsedSchema, key: number | string, payload: Uint8Array): Value => {
+      if (type !== undefined && schema.type !== type) {
+        throw new OttlaError("INVALID_RECORD", `schema ${key} is ${schema.type}, not ${type}`);
+      }
+      try {
+        return schema.decode(payload) as Value;
+      } catch (thrown) {
+        throw codecError(thrown, `the ${field} does not match schema ${key}`);
+      }
+    };
+    const deserializer: SchemaDeserializer<Value> = (bytes, context) => {
+      if (bytes === null) return null;
+      const { key, payload } = framedOf(field, bytes, context?.headers);
+      const signal = context?.signal;
+      const schema = schemas.get(key);
+      if (!(schema instanceof Promise)) return decode(schema, key, payload);
+      const loaded = signal === undefined ? schema : patience.outlast(key, schema, signal);
+      return loaded.then((parsed) => decode(parsed, key, payload));
+    };
+    return deserializer;
+  };
+}
+
+/** Finds a key's or value's schema id or GUID. Throws INVALID_RECORD if it has none. */
+export function framedOf(
+  field: "key" | "value",
+  bytes: Uint8Array,
+  headers: readonly { readonly key: string; readonly value: Uint8Array | null }[] = [],
+): { readonly key: number | string; readonly payload: Uint8Array } {
+  const name = SCHEMA_ID_HEADERS[field];
+  const header = headers.findLast(({ key }) => key === name)?.value;
+  const framed = unframe(bytes, header);
+  if (framed !== undefined && "guid" in framed)
+    return { key: framed.guid, payload: framed.payload };
+  if (framed !== undefined && framed.id >= 0) return { key: framed.id, payload: framed.payload };
+  const message = header
+    ? `the header ${name} holds no schema id or GUID`
+    : `the ${field} has no schema id: it does not start with byte 0 and a four-byte id`;
+  throw new OttlaError("INVALID_RECORD", message);
+}
+
+/**
+ * A consumer skips or dead-letters a record whose deserializer fails. A failure of the registry is
+ * not the record's, so the deserializer waits instead, until the consumer closes.
+ */
+class OutageWaits {
+  readonly #schemas: Schemas;
+  readonly #onOutage: ((error: OttlaError) => void) | undefined;
+  /** The records of a batch share one lookup, and so one report and one pause. */
+  readonly #pauses = new WeakMap<OttlaError, Promise<void>>();
+  #hasWarned = false;
+
+  constructor(schemas: Schemas, onOutage: ((error: OttlaError) => void) | undefined) {
+    this.#schemas = schemas;
+    this.#onOutage = onOutage;
+  }
+
+  async outlast(
+    key: number | string,
+    first: Promise<ParsedSchema>,
+    signal: AbortSignal,
+  ): Promise<ParsedSchema> {
+    for (
+      let attempt: ParsedSchema | Promise<ParsedSchema> = first;
+      ;
+      attempt = this.#schemas.get(key)
+    ) {
+      try {
+        const schema = await abortable(Promise.resolve(attempt), signal);
+        this.#hasWarned = false;
+        return schema;
+      } catch (thrown) {
+        if (!isRegistryFault(thrown)) throw thrown;
+        await abortable(this.#pause(thrown), signal);
+      }
+    }
+  }
+
+  #pause(error: OttlaError): Promise<void> {
+    let pause = this.#pauses.get(error);
+    if (pause === undefined) {
+      pause = new Promise((resolve) => setTimeout(resolve, OUTAGE_PAUSE_MS));
+      this.#pauses.set(error, pause);
+      this.#report(error);
+    }
+    return pause;
+  }
+
+  #report(error: OttlaError): void {
+    const warn = (text: string) =>
+      process.emitWarning(text, { type: "OttlaWarning", code: error.code });
+    if (this.#onOutage === undefined) {
+      if (!this.#hasWarned) warn(`the consumer is waiting for a schema: ${error.message}`);
+      this.#hasWarned = true;
+      return;
+    }
+    try {
+      this.#onOutage(error);
+    } catch (thrown) {
+      // Rethrowing would fail the record.
+      warn(`onOutage threw: ${String(thrown)}`);
+    }
+  }
+}

@@ -45,6 +45,12 @@ export function bootstrapServers(text: string): readonly string[] {
 }
 
 /** Where a consumer starts reading. */
+export function registryUrls(text: string): readonly string[] {
+  const urls = text.split(",").map((each) => each.trim());
+  if (urls.every((url) => /^https?:\/\//i.test(url) && URL.canParse(url))) return urls;
+  throw new InvalidArgumentError("The registry's URL must be like http://127.0.0.1:9292.");
+}
+
 export type StartPosition =
   | { readonly type: "beginning" }
   | { readonly type: "end" }

@@ -16,6 +16,7 @@ import { formatError, note } from "./output.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
+import { registerSchema } from "./schema/schema.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
 import { registerTransaction } from "./transaction/transaction.ts";
@@ -23,6 +24,7 @@ import { registerTransaction } from "./transaction/transaction.ts";
 const SHARED_OPTIONS: ReadonlySet<string> = new Set([
   "timeoutMs",
   "bootstrapServer",
+  "registryUrl",
   "profile",
   "output",
   "help",
@@ -76,6 +78,7 @@ Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some reco
   registerConsume(program);
   registerGroup(program);
   registerTransaction(program);
+  registerSchema(program);
   registerCluster(program);
   registerConfig(program);
   registerLog(program);

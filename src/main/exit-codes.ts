@@ -41,6 +41,7 @@ const UNREACHABLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "REQUEST_TIMED_OUT",
   "DELIVERY_TIMED_OUT",
   "SHUTTING_DOWN",
+  "SCHEMA_REGISTRY_UNAVAILABLE",
 ]);
 
 const OF_BROKER: Partial<Record<ErrorCode, ExitCode>> = {

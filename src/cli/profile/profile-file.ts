@@ -2,12 +2,13 @@
 import { mkdir, readFile, realpath, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
-import { bootstrapServers, requestTimeout } from "../arguments.ts";
+import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 
 export interface Profile {
   readonly bootstrapServers: readonly string[];
   readonly timeoutMs?: number | undefined;
+  readonly registryUrl?: readonly string[] | undefined;
 }
 
 export interface Profiles {
@@ -92,6 +93,8 @@ function profileOf(name: string, value: unknown): Profile {
     ...fields,
     bootstrapServers: parsed("bootstrapServers", bootstrapServers),
     timeoutMs: fields["timeoutMs"] === undefined ? undefined : parsed("timeoutMs", requestTimeout),
+    registryUrl:
+      fields["registryUrl"] === undefined ? undefined : parsed("registryUrl", registryUrls),
   };
 }
 

@@ -1,6 +1,6 @@
 /** `ottla profile ...`: saved connections to clusters. */
 import { type Command, InvalidArgumentError } from "commander";
-import { bootstrapServers, requestTimeout } from "../arguments.ts";
+import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { formatTable, note, UsageError, writeJson, writeLine } from "../output.ts";
 import { profileNamed, readProfiles, writeProfiles } from "./profile-file.ts";
@@ -8,6 +8,7 @@ import { profileNamed, readProfiles, writeProfiles } from "./profile-file.ts";
 interface SetOptions extends OutputOptions {
   readonly bootstrapServer?: readonly string[];
   readonly timeoutMs?: number;
+  readonly registryUrl?: readonly string[];
 }
 
 interface CreateOptions extends SetOptions {
@@ -16,6 +17,7 @@ interface CreateOptions extends SetOptions {
 }
 
 const SERVERS = ["-b, --bootstrap-server <host:port,...>", "gRPC addresses of brokers"] as const;
+const REGISTRY = ["--registry-url <url,...>", "URLs of the schema registry"] as const;
 const TIMEOUT = ["--timeout-ms <n>", "request timeout in milliseconds"] as const;
 
 export function registerProfile(program: Command): void {
@@ -29,11 +31,13 @@ export function registerProfile(program: Command): void {
     .argument("<name>", "letters, digits, '.', '_' and '-'", profileName)
     .requiredOption(...SERVERS, bootstrapServers)
     .option(...TIMEOUT, requestTimeout)
+    .option(...REGISTRY, registryUrls)
     .option("--use", "also make it the current profile", false)
     .action(create);
   command("set <name>", "change a profile", "set staging --timeout-ms 5000")
     .option(...SERVERS, bootstrapServers)
     .option(...TIMEOUT, requestTimeout)
+    .option(...REGISTRY, registryUrls)
     .action(set);
   command("list", "list the profiles and mark the current one", "list").action(list);
   command("use <name>", "make a profile the current one", "use staging").action(use);
@@ -51,7 +55,8 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   if (byName.has(name)) {
     throw new UsageError(`profile "${name}" already exists; change it with: ottla profile set`);
   }
-  const profile = { bootstrapServers: options.bootstrapServer, timeoutMs: options.timeoutMs };
+  const { bootstrapServer, registryUrl, timeoutMs } = options;
+  const profile = { bootstrapServers: bootstrapServer, timeoutMs, registryUrl };
   await writeProfiles({
     current: options.use ? name : current,
     byName: new Map(byName).set(name, profile),
@@ -62,8 +67,10 @@ async function create(name: string, options: CreateOptions): Promise<void> {
 }
 
 async function set(name: string, options: SetOptions): Promise<void> {
-  if (options.bootstrapServer === undefined && options.timeoutMs === undefined) {
-    throw new UsageError("there is nothing to change; give --bootstrap-server or --timeout-ms");
+  if ((options.bootstrapServer ?? options.timeoutMs ?? options.registryUrl) === undefined) {
+    throw new UsageError(
+      "there is nothing to change; give --bootstrap-server, --registry-url or --timeout-ms",
+    );
   }
   const profiles = await readProfiles();
   const before = profileNamed(profiles, name);
@@ -71,6 +78,7 @@ async function set(name: string, options: SetOptions): Promise<void> {
     ...before,
     bootstrapServers: options.bootstrapServer ?? before.bootstrapServers,
     timeoutMs: options.timeoutMs ?? before.timeoutMs,
+    registryUrl: options.registryUrl ?? before.registryUrl,
   });
   await writeProfiles({ ...profiles, byName });
   await report(options, { name, altered: true }, `profile ${name} altered`);
@@ -83,6 +91,8 @@ async function list(options: OutputOptions): Promise<void> {
     bootstrapServers: profile.bootstrapServers,
     timeoutMs: profile.timeoutMs ?? null,
     current: name === current,
+    // A URL may hold a password.
+    registryUrl: profile.registryUrl?.map((url) => url.replace(/\/\/[^/]*@/, "//")),
   }));
   if (options.output === "json") {
     for (const each of listed) await writeJson(each);

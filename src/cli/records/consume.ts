@@ -19,6 +19,8 @@ import {
   withOutput,
 } from "../common.ts";
 import { beforeReaderless, note, UsageError, write } from "../output.ts";
+import { registryOf, withRegistry } from "../schema/connection.ts";
+import type { RecordDecoder } from "../schema/record-codec.ts";
 import { BatchPrinter } from "./batch-printer.ts";
 import {
   describeStart,
@@ -30,7 +32,7 @@ import {
   untilPosition,
 } from "./positions.ts";
 import { compileFormat, type PrintableRecord, TOKENS_HELP } from "./record-format.ts";
-import { recordToJson } from "./record-json.ts";
+import { recordToJsonText } from "./record-json.ts";
 import { StopOffsets } from "./stop-offsets.ts";
 import { terminalJson } from "./terminal-text.ts";
 
@@ -45,6 +47,7 @@ interface Options extends ClusterOptions, OutputOptions {
   readonly exitAtEnd: boolean;
   readonly format: string;
   readonly raw?: boolean;
+  readonly decode?: boolean;
 }
 
 /** Keeps `| head` from waiting for an unreachable coordinator. */
@@ -60,8 +63,7 @@ const DEFAULT_FORMAT = "%v\\n";
 export function registerConsume(program: Command): void {
   withOutput(
     withCluster(
-      program
-        .command("consume")
+      withRegistry(program.command("consume"))
         .description("print records from topics and wait for new ones")
         .argument("<topics...>")
         .option(
@@ -115,6 +117,7 @@ export function registerConsume(program: Command): void {
             DEFAULT_FORMAT,
           ),
         )
+        .option("--decode", "print keys and values as JSON, decoded by their schema ids")
         .option("--raw", "do not escape control characters on a terminal")
         .addHelpText(
           "after",
@@ -131,21 +134,33 @@ Examples:
   $ ottla consume orders --from -10 --format '%d %k %h %v\\n'
   $ ottla consume orders --partition 0,2 --from -1h --until -30m
   $ ottla consume orders --from 2026-01-31T12:00:00Z --output json
+  $ ottla consume orders --from beginning --decode
   $ ottla consume orders returns --group billing --from beginning`,
         ),
     ),
-  ).action((topics: readonly string[], options: Options & { readonly fromBeginning?: boolean }) =>
-    consume(
-      topics,
-      options.fromBeginning === true ? { ...options, from: { type: "beginning" } } : options,
-    ),
+  ).action(
+    (
+      topics: readonly string[],
+      options: Options & { readonly fromBeginning?: boolean },
+      command: Command,
+    ) =>
+      consume(
+        topics,
+        options.fromBeginning === true ? { ...options, from: { type: "beginning" } } : options,
+        command,
+      ),
   );
 }
 
-async function consume(topics: readonly string[], options: Options): Promise<void> {
+async function consume(
+  topics: readonly string[],
+  options: Options,
+  command: Command,
+): Promise<void> {
   // Check the format before connecting: an invalid format is a usage error.
   const print = printerOf(options);
   const autoOffsetReset = resetOf(topics, options);
+  const decoder = await decoderOf(options, command);
   const partitions = await partitionsOf(topics, options);
   const { Consumer } = await import("../../client/index.ts");
   await using consumer = new Consumer({
@@ -185,7 +200,10 @@ async function consume(topics: readonly string[], options: Options): Promise<voi
         .map((each) => ({ ...each, offset: consumer.position(each) }));
       note(describeStart(starts, { ...options, follows: !stops.isBounded }));
     }
-    await whileOpen(pump(consumer, { options, partitions, printer, stop, stops }), late.signal);
+    await whileOpen(
+      pump(consumer, { decoder, options, partitions, printer, stop, stops }),
+      late.signal,
+    );
   } catch (thrown) {
     // Ctrl-C is the normal way to stop consuming.
     if (!(stop.signal.aborted && toOttlaError(thrown).code === "ABORTED")) throw thrown;
@@ -278,6 +296,7 @@ async function whileOpen<Result>(work: Promise<Result>, signal: AbortSignal): Pr
 }
 
 interface Pumping {
+  readonly decoder: RecordDecoder | undefined;
   readonly options: Options;
   readonly partitions: readonly TopicPartition[];
   readonly printer: BatchPrinter;
@@ -292,7 +311,7 @@ const END_POLL_MS = 100;
  * printed records only.
  */
 async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
-  const { options, partitions, printer, stop, stops } = pumping;
+  const { decoder, options, partitions, printer, stop, stops } = pumping;
   let left = options.maxMessages ?? Number.POSITIVE_INFINITY;
   // While a batch is being printed, the position is already past it.
   let isPrinting = false;
@@ -308,7 +327,7 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
       const { messages, partition, topic } = batch;
       isPrinting = true;
       const printed = messages.slice(0, Math.min(left, stops.countBefore(batch)));
-      await printer.print(printed);
+      await printer.print(decoder === undefined ? printed : await decoder.decode(printed));
       left -= printed.length;
       if (left === 0) {
         const offset = (printed.at(-1)?.offset ?? 0) + 1;
@@ -382,11 +401,17 @@ function offsetOf(from: StartPosition) {
   }
 }
 
+async function decoderOf(options: Options, command: Command): Promise<RecordDecoder | undefined> {
+  if (options.decode !== true) return undefined;
+  const { RecordDecoder } = await import("../schema/record-codec.ts");
+  return new RecordDecoder(await registryOf(command), options.output !== "json");
+}
+
 function printerOf(options: Options): (record: PrintableRecord) => Uint8Array {
   const forTerminal = process.stdout.isTTY === true && options.raw !== true;
   if (options.output !== "json") return compileFormat(options.format, { forTerminal });
   return (record) => {
-    const json = JSON.stringify(recordToJson(record));
+    const json = recordToJsonText(record);
     return Buffer.from(`${forTerminal ? terminalJson(json) : json}\n`);
   };
 }

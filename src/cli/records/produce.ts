@@ -15,9 +15,12 @@ import {
   formatTable,
   note,
   printable,
+  UsageError,
   writeJson,
   writeLine,
 } from "../output.ts";
+import { registryOf, withRegistry } from "../schema/connection.ts";
+import type { EncodingOptions } from "../schema/record-codec.ts";
 import {
   checkFiles,
   type InputOptions,
@@ -31,7 +34,7 @@ import {
 } from "./produce-input.ts";
 import { ProduceProgress } from "./produce-progress.ts";
 
-interface Options extends ClusterOptions, OutputOptions, InputOptions {
+interface Options extends ClusterOptions, OutputOptions, InputOptions, EncodingOptions {
   readonly acks: "0" | "1" | "all";
   readonly compression: Compression;
   readonly rate?: number;
@@ -58,8 +61,7 @@ const FAILURES_SHOWN = 100;
 
 export function registerProduce(program: Command): void {
   withCluster(
-    program
-      .command("produce")
+    withRegistry(program.command("produce"))
       .description("write each line of standard input, or of files, as a record")
       .argument("<topic>")
       .argument("[files...]", "files to read in order; - is standard input (the default)")
@@ -78,6 +80,20 @@ export function registerProduce(program: Command): void {
         separator,
       )
       .option("-H, --header <name=value>", "add a header to every record; repeatable", header)
+      .option(
+        "--value-subject <subject>",
+        "read each value as JSON, and encode it by this subject's schema",
+      )
+      .option(
+        "--value-version <n>",
+        "the version of --value-subject (default: the latest)",
+        integer(1, 2_147_483_647),
+      )
+      .option("--message-name <name>", "the value's Protobuf message (default: the first)")
+      .option(
+        "--key-subject <subject>",
+        "read each key as JSON, and encode it by this subject's schema",
+      )
       .option("--null-value <s>", "write this value as null (a tombstone)")
       .option("--keep-blank-lines", "write blank lines as empty records")
       .option("--raw", "split at LF only and keep every other byte, and blank lines")
@@ -118,19 +134,22 @@ Examples:
   $ echo 'hello' | ottla produce greetings
   $ printf 'alice:2 apples\\nbob:1 pear\\n' | ottla produce orders --key-separator :
   $ echo 'paid' | ottla produce orders --key alice -H source=shop
+  $ echo '{"id":1}' | ottla produce orders --value-subject orders-value
   $ ottla produce events monday.jsonl tuesday.jsonl --compression zstd --rate 1000
   $ ottla consume orders --from beginning --until end --output json | ottla produce copy --input json`,
       ),
     DELIVERY_TIMEOUT_MS,
-  ).action(async (topic: string, files: readonly string[], options: Options) => {
-    process.exitCode = await produce(topic, files.length === 0 ? [STANDARD_INPUT] : files, options);
+  ).action(async (topic: string, files: readonly string[], _options: Options, command: Command) => {
+    process.exitCode = await produce(topic, files.length === 0 ? [STANDARD_INPUT] : files, command);
   });
 }
 
-async function produce(topic: string, files: readonly string[], options: Options): Promise<number> {
+async function produce(topic: string, files: readonly string[], command: Command): Promise<number> {
+  const options = command.opts<Options>();
   // Check the options and every file first, so that a typing error writes nothing.
-  const reader = recordReader(options);
+  const plain = recordReader(options);
   await checkFiles(files);
+  const reader = await withSchemas(plain, options, command);
   const { Producer } = await import("../../client/index.ts");
   await using producer = new Producer({
     bootstrapServers: options.bootstrapServer,
@@ -150,6 +169,20 @@ async function produce(topic: string, files: readonly string[], options: Options
   onStopSignals({ onStop: () => run.interrupt() });
   for (const file of files) await run.read(file, reader);
   return await run.finish();
+}
+
+async function withSchemas(
+  reader: RecordReader,
+  options: Options,
+  command: Command,
+): Promise<RecordReader> {
+  const { keySubject, messageName, valueSubject, valueVersion } = options;
+  if (valueSubject === undefined && (valueVersion ?? messageName) !== undefined) {
+    throw new UsageError("--value-version and --message-name require --value-subject");
+  }
+  if ((valueSubject ?? keySubject) === undefined) return reader;
+  const { encodingReader } = await import("../schema/record-codec.ts");
+  return await encodingReader(reader, await registryOf(command), options);
 }
 
 interface RunPlan {

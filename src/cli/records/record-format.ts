@@ -2,6 +2,11 @@
 import { UsageError } from "../output.ts";
 import { terminalText } from "./terminal-text.ts";
 
+/** A key or value as JSON text, with its schema's id or GUID; or why it cannot be decoded. */
+export type Decoding =
+  | { readonly schema: number | string; readonly json: string; readonly error?: undefined }
+  | { readonly schema?: undefined; readonly json?: undefined; readonly error: string };
+
 export interface PrintableRecord {
   readonly topic: string;
   readonly partition: number;
@@ -11,6 +16,8 @@ export interface PrintableRecord {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+  /** Set by `--decode`. */
+  readonly decoded?: { readonly key: Decoding | undefined; readonly value: Decoding | undefined };
 }
 
 type Token = (record: PrintableRecord) => Uint8Array | string;
@@ -32,8 +39,8 @@ const TOKENS: Readonly<Record<string, Token>> = {
   o: (record) => String(record.offset),
   T: (record) => String(record.timestamp),
   d: (record) => new Date(record.timestamp).toJSON() ?? String(record.timestamp),
-  k: (record) => record.key ?? NULL_TEXT,
-  v: (record) => record.value ?? NULL_TEXT,
+  k: (record) => record.decoded?.key?.json ?? record.key ?? NULL_TEXT,
+  v: (record) => record.decoded?.value?.json ?? record.value ?? NULL_TEXT,
   K: (record) => String(record.key?.length ?? -1),
   S: (record) => String(record.value?.length ?? -1),
   h: ({ headers }) =>

@@ -17,6 +17,19 @@ export function recordToJson(record: PrintableRecord): Readonly<Record<string, u
   return { topic, partition, offset, timestamp, key, value, headers };
 }
 
+/** Decoded fields are inserted as text, because `JSON.parse` would round large integers. */
+export function recordToJsonText(record: PrintableRecord): string {
+  const plain = recordToJson(record);
+  if (record.decoded === undefined) return JSON.stringify(plain);
+  const texts = new Map(Object.entries(plain).map(([name, each]) => [name, JSON.stringify(each)]));
+  for (const [name, field] of Object.entries(record.decoded)) {
+    if (field === undefined) continue;
+    if (field.json === undefined) texts.set(`${name}Error`, JSON.stringify(field.error));
+    else texts.set(name, field.json).set(`${name}Schema`, JSON.stringify(field.schema));
+  }
+  return `{${[...texts].map(([name, text]) => `"${name}":${text}`).join(",")}}`;
+}
+
 function textOrBase64(bytes: Uint8Array | null): JsonBytes {
   if (bytes === null) return null;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -48,6 +61,15 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
   const object = parse(line);
   if (!isObject(object)) throw invalid("the line", object, "one JSON object");
   const unknown = Object.keys(object).find((name) => !FIELDS.includes(name));
+  const [, field, kind] = /^(key|value)(Schema|Error)$/.exec(unknown ?? "") ?? [];
+  if (kind === "Schema") {
+    throw new JsonRecordError(
+      `the ${field} was decoded; give --${field}-subject to encode it again`,
+    );
+  }
+  if (kind === "Error") {
+    throw new JsonRecordError(`the ${field} could not be decoded; copy it without --decode`);
+  }
   if (unknown !== undefined) {
     throw new JsonRecordError(
       `unknown field ${shown(unknown)}; the fields are ${FIELDS.join(", ")}. To write each line as a value, leave out --input json`,

@@ -1,0 +1,168 @@
+/** Encodes JSON for `ottla produce`, and decodes records to JSON for `ottla consume`. */
+import { isUtf8 } from "node:buffer";
+import { OttlaError } from "../../model/errors.ts";
+import { frame, SCHEMA_ID_HEADERS } from "../../schema/framing.ts";
+import { isObject, parseJson, printJson } from "../../schema/json-text.ts";
+import { type ParsedSchema, SchemaError } from "../../schema/types.ts";
+import { framedOf } from "../../schema-client/deserializers.ts";
+import { isRegistryFault } from "../../schema-client/errors.ts";
+import type { SchemaRegistry } from "../../schema-client/index.ts";
+import { schemasOf } from "../../schema-client/schemas.ts";
+import { note } from "../output.ts";
+import type { Parsed, RecordReader } from "../records/produce-input.ts";
+import type { Decoding, PrintableRecord } from "../records/record-format.ts";
+
+type Field = "key" | "value";
+
+export interface EncodingOptions {
+  readonly input: "lines" | "json" | "whole";
+  readonly keySubject?: string;
+  readonly valueSubject?: string;
+  readonly valueVersion?: number;
+  readonly messageName?: string;
+}
+
+interface Encoder {
+  readonly field: Field;
+  readonly label: string;
+  readonly encode: (json: string) => Buffer;
+}
+
+/** Returns a reader whose keys or values are encoded by their subjects. */
+export async function encodingReader(
+  reader: RecordReader,
+  registry: SchemaRegistry,
+  { input, keySubject, messageName, valueSubject, valueVersion }: EncodingOptions,
+): Promise<RecordReader> {
+  const encoders: Encoder[] = [];
+  const add = async (field: Field, subject: string, version?: number, name?: string) => {
+    const found = await registry.getVersion(subject, version);
+    const label = `${subject} version ${found.version}`;
+    const schema = await schemasOf(registry).parse(found, label);
+    const encode = (json: string) =>
+      frame(found.id, schema.encodeJson(json, { messageName: name }));
+    encoders.push({ field, label, encode });
+  };
+  if (keySubject !== undefined) await add("key", keySubject);
+  if (valueSubject !== undefined) await add("value", valueSubject, valueVersion, messageName);
+  const parse = (piece: Uint8Array): Parsed => {
+    let parsed = reader.parse(input === "json" ? withFieldsAsText(piece, encoders) : piece);
+    for (const encoder of encoders) parsed = encoded(parsed, encoder);
+    return parsed;
+  };
+  return { split: reader.split, parse };
+}
+
+/** `consume --decode --output json` prints decoded fields as JSON. The reader takes them as text. */
+function withFieldsAsText(line: Uint8Array, encoders: readonly Encoder[]): Uint8Array {
+  let record: unknown;
+  try {
+    if (isUtf8(line)) record = parseJson(Buffer.from(line).toString(), "value");
+  } catch {
+    // The reader reports it.
+  }
+  if (!isObject(record)) return line;
+  for (const { field } of encoders) {
+    const value = record[field];
+    if (value !== undefined && value !== null) record[field] = printJson(value);
+    delete record[`${field}Schema`];
+  }
+  return Buffer.from(printJson(record));
+}
+
+function encoded(parsed: Parsed, { encode, field, label }: Encoder): Parsed {
+  if (parsed.type !== "record") return parsed;
+  const { record } = parsed;
+  const given = record[field];
+  if (given === null) return parsed;
+  if (typeof given !== "string" && !isUtf8(given)) {
+    return { type: "invalid", reason: `the ${field} is not valid UTF-8` };
+  }
+  try {
+    const bytes = encode(
+      Buffer.from(given)
+        .toString()
+        .replace(/^\uFEFF/, ""),
+    );
+    // A copied header would name another schema, and readers prefer it.
+    const headers = record.headers?.filter(({ key }) => key !== SCHEMA_ID_HEADERS[field]);
+    return { type: "record", record: { ...record, headers, [field]: bytes } };
+  } catch (thrown) {
+    if (!(thrown instanceof SchemaError)) throw thrown;
+    return { type: "invalid", reason: `the ${field} does not match ${label}: ${thrown.message}` };
+  }
+}
+
+const FAILURES_SHOWN = 100;
+
+export class RecordDecoder {
+  readonly #registry: SchemaRegistry;
+  /** Whether to print the reasons, which JSON output has in its records. */
+  readonly #notes: boolean;
+  #failures = 0;
+
+  constructor(registry: SchemaRegistry, notes: boolean) {
+    this.#registry = registry;
+    this.#notes = notes;
+  }
+
+  /** Rejects if the registry fails, so that no record is printed, and committed, as bytes for that. */
+  async decode(records: readonly PrintableRecord[]): Promise<PrintableRecord[]> {
+    const missing = new Map<number | string, OttlaError>();
+    const decoded: PrintableRecord[] = [];
+    for (const record of records) {
+      const key = await this.#field(record, "key", missing);
+      const value = await this.#field(record, "value", missing);
+      decoded.push({ ...record, decoded: { key, value } });
+    }
+    return decoded;
+  }
+
+  async #field(
+    record: PrintableRecord,
+    field: Field,
+    missing: Map<number | string, OttlaError>,
+  ): Promise<Decoding | undefined> {
+    const bytes = record[field];
+    if (bytes === null) return undefined;
+    // Plain keys are usual beside encoded values.
+    const isNamed = (header: { readonly key: string }) => header.key === SCHEMA_ID_HEADERS.key;
+    if (field === "key" && (bytes[0] !== 0 || bytes.length < 5) && !record.headers.some(isNamed)) {
+      return undefined;
+    }
+    try {
+      const { key, payload } = framedOf(field, bytes, record.headers);
+      const schema = await this.#schema(key, missing);
+      return { schema: key, json: schema.decodeJson(payload) };
+    } catch (thrown) {
+      const isOfRecord = thrown instanceof SchemaError || thrown instanceof OttlaError;
+      if (!isOfRecord || isRegistryFault(thrown)) throw thrown;
+      const { message } = thrown as Error;
+      this.#note(record, field, message);
+      return { error: message };
+    }
+  }
+
+  async #schema(
+    key: number | string,
+    missing: Map<number | string, OttlaError>,
+  ): Promise<ParsedSchema> {
+    const known = missing.get(key);
+    if (known !== undefined) throw known;
+    try {
+      return await schemasOf(this.#registry).get(key);
+    } catch (thrown) {
+      if (thrown instanceof OttlaError) missing.set(key, thrown);
+      throw thrown;
+    }
+  }
+
+  #note({ offset, partition, topic }: PrintableRecord, field: Field, reason: string): void {
+    if (!this.#notes || ++this.#failures > FAILURES_SHOWN) return;
+    note(
+      `warning: ${topic}-${partition} at offset ${offset}: the ${field} is printed as bytes: ${reason}`,
+    );
+    if (this.#failures === FAILURES_SHOWN)
+      note("further undecodable records are printed without a warning");
+  }
+}

@@ -72,6 +72,7 @@ import { Partitions } from "./partitions.ts";
 import { ProduceService } from "./produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import { ProducerIds } from "./produce/producer-ids.ts";
+import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
 import { type FoundTopic, Topics } from "./topics.ts";
 import { PartitionTransactions } from "./transactions/partition-transactions.ts";
 
@@ -82,6 +83,7 @@ export interface ShutdownOptions {
 
 export class Broker implements ListenerApi, BrokerAccess {
   readonly brokerId: BrokerId;
+  readonly schemaLog: SchemaLog;
   readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
   readonly #partitions: Partitions;
@@ -136,6 +138,14 @@ export class Broker implements ListenerApi, BrokerAccess {
       newInternalTopic: (name) => newInternalTopic(name, groups),
       timeoutMs: requestTimeoutMs,
       createTopics: (request) => session.request("create-topics", request, requestTimeoutMs),
+    });
+    this.schemaLog = new SchemaLog(ports, {
+      image,
+      barrier,
+      groups,
+      partitions: this.#partitions,
+      topics: this.#topics,
+      produce: (one) => this.#produceService.produce(one),
     });
     this.#producerIds = new ProducerIds(async () => {
       const { brokerEpoch } = session;
@@ -246,6 +256,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   produce(one: ProduceOne): Promise<ProduceResult> {
+    if (one.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(one);
     return this.#produceService.produce(one);
   }
 

@@ -143,6 +143,18 @@ export const COUNTERS = {
     help: "Leader changes in the metadata quorum seen by this broker.",
     labels: [],
   },
+  ottla_registry_requests_total: {
+    help: "Requests to the schema registry, by operation.",
+    labels: ["operation"],
+  },
+  ottla_registry_changes_total: {
+    help: "Changes that this broker committed as the leader of _schemas, by kind.",
+    labels: ["change"],
+  },
+  ottla_registry_skipped_records_total: {
+    help: "Malformed records of _schemas that the schema registry skipped.",
+    labels: [],
+  },
   ottla_http_requests_total: {
     help: "Requests to the HTTP APIs, by route and response status. Metrics and health checks are not counted.",
     labels: ["route", "status"],
@@ -484,6 +496,14 @@ export const GAUGES = {
   kafka_network_requestmetrics_totaltimems: {
     help: "Recent request latency in milliseconds: a quantile of ottla_request_duration_seconds.",
     labels: ["request", "quantile"],
+  },
+  ottla_registry_subjects: {
+    help: "Subjects in this broker's copy of the schema registry, including soft-deleted ones.",
+    labels: [],
+  },
+  ottla_registry_versions: {
+    help: "Schema versions in this broker's copy of the schema registry, including soft-deleted ones.",
+    labels: [],
   },
   ottla_http_event_streams: { help: "Open HTTP event streams, such as live tails.", labels: [] },
   kafka_network_socketserver_networkprocessoravgidle_percent: {

@@ -15,7 +15,7 @@ const COMMON = "base model config";
 const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction`;
 const DATA = `${PURE} ports scheduling storage`;
 const BROKER = `${DATA} quorum replication controller coordinator broker`;
-const PROCESS = `${BROKER} adapters api/kafka gateway api/grpc api/http`;
+const PROCESS = `${BROKER} adapters api/kafka gateway registry-host api/grpc api/http`;
 const API = `${COMMON} record metadata group transaction ports broker`;
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
@@ -52,17 +52,19 @@ const LAYERS = {
     "ports adapters",
     "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
   ),
+  registry: layer("pure", "base model schema"),
   "api/kafka": layer("host", `${API} kafka-wire`),
   client: layer("edge", `${COMMON} record kafka-wire group transaction ports adapters gen`, "@grpc/grpc-js"),
   "schema-client": layer("edge", `${COMMON} client schema`, "node:"),
   inspect: layer("edge", `${COMMON} client`),
   gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
+  "registry-host": layer("edge", `${API} schema registry gateway`, "node:crypto"),
   "api/grpc": layer(
     "edge",
     `${API} grpc gen client gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
-  "api/http": layer("edge", `${API} adapters client inspect gateway`, "node: zod"),
+  "api/http": layer("edge", `${API} adapters schema registry client inspect gateway registry-host`, "node: zod"),
   main: layer("edge", PROCESS, "node:"),
   testing: layer("edge", `${PROCESS} client main`, "node:"),
   cli: layer(

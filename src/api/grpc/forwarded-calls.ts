@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { ServerDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { AnswerMemory } from "../../broker/answer-memory.ts";
+import type { Caller } from "../../broker/caller.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -50,6 +51,8 @@ export interface ForwardedCallsOptions {
     trafficTotals(): TrafficTotals;
     probeReplicas(probe: ReplicaProbe): readonly ProbedReplica[];
   };
+  /** Answers a call to the schema registry's leader. */
+  readonly registry?: (caller: Caller, request: Uint8Array) => Promise<Uint8Array>;
   readonly ports: Ports;
   readonly config: Pick<
     BrokerConfig,
@@ -111,9 +114,10 @@ export class ForwardedCalls {
   }
 
   async #unary(broker: CallerApi, open: GatewayOpen, bytes: Uint8Array): Promise<Uint8Array> {
-    const { config, ports } = this.#options;
+    const { config, ports, registry } = this.#options;
     const { method: name, timeoutMs: leftMs } = open;
     if (name === "Ping") return bytes;
+    if (name === "Registry" && registry) return await registry(broker.caller, bytes);
     if (name === "Traffic")
       return Buffer.from(JSON.stringify(this.#options.broker.trafficTotals()));
     if (name === "ProbeReplicas") {

@@ -35,7 +35,7 @@ x-environment: &environment
   OTTLA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:9392,2@broker-2:9392,3@broker-3:9392
   OTTLA_LISTENERS: PLAINTEXT://:9092,PLAINTEXT_HOST://:19092,GRPC://:9192,GRPC_HOST://:19192,INTERNAL://:9392,HTTP://:9292,API://:9492
   OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT_HOST:PLAINTEXT,GRPC_HOST:GRPC,API:HTTP
-  OTTLA_LISTENER_NAME_API_HTTP_APIS: records,admin,console
+  OTTLA_LISTENER_NAME_API_HTTP_APIS: records,admin,console,registry
 
 services:
   # All three must start together, because no broker is ready until two of them are running.

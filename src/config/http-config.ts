@@ -3,7 +3,7 @@ import type { BrokerConfig, Listener } from "./broker-config.ts";
 import { splitList } from "./definitions.ts";
 import { refuse } from "./refuse.ts";
 
-export const HTTP_APIS = ["records", "admin", "console"] as const;
+export const HTTP_APIS = ["records", "admin", "console", "registry"] as const;
 export type HttpApi = (typeof HTTP_APIS)[number];
 
 const APIS_KEY = "http.apis";

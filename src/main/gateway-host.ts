@@ -5,10 +5,12 @@
 import { ForwardedCalls } from "../api/grpc/forwarded-calls.ts";
 import { assert } from "../base/assert.ts";
 import type { Broker } from "../broker/broker.ts";
+import type { Caller } from "../broker/caller.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { PeerHandlers, PeerNetwork } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
+import type { Registry } from "../registry-host/registry.ts";
 
 export class GatewayHost {
   /** The network for the broker: its listener also accepts the gateway channel. */
@@ -17,6 +19,7 @@ export class GatewayHost {
   readonly #config: BrokerConfig;
   #attached: { readonly broker: Broker; readonly calls: ForwardedCalls } | undefined;
   #gateway: Promise<Gateway> | undefined;
+  #registry: Promise<Registry> | undefined;
 
   constructor(ports: Ports, config: BrokerConfig) {
     this.#ports = ports;
@@ -30,7 +33,14 @@ export class GatewayHost {
   }
 
   attach(broker: Broker): void {
-    const calls = new ForwardedCalls({ broker, ports: this.#ports, config: this.#config });
+    const registry = async (caller: Caller, request: Uint8Array): Promise<Uint8Array> =>
+      (await this.loadRegistry()).answer(caller, request);
+    const calls = new ForwardedCalls({
+      broker,
+      registry,
+      ports: this.#ports,
+      config: this.#config,
+    });
     this.#attached = { broker, calls };
   }
 
@@ -43,7 +53,20 @@ export class GatewayHost {
     return this.#gateway;
   }
 
+  /** The leader of `_schemas` loads the registry for other brokers, even if it has no HTTP API. */
+  loadRegistry(): Promise<Registry> {
+    assert(this.#attached !== undefined, "listeners open after the broker has started");
+    const { broker } = this.#attached;
+    const { interBrokerListenerName } = this.#config;
+    const options = { broker, log: broker.schemaLog, ports: this.#ports, interBrokerListenerName };
+    this.#registry ??= import("../registry-host/registry.ts").then(
+      ({ Registry }) => new Registry(options),
+    );
+    return this.#registry;
+  }
+
   async close(): Promise<void> {
+    (await this.#registry)?.close();
     (await this.#gateway)?.close();
   }
 

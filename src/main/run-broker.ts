@@ -224,6 +224,7 @@ function apiContextOf(parts: ListenerParts): ApiContext | undefined {
     version: version(),
     consoleDirectory: join(PACKAGE_ROOT, "dist", "console"),
     gateway: () => gateway.load(),
+    registry: () => gateway.loadRegistry(),
   };
 }
 

@@ -77,6 +77,7 @@ const SECTIONS: readonly Section[] = [
     holds: begins(
       "kafka_network_",
       "ottla_http_",
+      "ottla_registry_",
       "ottla_request_",
       "ottla_connections_",
       "kafka_server_socket",

@@ -10,6 +10,7 @@ import type { Ports } from "../../ports/ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
 import { HttpError, type Refusal, refusalOf, shown } from "./errors.ts";
 import { type ApiContext, Exchange, type Usage } from "./exchange.ts";
+import { registryRefusal } from "./registry/errors.ts";
 import { restRefusal } from "./rest-proxy/errors.ts";
 
 interface Mount {
@@ -43,6 +44,14 @@ const MOUNTS: readonly Mount[] = [
     paths: /^\/(?:$|console(?:\/|$))/,
     entry: "/console/",
     load: () => import("./console-files.ts"),
+  },
+  {
+    apis: ["registry"],
+    paths:
+      /^\/(?:$|(?:subjects|schemas|compatibility|config|mode|contexts|associations|dek-registry|exporters|registry|v1\/metadata)(?:\/|$))/,
+    entry: "/subjects",
+    load: () => import("./registry/api.ts"),
+    refusal: registryRefusal,
   },
 ];
 
@@ -112,6 +121,13 @@ export class Apis {
     for (const { isStream, response } of this.#exchanges) if (isStream) response.destroy();
   }
 
+  /** The console and the registry share `/`. A registry client asks for JSON, and a browser does not. */
+  #mountOf(exchange: Exchange): Mount | undefined {
+    const matches = ({ paths }: Mount): boolean => paths.test(exchange.path);
+    const wantsRegistry = exchange.path === "/" && exchange.accepts("json");
+    return wantsRegistry ? this.#mounts.findLast(matches) : this.#mounts.find(matches);
+  }
+
   async #dispatch(exchange: Exchange): Promise<void> {
     const { broker, method, path, request, response } = exchange;
     const { requestsCount } = this.#context.limits;
@@ -127,7 +143,7 @@ export class Apis {
       ...endpoints.map(({ host }) => host.toLowerCase()),
     ]);
     checkOrigin(method, request.headers);
-    const mount = this.#mounts.find(({ paths }) => paths.test(path));
+    const mount = this.#mountOf(exchange);
     if (mount === undefined) {
       const entries = this.#mounts.map(({ entry }) => entry).join(", ");
       const message = `the path ${shown(path)} does not exist; this listener serves ${entries}, /metrics and /health/ready`;
@@ -155,7 +171,7 @@ export class Apis {
       const late = timers.after(DISCARD_MS, () => request.complete || request.socket.destroy());
       request.resume().once("close", () => late.cancel());
     }
-    const mount = this.#mounts.find(({ paths }) => paths.test(exchange.path));
+    const mount = this.#mountOf(exchange);
     const { body, mediaType, status } = (mount?.refusal ?? refusalOf)(error);
     if (status === 429 || status === 503) response.setHeader("retry-after", "1");
     // Sending fails only if the client has gone.

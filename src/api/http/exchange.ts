@@ -8,6 +8,7 @@ import type { Gateway } from "../../gateway/gateway.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { Registry } from "../../registry-host/registry.ts";
 import { HttpError } from "./errors.ts";
 import type { HttpLimits } from "./limits.ts";
 
@@ -24,6 +25,8 @@ export interface ApiContext {
   readonly consoleDirectory: string;
   /** Loads the gateway at the first call. */
   readonly gateway: () => Promise<Gateway>;
+  /** Loads the schema registry at the first call. */
+  readonly registry: () => Promise<Registry>;
 }
 
 /** What a broker's requests in progress hold. */

@@ -1,0 +1,172 @@
+/** Reads the registry's parameters and bodies. Null stands for an absent field, and unknown fields are ignored. */
+import { z } from "zod";
+import { toOttlaError } from "../../../model/errors.ts";
+import { RegistryError, type RegistryProblem } from "../../../registry/errors.ts";
+import { REGISTRY_LIMITS } from "../../../registry/limits.ts";
+import { checkSubject } from "../../../registry/subjects.ts";
+import {
+  type Config,
+  LEVELS,
+  MODES,
+  type Mode,
+  type Submission,
+  type VersionName,
+} from "../../../registry/types.ts";
+import { SCHEMA_LIMITS } from "../../../schema/limits.ts";
+import { SCHEMA_TYPES } from "../../../schema/types.ts";
+import { HttpError, invalid, shown } from "../errors.ts";
+import type { Exchange } from "../exchange.ts";
+import { bodyText, JSON_TYPE, parseJson, validated } from "../json-body.ts";
+import { REGISTRY_TYPE } from "./errors.ts";
+
+const MEDIA_TYPES = [
+  REGISTRY_TYPE,
+  "application/vnd.schemaregistry+json",
+  JSON_TYPE,
+  "application/octet-stream",
+];
+
+const optional = <Type extends z.ZodType>(type: Type) =>
+  type.nullish().transform((value) => value ?? undefined);
+const named = <const Names extends readonly [string, ...string[]]>(names: Names) =>
+  z.preprocess(
+    (value) => (typeof value === "string" ? value.toUpperCase() || undefined : value),
+    optional(z.enum(names)),
+  );
+/** Clients send 0 or -1 for "none". */
+const positive = z
+  .int32()
+  .nullish()
+  .transform((value) => (value && value > 0 ? value : undefined));
+const annotation = optional(z.record(z.string(), z.unknown()));
+
+const SUBMISSION = z.object({
+  schema: optional(z.string()),
+  schemaType: named(SCHEMA_TYPES).optional(),
+  references: optional(
+    z.array(z.object({ name: z.string(), subject: z.string(), version: z.int32() })),
+  ),
+  metadata: annotation,
+  ruleSet: annotation,
+  id: positive,
+  version: positive,
+});
+
+const CONFIG = z.object({
+  compatibility: named(LEVELS).optional(),
+  compatibilityLevel: named(LEVELS).optional(),
+  compatibilityPolicy: named(["STRICT", "LENIENT"]).optional(),
+  compatibilityGroup: optional(z.string()),
+  normalize: optional(z.boolean()),
+  alias: optional(z.string()),
+  defaultMetadata: annotation,
+  overrideMetadata: annotation,
+  defaultRuleSet: annotation,
+  overrideRuleSet: annotation,
+});
+
+const MODE = z.object({ mode: z.string().toUpperCase().pipe(z.enum(MODES)) });
+
+export async function readSubmission(exchange: Exchange, subject: string): Promise<Submission> {
+  checkSubject(subject);
+  const {
+    references = [],
+    schema = "",
+    schemaType = "AVRO",
+    ...rest
+  } = await readBody(exchange, SUBMISSION, "invalidSchema");
+  checkSize("metadata", rest.metadata);
+  checkSize("ruleSet", rest.ruleSet);
+  checkSize("references", references);
+  if (Buffer.byteLength(schema) > SCHEMA_LIMITS.schemaBytes) {
+    const message = `schema has ${Buffer.byteLength(schema)} bytes; the limit is ${SCHEMA_LIMITS.schemaBytes}`;
+    throw new RegistryError("tooLarge", message);
+  }
+  // Clients send normalize=false by default, which does not override the subject's config.
+  const normalize = flag(exchange, "normalize") || undefined;
+  return { ...rest, subject, type: schemaType, schema, references, normalize };
+}
+
+export async function readConfig(exchange: Exchange): Promise<Config> {
+  const { compatibility, compatibilityLevel, ...rest } = await readBody(
+    exchange,
+    CONFIG,
+    "invalidConfig",
+  );
+  const config = { ...rest, compatibilityLevel: compatibility ?? compatibilityLevel };
+  checkSize("the config", config);
+  const given = Object.entries(config).filter(([, value]) => value !== undefined);
+  if (given.length > 0) return Object.fromEntries(given);
+  throw new RegistryError(
+    "invalidConfig",
+    `compatibility is missing; expected one of ${LEVELS.join(", ")}`,
+  );
+}
+
+export async function readMode(exchange: Exchange): Promise<Mode> {
+  return (await readBody(exchange, MODE, "invalidMode")).mode;
+}
+
+async function readBody<Type extends z.ZodType>(
+  exchange: Exchange,
+  type: Type,
+  problem: RegistryProblem,
+): Promise<z.output<Type>> {
+  const { recordBytes } = REGISTRY_LIMITS;
+  const tooLarge = () =>
+    new RegistryError(
+      "tooLarge",
+      `the body has more than ${recordBytes} bytes, which is the limit`,
+    );
+  if (Number(exchange.request.headers["content-length"]) > recordBytes) throw tooLarge();
+  const text = await bodyText(exchange, MEDIA_TYPES).catch((thrown: unknown) => {
+    throw thrown instanceof HttpError && thrown.status === 413 ? tooLarge() : thrown;
+  });
+  if (Buffer.byteLength(text) > recordBytes) throw tooLarge();
+  const body = parseJson(text);
+  try {
+    return validated(type, body);
+  } catch (thrown) {
+    throw new RegistryError(problem, toOttlaError(thrown).message);
+  }
+}
+
+function checkSize(field: string, value: unknown): void {
+  const { annotationCharacters, annotationDepth } = REGISTRY_LIMITS;
+  if (
+    isDeeper(value, annotationDepth) ||
+    (JSON.stringify(value) ?? "").length > annotationCharacters
+  ) {
+    const message = `${field} is too large; the limits are ${annotationCharacters} characters and ${annotationDepth} levels`;
+    throw new RegistryError("tooLarge", message);
+  }
+}
+
+function isDeeper(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return levels === 0 || Object.values(value).some((member) => isDeeper(member, levels - 1));
+}
+
+export function flag({ query }: Exchange, name: string): boolean {
+  return query.get(name)?.toLowerCase() === "true";
+}
+
+export function versionName(text: string): VersionName {
+  if (text === "latest" || text === "-1") return "latest";
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= REGISTRY_LIMITS.highestId)
+    return Number(text);
+  const message = `the version is ${shown(text)}; expected 1 to ${REGISTRY_LIMITS.highestId}, latest or -1`;
+  throw new RegistryError("invalidVersion", message);
+}
+
+/** Applies `offset` and `limit`. A negative limit means none. */
+export function paged<Item>({ query }: Exchange, items: readonly Item[]): readonly Item[] {
+  const [offset = 0, limit = -1] = ["offset", "limit"].map((name) => {
+    const text = query.get(name);
+    if (text !== null && !/^-?\d{1,10}$/.test(text))
+      throw invalid(name, text, "expected an integer");
+    return text === null ? undefined : Number(text);
+  });
+  const start = Math.max(0, offset);
+  return items.slice(start, limit < 0 ? undefined : start + limit);
+}

@@ -1,0 +1,354 @@
+/** The routes of Confluent's Schema Registry API. */
+import { RegistryError } from "../../../registry/errors.ts";
+import { propertyOf } from "../../../registry/identity.ts";
+import {
+  effectiveConfig,
+  effectiveMode,
+  latestOf,
+  requireSubject,
+  requireVersion,
+  resolveAlias,
+  schemaNotFound,
+  subjectsWith,
+  usesOfId,
+  versionsToCheck,
+} from "../../../registry/queries.ts";
+import { contextOf, DEFAULT_CONTEXT, qualify } from "../../../registry/subjects.ts";
+import type { Scope, Version } from "../../../registry/types.ts";
+import type { Operation, Registry, RegistrySession } from "../../../registry-host/registry.ts";
+import { SCHEMA_TYPES } from "../../../schema/types.ts";
+import type { Exchange } from "../exchange.ts";
+import { flag, paged, readConfig, readMode, readSubmission, versionName } from "./input.ts";
+
+export interface Call {
+  readonly exchange: Exchange;
+  readonly registry: Registry;
+  readonly session: RegistrySession;
+  /** From the prefix `/contexts/{context}`. */
+  readonly context: string;
+  /** From the path or else the query, with its context. Empty if there is none. */
+  readonly subject: string;
+  /** The version, id or GUID in the path. */
+  readonly name: string;
+}
+
+/** A handler returns the JSON of its response, or a string to send as it is. */
+export type Route = readonly [operation: Operation, handle: (call: Call) => unknown];
+
+export const ROUTES: Readonly<Record<string, Route>> = {
+  "GET /": ["read", () => ({})],
+  "GET /v1/metadata/id": ["read", clusterId],
+  "GET /v1/metadata/version": [
+    "read",
+    ({ exchange }) => ({ version: exchange.context.version, commitId: "" }),
+  ],
+  "GET /contexts": [
+    "read",
+    async ({ exchange, session }) =>
+      paged(exchange, [...(await session.current()).highestIds.keys()].sort()),
+  ],
+  // Confluent's serializers ask for a topic's associations, and use the topic's name if there are none.
+  "GET /associations/resources/{namespace}/{name}": ["read", () => []],
+  "GET /associations/resources/{name}": ["read", () => []],
+  "GET /associations/subjects/{subject}": ["read", () => []],
+  "POST /registry/adopt": ["alter_configs", ({ session }) => session.change({ kind: "adopt" })],
+
+  "GET /schemas": ["read", listSchemas],
+  "GET /schemas/types": ["read", () => SCHEMA_TYPES],
+  "GET /schemas/ids/{id}": ["read", schemaById],
+  "GET /schemas/ids/{id}/schema": ["read", async (call) => textOf(call, await byId(call))],
+  "GET /schemas/ids/{id}/subjects": [
+    "read",
+    async (call) =>
+      paged(call.exchange, [...new Set((await usesOf(call)).map(({ subject }) => subject))]),
+  ],
+  "GET /schemas/ids/{id}/versions": [
+    "read",
+    async (call) =>
+      paged(
+        call.exchange,
+        (await usesOf(call)).map(({ subject, version }) => ({ subject, version })),
+      ),
+  ],
+  "GET /schemas/guids/{guid}": [
+    "read",
+    async (call) => contentOf(call, await call.session.byGuid(call.name)),
+  ],
+  "GET /schemas/guids/{guid}/ids": ["read", idsOfGuid],
+
+  "GET /subjects": ["read", listSubjects],
+  "POST /subjects/{subject}": ["read", lookUp],
+  "DELETE /subjects/{subject}": [
+    "delete",
+    ({ exchange, session, subject }) =>
+      session.change({ kind: "deleteSubject", subject, permanent: flag(exchange, "permanent") }),
+  ],
+  "GET /subjects/{subject}/metadata": ["read", latestWithMetadata],
+  "GET /subjects/{subject}/versions": [
+    "read",
+    async (call) =>
+      paged(
+        call.exchange,
+        (await versionsOf(call)).map(({ version }) => version),
+      ),
+  ],
+  "POST /subjects/{subject}/versions": ["write", register],
+  "GET /subjects/{subject}/versions/{version}": [
+    "read",
+    async (call) => entityOf(call, await versionOf(call)),
+  ],
+  "GET /subjects/{subject}/versions/{version}/schema": [
+    "read",
+    async (call) => textOf(call, await versionOf(call)),
+  ],
+  "GET /subjects/{subject}/versions/{version}/referencedby": ["read", referrers],
+  "DELETE /subjects/{subject}/versions/{version}": ["delete", deleteVersion],
+
+  "POST /compatibility/subjects/{subject}/versions": ["read", checkCompatibility],
+  "POST /compatibility/subjects/{subject}/versions/{version}": ["read", checkCompatibility],
+
+  ...settingRoutes(""),
+  ...settingRoutes("/{subject}"),
+};
+
+function settingRoutes(suffix: string): Record<string, Route> {
+  return {
+    [`GET /config${suffix}`]: ["describe_configs", getConfig],
+    [`PUT /config${suffix}`]: ["alter_configs", setConfig],
+    [`DELETE /config${suffix}`]: [
+      "alter_configs",
+      (call) => call.session.change({ kind: "deleteConfig", scope: scopeOf(call) }),
+    ],
+    [`GET /mode${suffix}`]: ["describe_configs", getMode],
+    [`PUT /mode${suffix}`]: ["alter_configs", setMode],
+    [`DELETE /mode${suffix}`]: [
+      "alter_configs",
+      (call) => call.session.change({ kind: "deleteMode", scope: scopeOf(call) }),
+    ],
+  };
+}
+
+function clusterId({ exchange }: Call): unknown {
+  const clusters = {
+    "kafka-cluster": exchange.broker.image().clusterId,
+    "schema-registry-cluster": "schema-registry",
+  };
+  return { scope: { path: [], clusters } };
+}
+
+async function textOf({ exchange, registry, session }: Call, version: Version): Promise<string> {
+  if (version.type !== "PROTOBUF" || exchange.query.get("format") !== "serialized")
+    return version.schema;
+  return (await registry.worker.describe(session.source(version))).serialized ?? version.schema;
+}
+
+async function contentOf(call: Call, version: Version) {
+  const { guid, metadata, references, ruleSet, type } = version;
+  const schema = await textOf(call, version);
+  return {
+    guid,
+    schemaType: type,
+    references: references.length > 0 ? references : undefined,
+    metadata,
+    ruleSet,
+    schema,
+  };
+}
+
+async function entityOf(call: Call, found: Version) {
+  const { deleted, id, subject, version } = found;
+  return { subject, version, id, ...(await contentOf(call, found)), deleted: deleted || undefined };
+}
+
+async function byId({ name, session, subject }: Call): Promise<Version> {
+  if (!/^\d{1,10}$/.test(name)) throw schemaNotFound(name);
+  return await session.byId(Number(name), subject);
+}
+
+async function schemaById(call: Call): Promise<unknown> {
+  const found = await byId(call);
+  const content = await contentOf(call, found);
+  if (!flag(call.exchange, "fetchMaxId")) return content;
+  return {
+    ...content,
+    maxId: (await call.session.current()).highestIds.get(contextOf(found.subject)),
+  };
+}
+
+/** Applies `deleted` and `deletedOnly`. */
+function visible({ exchange }: Call): (version: Pick<Version, "deleted">) => boolean {
+  if (flag(exchange, "deletedOnly")) return ({ deleted }) => deleted;
+  const withDeleted = flag(exchange, "deleted");
+  return ({ deleted }) => withDeleted || !deleted;
+}
+
+async function usesOf(call: Call): Promise<Version[]> {
+  const state = await call.session.current();
+  const { id } = await byId(call);
+  return [...usesOfId(state, id, call.subject)]
+    .filter(visible(call))
+    .sort((left, right) =>
+      left.subject === right.subject
+        ? left.version - right.version
+        : left.subject < right.subject
+          ? -1
+          : 1,
+    );
+}
+
+async function idsOfGuid({ name, session }: Call): Promise<unknown> {
+  const state = await session.current();
+  const uses = [...state.withGuid((await session.byGuid(name)).guid)];
+  const ids = uses.map(({ id, subject }) => ({ context: contextOf(subject), id }));
+  return [...new Map(ids.map((each) => [`${each.id}${each.context}`, each])).values()];
+}
+
+function prefixOf({ context, exchange }: Call): string {
+  const prefix = exchange.query.get("subjectPrefix") ?? (context === DEFAULT_CONTEXT ? ":*:" : "");
+  return qualify(prefix, context);
+}
+
+async function listSubjects(call: Call): Promise<unknown> {
+  const state = await call.session.current();
+  const isVisible = visible(call);
+  const subjects = subjectsWith(state, prefixOf(call));
+  return paged(
+    call.exchange,
+    subjects.filter((subject) => isVisible({ deleted: latestOf(state, subject) === undefined })),
+  );
+}
+
+async function listSchemas(call: Call): Promise<unknown> {
+  const state = await call.session.current();
+  const [isVisible, start] = [visible(call), flag(call.exchange, "latestOnly") ? -1 : 0];
+  const versions = subjectsWith(state, prefixOf(call)).flatMap((subject) =>
+    state.versionsOf(subject).filter(isVisible).slice(start),
+  );
+  const entities = [];
+  for (const version of paged(call.exchange, versions).slice(0, LISTED_SCHEMAS_COUNT))
+    entities.push(await entityOf(call, version));
+  return entities;
+}
+
+/** Confluent's limit on one page of `GET /schemas`. */
+const LISTED_SCHEMAS_COUNT = 1_000;
+
+async function resolved({ session, subject }: Call) {
+  const state = await session.current();
+  return { state, subject: resolveAlias(state, subject) };
+}
+
+async function versionsOf(call: Call): Promise<Version[]> {
+  const { state, subject } = await resolved(call);
+  requireSubject(state, subject, visible(call)({ deleted: true }));
+  return state.versionsOf(subject).filter(visible(call));
+}
+
+function versionOf({ exchange, name, session, subject }: Call): Promise<Version> {
+  return session.version(subject, versionName(name), flag(exchange, "deleted"));
+}
+
+async function referrers(call: Call): Promise<unknown> {
+  const { state, subject } = await resolved(call);
+  const version = requireVersion(state, subject, versionName(call.name), true);
+  const ids = [...state.referrersOf(version)].filter(visible(call)).map(({ id }) => id);
+  return paged(
+    call.exchange,
+    [...new Set(ids)].sort((left, right) => left - right),
+  );
+}
+
+async function latestWithMetadata(call: Call): Promise<unknown> {
+  const { query } = call.exchange;
+  const values = query.getAll("value");
+  const found = (await versionsOf(call)).findLast((version) =>
+    query.getAll("key").every((key, at) => propertyOf(version, key) === values[at]),
+  );
+  if (found === undefined) throw schemaNotFound();
+  return await entityOf(call, found);
+}
+
+async function register(call: Call): Promise<unknown> {
+  const sent = await readSubmission(call.exchange, call.subject);
+  const { subject } = await resolved(call);
+  const change = { kind: "register", submission: { ...sent, subject } } as const;
+  return await entityOf(call, (await call.session.change(change)) as Version);
+}
+
+async function lookUp(call: Call): Promise<unknown> {
+  const { checks } = call.registry;
+  const sent = await readSubmission(call.exchange, call.subject);
+  const { state, subject } = await resolved(call);
+  requireSubject(state, subject, flag(call.exchange, "deleted"));
+  const candidate = await checks.prepare(state, { ...sent, subject, id: undefined });
+  const same = [
+    ...(await checks.find(state, candidate, candidate.sent)),
+    ...(await checks.find(state, candidate, candidate)),
+  ];
+  const found = same.find(visible(call));
+  if (found === undefined) throw schemaNotFound();
+  return await entityOf(call, found);
+}
+
+function deleteVersion({ exchange, name, session, subject }: Call): Promise<unknown> {
+  const permanent = flag(exchange, "permanent");
+  return session.change({ kind: "deleteVersion", subject, version: versionName(name), permanent });
+}
+
+async function checkCompatibility(call: Call): Promise<unknown> {
+  const { checks } = call.registry;
+  const name = call.name === "" ? undefined : versionName(call.name);
+  const sent = await readSubmission(call.exchange, call.subject);
+  const { state, subject } = await resolved(call);
+  // Any schema may be the first of a subject.
+  const isFirst = name === "latest" && latestOf(state, subject) === undefined;
+  const named = name === undefined || isFirst ? undefined : [requireVersion(state, subject, name)];
+  const candidate = await checks.prepare(state, { ...sent, subject, id: undefined });
+  const messages = await checks.differences(
+    state,
+    candidate,
+    named ?? versionsToCheck(state, subject, candidate),
+  );
+  return {
+    is_compatible: messages.length === 0,
+    ...(flag(call.exchange, "verbose") && { messages }),
+  };
+}
+
+function scopeOf({ subject }: Call): Scope {
+  return subject === "" ? null : subject;
+}
+
+async function getConfig(call: Call): Promise<unknown> {
+  const [state, scope] = [await call.session.current(), scopeOf(call)];
+  if (scope === null || state.configs.has(scope) || flag(call.exchange, "defaultToGlobal"))
+    return effectiveConfig(state, scope);
+  const message = `subject '${scope}' has no compatibility level of its own; add defaultToGlobal=true for the one that applies`;
+  throw new RegistryError("noSubjectConfig", message);
+}
+
+async function setConfig(call: Call): Promise<unknown> {
+  const config = await readConfig(call.exchange);
+  await call.session.change({ kind: "setConfig", scope: scopeOf(call), config });
+  const { compatibilityLevel: compatibility, ...rest } = config;
+  return { compatibility, ...rest };
+}
+
+async function getMode(call: Call): Promise<unknown> {
+  const [state, scope] = [await call.session.current(), scopeOf(call)];
+  if (scope === null || state.modes.has(scope) || flag(call.exchange, "defaultToGlobal")) {
+    return { mode: call.registry.isForeign ? "READONLY" : effectiveMode(state, scope) };
+  }
+  const message = `subject '${scope}' has no mode of its own; add defaultToGlobal=true for the one that applies`;
+  throw new RegistryError("noSubjectMode", message);
+}
+
+async function setMode(call: Call): Promise<unknown> {
+  const mode = await readMode(call.exchange);
+  return await call.session.change({
+    kind: "setMode",
+    scope: scopeOf(call),
+    mode,
+    force: flag(call.exchange, "force"),
+  });
+}

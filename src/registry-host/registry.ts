@@ -1,0 +1,210 @@
+/**
+ * The schema registry of one broker. It answers from its own copy of `_schemas`, and forwards
+ * changes to the partition's leader, which is the only writer.
+ */
+import type { Caller } from "../broker/caller.ts";
+import type { BrokerAccess } from "../broker/caller-api.ts";
+import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS, type SchemaLog } from "../broker/schema-log.ts";
+import type { TopicImage } from "../metadata/image.ts";
+import { OttlaError } from "../model/errors.ts";
+import type { Ports } from "../ports/ports.ts";
+import { decide } from "../registry/decisions.ts";
+import { RegistryError } from "../registry/errors.ts";
+import { REGISTRY_LIMITS } from "../registry/limits.ts";
+import {
+  first,
+  requireVersion,
+  resolveAlias,
+  schemaNotFound,
+  sourceOf,
+  usesOfId,
+} from "../registry/queries.ts";
+import type { RegistryState } from "../registry/state.ts";
+import { qualify } from "../registry/subjects.ts";
+import type { Change, Version, VersionName } from "../registry/types.ts";
+import type { SchemaSource } from "../schema/types.ts";
+import { SchemaWorker } from "../schema/worker.ts";
+import {
+  callLeader,
+  type LeaderCall,
+  type LeaderLinkOptions,
+  type LeaderReply,
+  retried,
+  unavailable,
+} from "./leader-link.ts";
+import { LogFollower } from "./log-follower.ts";
+import { asRegistryError, SchemaChecks } from "./schema-checks.ts";
+import { Writer } from "./writer.ts";
+
+export interface RegistryOptions {
+  readonly broker: BrokerAccess;
+  readonly log: SchemaLog;
+  readonly ports: Ports;
+  readonly interBrokerListenerName: string;
+}
+
+export type Operation = "read" | "write" | "delete" | "describe_configs" | "alter_configs";
+
+/** Who asks for what. */
+export interface Access {
+  readonly caller: Caller;
+  readonly operation: Operation;
+  /** Undefined for a request that names no subject. */
+  readonly subject?: string | undefined;
+}
+
+/** The registry for one request. Its methods reject with a `RegistryError`. */
+export interface RegistrySession {
+  /** From memory. Only a miss asks the leader. `subject` selects the context. */
+  byId(id: number, subject?: string): Promise<Version>;
+  byGuid(guid: string): Promise<Version>;
+  version(subject: string, version: VersionName, withDeleted?: boolean): Promise<Version>;
+  /** The schema with its references, for the worker. */
+  source(version: Version): SchemaSource;
+  /** The state with every change that was acknowledged before this call. */
+  current(): Promise<RegistryState>;
+  /** The state as this broker has it, without asking the leader. */
+  known(): RegistryState;
+  change(change: Change): Promise<unknown>;
+}
+
+export class Registry {
+  readonly worker: SchemaWorker;
+  readonly checks: SchemaChecks;
+  readonly #options: RegistryOptions;
+  readonly #link: LeaderLinkOptions;
+  readonly #follower: LogFollower;
+  readonly #writer: Writer;
+  #closed = false;
+
+  constructor(options: RegistryOptions) {
+    const { log, ports } = options;
+    this.#options = options;
+    this.worker = new SchemaWorker(ports.timers);
+    this.checks = new SchemaChecks(this.worker);
+    this.#link = { ...options, serve: (caller, call) => this.#serve(caller, call) };
+    this.#follower = new LogFollower(this.#link, log);
+    this.#writer = new Writer({ ports, log, follower: this.#follower, checks: this.checks });
+    ports.meter.onCollect((set) => {
+      const { state } = this.#follower;
+      set("ottla_registry_subjects", {}, state.subjects.size);
+      set("ottla_registry_versions", {}, state.versionsCount);
+    });
+  }
+
+  /** Another registry may be writing the topic, and Ottla has not adopted it. */
+  get isForeign(): boolean {
+    return !this.#follower.isWritable;
+  }
+
+  /** Every request enters here, so a rule about callers belongs here and not in a route. */
+  open({ caller, operation }: Access): RegistrySession {
+    this.#options.ports.meter.count("ottla_registry_requests_total", { operation }, 1);
+    return {
+      byId: (id, subject) => this.#find(id, (state) => usesOfId(state, id, subject)),
+      byGuid: (guid) => this.#find(guid, (state) => state.withGuid(guid.toLowerCase())),
+      version: async (subject, version, withDeleted) => {
+        const state = await this.#current();
+        return requireVersion(state, resolveAlias(state, qualify(subject)), version, withDeleted);
+      },
+      source: (version) => sourceOf(this.#follower.state, version),
+      current: () => this.#current(),
+      known: () => this.#follower.state,
+      change: (change) => this.#change(caller, change),
+    };
+  }
+
+  /** Answers another broker's call to the leader. */
+  async answer(caller: Caller, request: Uint8Array): Promise<Uint8Array> {
+    const call = JSON.parse(new TextDecoder().decode(request)) as LeaderCall;
+    const reply = await this.#serve(caller, call).then(
+      (result): LeaderReply => ({ result }),
+      (thrown: unknown): LeaderReply => {
+        if (!(thrown instanceof RegistryError)) throw thrown;
+        return { problem: thrown.problem, message: thrown.message };
+      },
+    );
+    return Buffer.from(JSON.stringify(reply));
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#follower.close();
+    this.worker.close();
+  }
+
+  async #serve(caller: Caller, call: LeaderCall): Promise<unknown> {
+    if ("read" in call) return await this.#options.log.read(call.read);
+    return await this.#writer.run(caller, call.change, call.timeoutMs).catch((thrown: unknown) => {
+      throw asRegistryError(thrown);
+    });
+  }
+
+  async #find(
+    name: number | string,
+    uses: (state: RegistryState) => ReadonlySet<Version>,
+  ): Promise<Version> {
+    const found = first(uses(this.#follower.state)) ?? first(uses(await this.#current()));
+    if (found === undefined) throw schemaNotFound(name);
+    return found;
+  }
+
+  async #current(): Promise<RegistryState> {
+    await this.#retried(() => this.#follower.catchUp());
+    return this.#follower.state;
+  }
+
+  async #change(caller: Caller, change: Change): Promise<unknown> {
+    const send = async (timeoutMs: number): Promise<unknown> => {
+      const topic = (await this.#options.log.topic()) ?? (await this.#create(change));
+      if (change.kind === "adopt") await this.#configure(caller, topic, timeoutMs);
+      return await callLeader(this.#link, { caller, topic, timeoutMs }, { change, timeoutMs });
+    };
+    if (!change.kind.startsWith("delete")) return await this.#retried(send);
+    // A repeated deletion could remove a second version, so it is sent once, to a leader that answers.
+    await this.#current();
+    return await send(REGISTRY_LIMITS.requestMs).catch((thrown: unknown) => {
+      throw unavailable(thrown);
+    });
+  }
+
+  /** A change that is refused anyway leaves no topic behind. */
+  async #create(change: Change): Promise<TopicImage> {
+    const { state } = this.#follower;
+    if (change.kind === "adopt") {
+      throw new RegistryError(
+        "notPermitted",
+        `topic ${SCHEMAS_TOPIC} does not exist; copy it to this cluster first`,
+      );
+    }
+    if (change.kind !== "register") decide(state, change);
+    return await this.#options.log.create();
+  }
+
+  /** An adopted topic may have a retention time, which would delete schemas. */
+  async #configure(caller: Caller, { partitions }: TopicImage, timeoutMs: number): Promise<void> {
+    if (partitions.length > 1) {
+      const message = `topic ${SCHEMAS_TOPIC} has ${partitions.length} partitions; copy it into a topic with one partition`;
+      throw new RegistryError("notPermitted", message);
+    }
+    const operations = Object.entries(SCHEMAS_TOPIC_CONFIGS).map(([key, value]) => ({
+      operation: "set" as const,
+      key,
+      value,
+    }));
+    const request = {
+      resources: [{ resource: "topic" as const, name: SCHEMAS_TOPIC, operations }],
+      validateOnly: false,
+    };
+    const { resources } = await this.#options.broker
+      .as(caller)
+      .controller("alter-configs", request, timeoutMs);
+    const error = resources[0]?.error;
+    if (error) throw new OttlaError(error.code, error.message);
+  }
+
+  #retried<Result>(attempt: (leftMs: number) => Promise<Result>): Promise<Result> {
+    const patience = { timeoutMs: REGISTRY_LIMITS.requestMs, isClosed: () => this.#closed };
+    return retried(this.#options.ports, patience, attempt);
+  }
+}

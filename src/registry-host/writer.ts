@@ -1,0 +1,132 @@
+/**
+ * Makes changes on the leader of `_schemas`, one at a time: catch up, decide, append if the log has
+ * not moved, and answer after the commit.
+ */
+import type { Caller } from "../broker/caller.ts";
+import { SCHEMAS_TOPIC, type SchemaLog } from "../broker/schema-log.ts";
+import { OttlaError } from "../model/errors.ts";
+import type { Ports } from "../ports/ports.ts";
+import { checkMode, decide, register } from "../registry/decisions.ts";
+import { RegistryError } from "../registry/errors.ts";
+import { REGISTRY_LIMITS } from "../registry/limits.ts";
+import { effectiveConfig, effectiveMode, first, versionsToCheck } from "../registry/queries.ts";
+import type { RegistryState } from "../registry/state.ts";
+import { contextOf } from "../registry/subjects.ts";
+import type { Change, Decision, Submission } from "../registry/types.ts";
+import type { LogFollower } from "./log-follower.ts";
+import type { Candidate, SchemaChecks } from "./schema-checks.ts";
+
+export interface WriterOptions {
+  readonly ports: Ports;
+  readonly log: SchemaLog;
+  readonly follower: LogFollower;
+  readonly checks: SchemaChecks;
+}
+
+const CONFLICT_RETRY_MS = 10;
+
+export class Writer {
+  readonly #options: WriterOptions;
+  #last: Promise<unknown> = Promise.resolve();
+  #queuedCount = 0;
+
+  constructor(options: WriterOptions) {
+    this.#options = options;
+  }
+
+  run(caller: Caller, change: Change, timeoutMs: number): Promise<unknown> {
+    if (this.#queuedCount >= REGISTRY_LIMITS.queuedChangesCount) {
+      const message = `${this.#queuedCount} changes are waiting, which is the limit; try again`;
+      return Promise.reject(new RegistryError("timeout", message));
+    }
+    const deadlineMs = this.#options.ports.clock.monotonicMs() + timeoutMs;
+    this.#queuedCount++;
+    const done = this.#last.then(() => this.#make(caller, change, deadlineMs));
+    this.#last = done.catch(() => undefined).then(() => this.#queuedCount--);
+    return done;
+  }
+
+  async #make(caller: Caller, change: Change, deadlineMs: number): Promise<unknown> {
+    const { follower, log, ports } = this.#options;
+    while (ports.clock.monotonicMs() < deadlineMs) {
+      await follower.catchUp();
+      const { isWritable, position, state } = follower;
+      if (position === undefined || !log.isLeader) {
+        throw new OttlaError(
+          "NOT_LEADER_OR_FOLLOWER",
+          `this broker does not lead ${SCHEMAS_TOPIC}`,
+        );
+      }
+      const { records, result } = await this.#decide(state, change);
+      if (change.kind !== "adopt" && records.length === 0) return result;
+      if (change.kind !== "adopt" && !isWritable) {
+        const message = `the registry is read-only, because Ottla did not create ${SCHEMAS_TOPIC}; stop the registry that writes to it, then POST /registry/adopt`;
+        throw new RegistryError("notPermitted", message);
+      }
+      if (await log.append(position, records, deadlineMs)) {
+        ports.meter.count("ottla_registry_changes_total", { change: change.kind }, 1);
+        const fields = {
+          change: change.kind,
+          key: records.at(-1)?.[0],
+          principal: caller.principal,
+        };
+        ports.logger.info("the schema registry was changed", fields);
+        return result;
+      }
+      await ports.timers.sleep(CONFLICT_RETRY_MS);
+    }
+    throw new OttlaError("REQUEST_TIMED_OUT", "earlier changes did not commit in time");
+  }
+
+  async #decide(state: RegistryState, change: Change): Promise<Decision> {
+    if (change.kind === "register") return await this.#register(state, change.submission);
+    if (change.kind !== "adopt") return decide(state, change);
+    return {
+      records: [],
+      result: { subjects: state.subjects.size, versions: state.versionsCount },
+    };
+  }
+
+  async #register(state: RegistryState, submission: Submission): Promise<Decision> {
+    const { checks } = this.#options;
+    const { id, subject, version } = submission;
+    const candidate = await checks.prepare(state, submission);
+    const same = [
+      ...(await checks.find(state, candidate, candidate)),
+      ...(submission.schema === "" || isAnnotated(submission)
+        ? []
+        : await checks.find(state, candidate, candidate.sent)),
+    ].filter((each) => !each.deleted && (version ?? each.version) === each.version);
+    const existing = same.find((each) => (id ?? each.id) === each.id);
+    if (existing !== undefined) return { records: [], result: existing };
+    if (same[0] !== undefined && effectiveMode(state, subject) !== "IMPORT") {
+      throw new RegistryError(
+        "idMismatch",
+        `id is ${id}, but the schema is registered with the id ${same[0].id}`,
+      );
+    }
+    checkMode(state, submission);
+    if (id !== undefined) return register(state, await this.#asImported(state, candidate, id));
+    const lines = await checks.differences(
+      state,
+      candidate,
+      versionsToCheck(state, subject, candidate),
+    );
+    if (lines.length === 0) return register(state, candidate);
+    const { compatibilityLevel } = effectiveConfig(state, subject);
+    const message = `the schema is incompatible with subject '${subject}', whose compatibility level is ${compatibilityLevel}. ${lines.join(" ")}`;
+    throw new RegistryError("incompatible", message);
+  }
+
+  /** An id keeps its stored text if the import only spells the schema differently. */
+  async #asImported(state: RegistryState, candidate: Candidate, id: number): Promise<Submission> {
+    const holder = first(state.withId(contextOf(candidate.subject), id));
+    const isSame =
+      holder !== undefined && (await this.#options.checks.isSame(state, candidate, holder));
+    return isSame ? { ...candidate, schema: holder.schema } : candidate;
+  }
+}
+
+function isAnnotated({ metadata, ruleSet }: Submission): boolean {
+  return (metadata ?? ruleSet) !== undefined;
+}

@@ -51,6 +51,8 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
   const session = connect("http://peer", {
     createConnection: () => socket,
     settings: { initialWindowSize: windowBytes },
+    // As in grpc-js: the windows bound the memory, and Node resets streams at its own limit.
+    maxSessionMemory: Number.MAX_SAFE_INTEGER,
   });
   const stream = session.request({
     ":method": "POST",

@@ -3,6 +3,7 @@ import { AVRO } from "./avro/format.ts";
 import { type Format, Mismatch, Report } from "./format.ts";
 import { JSON_SCHEMA } from "./json/format.ts";
 import { SCHEMA_LIMITS } from "./limits.ts";
+import { PROTOBUF } from "./protobuf/format.ts";
 import {
   type CheckOptions,
   type Difference,
@@ -17,6 +18,7 @@ import {
 const FORMATS = new Map<SchemaType, Format<unknown>>([
   ["AVRO", AVRO],
   ["JSON", JSON_SCHEMA],
+  ["PROTOBUF", PROTOBUF],
 ]);
 
 const models = new WeakMap<ParsedSchema, unknown>();

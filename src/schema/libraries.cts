@@ -9,4 +9,3 @@ exports.ajvFormats = () => require("ajv-formats");
 exports.protobufjs = () => require("protobufjs");
 exports.buf = () => require("@bufbuild/protobuf");
 exports.bufWellKnown = () => require("@bufbuild/protobuf/wkt");
-exports.bufWire = () => require("@bufbuild/protobuf/wire");

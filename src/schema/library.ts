@@ -12,7 +12,6 @@ interface Libraries {
   protobufjs: typeof import("protobufjs");
   buf: typeof import("@bufbuild/protobuf");
   bufWellKnown: typeof import("@bufbuild/protobuf/wkt");
-  bufWire: typeof import("@bufbuild/protobuf/wire");
 }
 
 const loaders = libraries as unknown as { [Name in keyof Libraries]: () => Libraries[Name] };

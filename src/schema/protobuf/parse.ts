@@ -1,0 +1,97 @@
+/** Loads a Protobuf schema and its imports, each from text or from a base64 descriptor. */
+import type { FileRegistry } from "@bufbuild/protobuf";
+import type { FileDescriptorProto } from "@bufbuild/protobuf/wkt";
+import { inReference } from "../format.ts";
+import { library } from "../library.ts";
+import { type ResolvedReference, SchemaError } from "../types.ts";
+import { builtInText, wellKnownFile } from "./built-in.ts";
+import { Linker } from "./link.ts";
+import { MAIN_FILE, type ProtobufSchema } from "./model.ts";
+import { applyOption } from "./options.ts";
+import { parseText } from "./parse-text.ts";
+import { printFile } from "./print.ts";
+
+export function parseProtobuf(
+  text: string,
+  references: readonly ResolvedReference[],
+): ProtobufSchema {
+  const loader = new Loader(new Map(references.map(({ name, schema }) => [name, schema])));
+  loader.load(MAIN_FILE, text);
+  const registry = loader.registry();
+  return { registry, file: registry.getFile(MAIN_FILE)!, spellings: loader.linker.spellings };
+}
+
+class Loader {
+  readonly linker = new Linker();
+  readonly #references: ReadonlyMap<string, string>;
+  /** Each file comes after its imports. */
+  readonly #files = new Map<string, FileDescriptorProto>();
+  readonly #loading = new Set<string>();
+
+  constructor(references: ReadonlyMap<string, string>) {
+    this.#references = references;
+  }
+
+  registry(...more: FileDescriptorProto[]): FileRegistry {
+    const { create, createFileRegistry } = library("buf");
+    const file = [...this.#files.values(), ...more];
+    return createFileRegistry(create(library("bufWellKnown").FileDescriptorSetSchema, { file }));
+  }
+
+  load(name: string, source: string): void {
+    if (source.trim() === "") throw new SchemaError("INVALID_SCHEMA", "the schema is empty");
+    this.#loading.add(name);
+    const isBase64 = /^[A-Za-z0-9+/]+={0,2}$/.test(source.trim());
+    const { options, proto } = parseText(name, isBase64 ? this.#textOf(name, source) : source);
+    this.#import(proto);
+    this.linker.declare(proto);
+    this.linker.link(proto);
+    this.#files.set(name, proto);
+    if (options.length === 0) return;
+    const registry = this.registry();
+    for (const option of options) applyOption(option, proto.package, registry);
+  }
+
+  /** A descriptor is printed and then parsed, so that both forms get the same checks and result. */
+  #textOf(name: string, base64: string): string {
+    const proto = descriptorOf(base64);
+    proto.name = name;
+    this.#import(proto);
+    const linker = new Linker();
+    for (const file of [...this.#files.values(), proto]) linker.declare(file);
+    linker.link(proto);
+    return printFile(proto, this.registry(proto));
+  }
+
+  #import(proto: FileDescriptorProto): void {
+    for (const name of proto.dependency) {
+      if (this.#files.has(name)) continue;
+      const refusal = (reason: string) =>
+        new SchemaError("INVALID_SCHEMA", `the import "${name}" ${reason}`, name);
+      if (this.#loading.has(name)) throw refusal("is circular");
+      const wellKnown = wellKnownFile(name);
+      const source = this.#references.get(name) ?? builtInText(name);
+      if (wellKnown !== undefined) {
+        this.#import(wellKnown);
+        this.linker.declare(wellKnown);
+        this.#files.set(name, wellKnown);
+      } else if (source !== undefined) inReference(name, () => this.load(name, source));
+      else throw refusal("is unknown; register that file, and add a reference with this name");
+    }
+  }
+}
+
+function descriptorOf(base64: string): FileDescriptorProto {
+  try {
+    return library("buf").fromBinary(
+      library("bufWellKnown").FileDescriptorProtoSchema,
+      Buffer.from(base64, "base64"),
+    );
+  } catch (thrown) {
+    const reason = (thrown as Error).message;
+    throw new SchemaError(
+      "INVALID_SCHEMA",
+      `the schema is neither .proto text nor a base64 FileDescriptorProto (${reason})`,
+    );
+  }
+}

@@ -16,6 +16,8 @@ export interface Format<Model> {
   describe(model: Model): SchemaDescription;
   codec(model: Model): SchemaCodec;
   compare(reader: Model, writer: Model, report: Report): void;
+  /** Decodes the writer's payloads into values of the reader's schema. */
+  resolver?(reader: Model, writer: Model): (payload: Uint8Array) => unknown;
 }
 
 /** Collects the differences of one comparison. */

@@ -39,6 +39,13 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     built ??= failAs("INVALID_SCHEMA", () => format.codec(model));
     return built;
   };
+  const resolvers = new WeakMap<ParsedSchema, (payload: Uint8Array) => unknown>();
+  const decode = (payload: Uint8Array, reader: ParsedSchema | undefined): unknown => {
+    if (reader === undefined || format.resolver === undefined) return codec().decode(payload);
+    if (reader.type !== type) throw new Mismatch(`the record is ${type}, not ${reader.type}`);
+    if (!resolvers.has(reader)) resolvers.set(reader, format.resolver(models.get(reader), model));
+    return resolvers.get(reader)!(payload);
+  };
   const parsed: ParsedSchema = {
     type,
     describe() {
@@ -47,7 +54,7 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     },
     encode: (value, options) => failAs("INVALID_VALUE", () => codec().encode(value, options)),
     encodeJson: (json, options) => failAs("INVALID_VALUE", () => codec().encodeJson(json, options)),
-    decode: (payload) => failAs("UNDECODABLE", () => codec().decode(payload)),
+    decode: (payload, options) => failAs("UNDECODABLE", () => decode(payload, options?.reader)),
     decodeJson: (payload) => failAs("UNDECODABLE", () => codec().decodeJson(payload)),
   };
   models.set(parsed, model);

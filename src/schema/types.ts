@@ -70,6 +70,8 @@ export interface SchemaCodec {
 export interface ParsedSchema extends SchemaCodec {
   readonly type: SchemaType;
   describe(): SchemaDescription;
+  /** Avro only: with a `reader`, the value has that schema's fields, defaults and types. */
+  decode(payload: Uint8Array, options?: { readonly reader?: ParsedSchema | undefined }): unknown;
 }
 
 export type SchemaErrorKind =

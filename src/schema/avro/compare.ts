@@ -47,7 +47,7 @@ export function compareAvro(
       }
     } else if (reader.kind === writer.kind) {
       compareSameKind(reader, writer, path);
-    } else if (!PROMOTIONS[writer.kind]?.includes(reader.kind)) {
+    } else if (!promotes(writer, reader)) {
       report.add(
         path,
         "TYPE_MISMATCH",
@@ -127,6 +127,10 @@ export function compareAvro(
   compare(root, writerSchema.root, isNamed(root) ? simpleName(root.name) : "value");
 }
 
+export function promotes(writer: AvroType, reader: AvroType): boolean {
+  return PROMOTIONS[writer.kind]?.includes(reader.kind) ?? false;
+}
+
 function namesMatch(reader: NamedType, writer: NamedType): boolean {
   return (
     simpleName(reader.name) === simpleName(writer.name) || reader.aliases.includes(writer.name)
@@ -134,10 +138,10 @@ function namesMatch(reader: NamedType, writer: NamedType): boolean {
 }
 
 /** The branch that a reader picks: the same type if it has it, or else a promotion. */
-function branchFor({ branches }: AvroUnion, writer: AvroType): AvroType | undefined {
+export function branchFor({ branches }: AvroUnion, writer: AvroType): AvroType | undefined {
   const alike = branches.filter(({ kind }) => kind === writer.kind);
   if (!isNamed(writer)) {
-    return alike[0] ?? branches.find(({ kind }) => PROMOTIONS[writer.kind]?.includes(kind));
+    return alike[0] ?? branches.find((branch) => promotes(writer, branch));
   }
   const named = alike.filter(isNamed);
   return (

@@ -6,11 +6,13 @@ import { compareAvro } from "./compare.ts";
 import { type AvroSchema, type AvroType, branchName, isNamed, simpleName } from "./model.ts";
 import { parseAvro } from "./parse.ts";
 import { printAvro } from "./print.ts";
+import { resolvingDecoder } from "./resolve.ts";
 import { AvroValues } from "./values.ts";
 
 export const AVRO: Format<AvroSchema> = {
   parse: parseAvro,
   compare: compareAvro,
+  resolver: resolvingDecoder,
 
   describe(schema) {
     checkDefaults(schema);

@@ -31,11 +31,16 @@ const LIBRARIES = {
 } as const;
 const checkers = new Map<Draft, Ajv>();
 
+function createAjv(draft: Draft, options: Options): Ajv {
+  const Validator = library(LIBRARIES[draft]).default as unknown as typeof Ajv;
+  return new Validator(options);
+}
+
 /** Throws unless the document is a valid schema of its draft. */
 export function checkAgainstDraft(document: unknown, draft: Draft): void {
   let ajv = checkers.get(draft);
   if (ajv === undefined) {
-    ajv = new (library(LIBRARIES[draft]).default as unknown as typeof Ajv)(OPTIONS);
+    ajv = createAjv(draft, OPTIONS);
     if (draft === 6) ajv.addMetaSchema(library("ajvDraft6"));
     checkers.set(draft, ajv);
   }
@@ -46,7 +51,7 @@ export function checkAgainstDraft(document: unknown, draft: Draft): void {
 
 /** The result returns the first reason why a value does not fit, if there is one. */
 export function validatorOf(root: Node): (value: unknown) => SchemaError | undefined {
-  const ajv = new (library("ajv2020").default as unknown as typeof Ajv)({
+  const ajv = createAjv(2020, {
     ...OPTIONS,
     meta: false,
     validateSchema: false,

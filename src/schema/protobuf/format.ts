@@ -8,7 +8,7 @@ import { compareProtobuf } from "./compare.ts";
 import type { ProtobufSchema } from "./model.ts";
 import { parseProtobuf } from "./parse.ts";
 import { printFile } from "./print.ts";
-import { fromMapping, toMapping } from "./values.ts";
+import { fromMapping, toMapping, withShortFloats } from "./values.ts";
 
 export const PROTOBUF: Format<ProtobufSchema> = {
   parse: parseProtobuf,
@@ -56,7 +56,7 @@ export const PROTOBUF: Format<ProtobufSchema> = {
       encode,
       encodeJson: (text, options) => encode(toMapping(parseJson(text, "value")), options),
       decode: (payload) => fromMapping(...decode(payload)),
-      decodeJson: (payload) => JSON.stringify(decode(payload)[1]),
+      decodeJson: (payload) => JSON.stringify(withShortFloats(...decode(payload))),
     };
   },
 };

@@ -8,13 +8,14 @@ import {
   type JsonObject,
   numberIfSafe,
   setProperty,
+  shortestFloat,
 } from "../json-text.ts";
 import { SCALARS } from "./model.ts";
 
 const TIMESTAMP = "google.protobuf.Timestamp";
 const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bytes)Value$/;
 /** Messages whose JSON is not an object of their fields. */
-const SPECIAL = /^google\.protobuf\.(Any|Duration|FieldMask|Struct|\w*Value)$/;
+const SPECIAL = /^google\.protobuf\.(Any|Duration|FieldMask|Struct|Timestamp|\w*Value)$/;
 
 /** The mapping accepts any number as a string, which keeps its digits. */
 export function toMapping(value: unknown): unknown {
@@ -36,32 +37,45 @@ export function toMapping(value: unknown): unknown {
   return json;
 }
 
+/** Makes a JavaScript value of a message's JSON. */
 export function fromMapping(type: DescMessage, json: unknown): unknown {
   if (type.typeName === TIMESTAMP) return new Date(json as string);
-  if (WRAPPER.test(type.typeName)) return fromField(type.fields[0]!, json);
+  return mapFields(type, json, (field, item) => {
+    if (field.message !== undefined) return fromMapping(field.message, item);
+    const scalar = SCALARS.get(field.scalar ?? 0) ?? "enum";
+    if (scalar === "bytes") return Buffer.from(item as string, "base64");
+    if (scalar === "float" || scalar === "double") return Number(item);
+    return scalar.endsWith("64") ? numberIfSafe(BigInt(item as string)) : item;
+  });
+}
+
+export function withShortFloats(type: DescMessage, json: unknown): unknown {
+  return mapFields(type, json, (field, item) => {
+    if (field.message !== undefined) return withShortFloats(field.message, item);
+    const isFloat = SCALARS.get(field.scalar ?? 0) === "float" && typeof item === "number";
+    return isFloat ? shortestFloat(item) : item;
+  });
+}
+
+/** Converts each value of a message's fields, including those in lists and maps. */
+function mapFields(
+  type: DescMessage,
+  json: unknown,
+  convert: (field: DescField, item: unknown) => unknown,
+): unknown {
+  if (WRAPPER.test(type.typeName)) return convert(type.fields[0]!, json);
   if (SPECIAL.test(type.typeName)) return json;
   const value: JsonObject = {};
   for (const field of type.fields) {
     if (!Object.hasOwn(json as JsonObject, field.name)) continue;
-    const item = (json as JsonObject)[field.name];
-    const convert = (each: unknown): unknown => fromField(field, each);
-    if (field.fieldKind === "map") {
-      const entries = Object.entries(item as JsonObject).map(([key, each]) => [key, convert(each)]);
-      setProperty(value, field.name, Object.fromEntries(entries));
-    } else
-      setProperty(
-        value,
-        field.name,
-        field.fieldKind === "list" ? (item as unknown[]).map(convert) : convert(item),
+    let item = (json as JsonObject)[field.name];
+    if (field.fieldKind === "list") item = (item as unknown[]).map((each) => convert(field, each));
+    else if (field.fieldKind !== "map") item = convert(field, item);
+    else
+      item = Object.fromEntries(
+        Object.entries(item as JsonObject).map(([key, each]) => [key, convert(field, each)]),
       );
+    setProperty(value, field.name, item);
   }
   return value;
-}
-
-function fromField(field: DescField, json: unknown): unknown {
-  if (field.message !== undefined) return fromMapping(field.message, json);
-  const scalar = SCALARS.get(field.scalar ?? 0) ?? "enum";
-  if (scalar === "bytes") return Buffer.from(json as string, "base64");
-  if (scalar === "float" || scalar === "double") return Number(json);
-  return scalar.endsWith("64") ? numberIfSafe(BigInt(json as string)) : json;
 }

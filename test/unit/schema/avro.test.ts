@@ -187,6 +187,24 @@ describe("Avro compatibility", () => {
     expect(canRead(avro(next), avro(old))).toEqual([]);
   });
 
+  it("decodes with a reader's defaults, aliases and promotions", () => {
+    const writer = avro(
+      record("A", field("gone", "string"), field("n", "int"), field("c", color("R", "G"))),
+    );
+    const reader = avro(
+      record(
+        "A",
+        field("c", { ...color("B", "R"), default: "B" }),
+        field("count", ["null", "long"], { aliases: ["n"] }),
+        field("added", "string", { default: "x" }),
+      ),
+    );
+    const payload = writer.encode({ gone: "", n: 0, c: "G" });
+    expect(writer.decode(payload, { reader })).toEqual({ c: "B", count: 0, added: "x" });
+    const strict = avro(record("A", field("c", color("R"))));
+    expect(() => writer.decode(payload, { reader: strict })).toThrow(/^c: expected one of R/);
+  });
+
   it("words the remedy for the schema that can still change", () => {
     const [reader, writer] = [avro(record("A", field("x", "int"))), avro(record("A"))];
     expect(canRead(reader, writer)[0]?.remedy).toMatch(/^Give the field/);

@@ -121,6 +121,11 @@ describe("Protobuf values", () => {
     expect([header.length, unframe(data, header)]).toEqual([20, { guid, payload }]);
   });
 
+  it("prints a float without the digits of a double", () => {
+    const schema = proto3("message A { float f = 1; }");
+    expect(schema.decodeJson(schema.encode({ f: 0.1 }))).toBe('{"f":0.1}');
+  });
+
   it("says what does not fit", () => {
     expect(() => order.encode({ card: 1 })).toThrow(/shop\.Order\.card/);
     expect(() => order.encode({ cart: "" })).toThrow(/"cart" is unknown/);

@@ -48,7 +48,7 @@ export class NodeByteStreams implements ByteStreams {
   }
 }
 
-class SocketStream implements ByteStream {
+export class SocketStream implements ByteStream {
   readonly remoteHost: string;
   readonly remotePort: number;
   onData: (chunk: Uint8Array) => void = () => undefined;
@@ -56,6 +56,8 @@ class SocketStream implements ByteStream {
   onDrain: () => void = () => undefined;
   onEnd: (reason: string) => void = () => undefined;
   readonly #socket: Socket;
+  /** False if the socket emits `data` events, in buffers that Node allocates. */
+  readonly #hasReadBuffers: boolean;
   #corked = false;
   #reason = "closed";
   #paused = false;
@@ -65,11 +67,20 @@ class SocketStream implements ByteStream {
   constructor(accepted: Socket) {
     this.remoteHost = plainAddress(accepted.remoteAddress ?? "");
     this.remotePort = accepted.remotePort ?? 0;
-    const socket = withReadBuffers(accepted, {
+    const moved = withReadBuffers(accepted, {
       buffer: () => (this.#early === undefined && this.nextBuffer()) || SHARED_BUFFER,
       callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
     });
+    const socket = moved ?? accepted;
     this.#socket = socket;
+    this.#hasReadBuffers = moved !== undefined;
+    if (moved === undefined) {
+      // Receivers expect `slice` to copy, and that of a `Buffer` does not.
+      socket.on("data", ({ buffer, byteOffset, length }: Uint8Array) =>
+        this.onData(new Uint8Array(buffer, byteOffset, length)),
+      );
+      socket.resume();
+    }
     socket.on("drain", () => this.onDrain());
     socket.on("error", (error) => {
       this.#reason = error.message;
@@ -110,11 +121,13 @@ class SocketStream implements ByteStream {
 
   pause(): void {
     this.#paused = true;
+    if (!this.#hasReadBuffers) this.#socket.pause();
   }
 
   resume(): void {
     this.#paused = false;
-    if (this.#early !== undefined) process.nextTick(this.#deliverEarly);
+    if (!this.#hasReadBuffers) this.#socket.resume();
+    else if (this.#early !== undefined) process.nextTick(this.#deliverEarly);
   }
 
   readonly #deliverEarly = (): void => {
@@ -138,14 +151,22 @@ class SocketStream implements ByteStream {
 
 /**
  * Node reads into the caller's buffers only on a socket that was created with `onread`, and a
- * server has no such option. So the connection moves to a new socket.
+ * server has no such option. So the connection moves to a new socket. That relies on internals of
+ * Node: if they are missing, this returns undefined and leaves `accepted` as it is.
  */
-function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket {
-  const owner = accepted as unknown as { _handle: unknown };
+function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket | undefined {
+  const owner = accepted as HandleOwner;
   const handle = owner._handle;
+  if (typeof handle?.useUserBuffer !== "function") return undefined;
+  const moved: HandleOwner = new Socket({ handle, onread } as SocketConstructorOpts);
+  if (moved._handle !== handle) return undefined;
   owner._handle = null;
   accepted.destroy();
-  return new Socket({ handle, onread } as SocketConstructorOpts);
+  return moved;
+}
+
+interface HandleOwner extends Socket {
+  _handle?: { readonly useUserBuffer?: unknown } | null;
 }
 
 /** A dual-stack socket reports IPv4 addresses in IPv4-mapped IPv6 form. */

@@ -1,10 +1,10 @@
 /** Large messages on real sockets, where buffers are shared or filled in place. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { connect } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { GrpcPeerNetwork } from "../../../src/adapters/grpc-peer-network.ts";
-import { NodeByteStreams } from "../../../src/adapters/node-byte-streams.ts";
+import { NodeByteStreams, SocketStream } from "../../../src/adapters/node-byte-streams.ts";
 import { PinoLogger } from "../../../src/adapters/pino-logger.ts";
 import { FrameSplitter } from "../../../src/api/kafka/frames.ts";
 import type { ByteStream } from "../../../src/ports/byte-streams.ts";
@@ -40,7 +40,21 @@ async function listen(onStream: (stream: ByteStream) => void) {
   return () => connect(listener.address.port, listener.address.host);
 }
 
-describe("client connections", () => {
+/** Accepts sockets whose handle cannot read into a given buffer. */
+async function listenWithoutInternals(onStream: (stream: ByteStream) => void) {
+  const server = createServer({ pauseOnConnect: true }, (socket) => {
+    Object.defineProperty(Reflect.get(socket, "_handle"), "useUserBuffer", { value: undefined });
+    onStream(new SocketStream(socket));
+  });
+  await once(server.listen(LOOPBACK), "listening");
+  onTestFinished(() => void server.close());
+  return () => connect((server.address() as AddressInfo).port, LOOPBACK.host);
+}
+
+describe.each([
+  { name: "read in place", listen, isInPlace: true },
+  { name: "without Node's internals", listen: listenWithoutInternals, isInPlace: false },
+])("client connections $name", ({ listen, isInPlace }) => {
   test("requests stay intact while connections interleave and pause", async () => {
     const received = new Map<number, Uint8Array[]>();
     let inPlaceCount = 0;
@@ -68,7 +82,7 @@ describe("client connections", () => {
     }
     await vi.waitFor(() => expect(received.size).toBe(3), WAIT);
     for (const [port, digests] of sent) expect(received.get(port)?.map(digest)).toEqual(digests);
-    expect(inPlaceCount).toBeGreaterThan(0);
+    expect(inPlaceCount > 0).toBe(isInPlace);
   });
 
   test("a paused connection notices a disconnect", async () => {

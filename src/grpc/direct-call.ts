@@ -9,7 +9,7 @@ import type { Buffer } from "node:buffer";
 import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
-import type { OutgoingMessage } from "./direct-writer.ts";
+import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
 import { formatAddress, type HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
 
@@ -105,11 +105,6 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
   };
 }
 
-/** The internals of grpc-js that hold a served call's HTTP/2 stream. */
-interface Below {
-  readonly call: { readonly stream: Http2Stream };
-}
-
 /**
  * Reads the messages of a call that grpc-js has accepted in this turn. grpc-js still reports the end
  * of the call. A malformed message fails the call with INTERNAL.
@@ -118,7 +113,11 @@ export function readServedCall<In>(
   call: ServerDuplexStream<unknown, OutgoingMessage>,
   options: ReadOptions<In>,
 ): void {
-  const { stream } = (call as unknown as Below).call;
+  const stream = streamBelow(call);
+  if (stream === undefined) {
+    call.on("data", options.onMessage);
+    return;
+  }
   stream.removeAllListeners("data");
   readMessages(stream, options, (details) =>
     call.emit("error", { code: status.INTERNAL, details, message: details }),

@@ -6,7 +6,8 @@
  * All messages of the call must go through one writer. The call itself still sends the status.
  */
 import { Buffer } from "node:buffer";
-import type { Writable } from "node:stream";
+import type { Http2Stream } from "node:http2";
+import { Duplex } from "node:stream";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 
 /** The compression flag and the length of a message. */
@@ -28,22 +29,32 @@ export interface OutgoingMessage {
 }
 
 interface Below {
-  readonly call: { readonly stream: Writable };
+  readonly call?: { readonly stream?: Http2Stream };
+}
+
+/** The HTTP/2 stream of a served call. Undefined if the internals of grpc-js do not have it. */
+export function streamBelow(call: object): Http2Stream | undefined {
+  const stream = (call as Below).call?.stream;
+  return stream instanceof Duplex ? stream : undefined;
 }
 
 export class DirectWriter {
-  readonly #call: Pick<ServerDuplexStream<unknown, unknown>, "sendMetadata">;
-  readonly #stream: Writable;
+  readonly #call: ServerDuplexStream<unknown, OutgoingMessage>;
+  readonly #stream: Http2Stream | undefined;
   #hasHeaders = false;
 
   constructor(call: ServerDuplexStream<unknown, OutgoingMessage>) {
     this.#call = call;
-    this.#stream = (call as unknown as Below).call.stream;
+    this.#stream = streamBelow(call);
   }
 
   /** A message for a stream that has ended is dropped, and `onWritten` is not called. */
   write(message: OutgoingMessage, onWritten: () => void): void {
     const stream = this.#stream;
+    if (stream === undefined) {
+      if (this.#call.writable) this.#call.write(message, onWritten);
+      return;
+    }
     if (stream.destroyed || stream.writableEnded) return;
     if (!this.#hasHeaders) this.#call.sendMetadata(new Metadata());
     this.#hasHeaders = true;
@@ -62,5 +73,5 @@ export class DirectWriter {
     stream.write(last, onWritten);
   }
 
-  readonly #uncork = (): void => this.#stream.uncork();
+  readonly #uncork = (): void => this.#stream?.uncork();
 }

@@ -140,6 +140,7 @@ describe("the Fetch stream", () => {
         offset: 2 ** 40,
         currentLeaderEpoch: -1,
         lastFetchedEpoch: -1,
+        isolationLevel: "read_uncommitted",
         maxBytes: 1_000_000,
       },
       "credit 1000",

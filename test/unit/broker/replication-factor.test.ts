@@ -48,6 +48,8 @@ test("every way to create partitions gives three replicas while one of three bro
   const voters = { "controller.quorum.voters": "1@node-1:9392,2@node-2:9392,3@node-3:9392" };
   const cluster = new MemoryBrokers({ ...FEW_PARTITIONS, ...EXPLICIT, ...voters });
   await cluster.run([1, 2, 3]);
+  // A broker registers as fenced, and broker 1 may not have seen its unfencing yet.
+  await cluster.until(() => cluster.broker(1).image().brokers.get(3)?.fenced === false);
   cluster.crash(3);
   await cluster.until(() => cluster.broker(1).image().brokers.get(3)?.fenced === true);
   await create(cluster, { name: "asked", replicationFactor: 3, partitionsCount: 3 });

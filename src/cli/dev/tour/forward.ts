@@ -52,11 +52,15 @@ function exchange(
   socket: Socket,
   isRead: boolean,
 ): Promise<IncomingMessage | undefined> {
-  const { headers, method, url: path } = request;
+  const { method, url: path } = request;
+  // Otherwise a broker that refuses a body closes at once, and the reset discards its response.
+  const headers = { ...endToEnd(request.headers), connection: "keep-alive" };
   return new Promise((resolve) => {
-    const options = { method, path, headers: endToEnd(headers), createConnection: () => socket };
+    const options = { method, path, headers, createConnection: () => socket };
     const outgoing = httpRequest(options, resolve);
     outgoing.on("error", () => resolve(undefined)).on("close", () => resolve(undefined));
+    // The rest of a refused body is discarded, so that the client can finish sending it.
+    socket.once("close", () => request.unpipe(outgoing).resume());
     if (isRead) outgoing.end();
     else request.pipe(outgoing);
   });

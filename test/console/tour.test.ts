@@ -12,7 +12,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { DevEvent } from "../../src/cli/dev/dev-supervisor.ts";
 import type { TourState } from "../../src/cli/dev/tour/contract.ts";
 import { freeOffset } from "../support/free-offset.ts";
-import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
+import { accessibilityViolations, LAPTOP, launchBrowser, openTab, PHONE } from "./browser.ts";
 
 const COMMAND = "dist/cli/main.js";
 
@@ -188,6 +188,7 @@ describe("the tour", () => {
 
 describe("the picture on the Cluster page", () => {
   it("stays live when the broker that serves it dies", async () => {
+    await page.setViewportSize(LAPTOP);
     await page.goto(consoleUrl);
     await shows("consumer-1", picture());
     const info = await (await fetch(new URL("/api/v1", consoleUrl))).json();

@@ -217,6 +217,17 @@ describe("bad input", () => {
     expect((await call("Read", { topic })).records).toEqual([]);
   });
 
+  test("a reader that stops pauses only its own stream, and then misses nothing", async () => {
+    const padding = " ".repeat(100_000);
+    const paused = await newTopic("paused", 1, numbered(0, 60, padding));
+    const slow = open("Read");
+    slow.stream.pause().end({ topic: paused });
+    expect(valuesOf((await call("Read", { topic: paused })).records)).toEqual(numbers(0, 60));
+    expect(slow.records()).toEqual([]);
+    slow.stream.resume();
+    await eventually(() => expect(valuesOf(slow.records())).toEqual(numbers(0, 60)));
+  });
+
   test("a stream beyond the limit is refused until another one ends", async () => {
     const streams = numbers(0, RECORDS_LIMITS.streamsCount + 1).map(() => open("SendStream", 2));
     expect(await Promise.race(streams.map(({ ended }) => ended))).toMatch(/^THROTTLING.*128/);

@@ -40,8 +40,9 @@ export function parseDump(text: string, options: ImportOptions): ImportedLine[] 
     const line = index + 1;
     if (content === "") return [];
     if (options.input === "lines") return [{ line, record: { value: content } }];
+    if (content.trim() === "") return [];
     try {
-      return [{ line, record: parseRecord(JSON.parse(content), options.keepPartitions) }];
+      return [{ line, record: parseRecord(JSON.parse(content.trim()), options.keepPartitions) }];
     } catch (error) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : (error as Error).message;
       throw new Error(`Nothing was imported, because line ${line} is not a record: ${reason}.`);

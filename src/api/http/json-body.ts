@@ -6,6 +6,7 @@ import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 
 export const JSON_TYPE = "application/json";
+const UTF16_MARKS: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
 
 /** Returns the body without a byte order mark. A form in a browser cannot send a JSON media type. */
 export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]): Promise<string> {
@@ -19,9 +20,21 @@ export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]
     const message = `Content-Encoding is ${shown(encoding)}; send the body uncompressed`;
     throw new HttpError(415, "INVALID_REQUEST", message, "Content-Encoding");
   }
-  const bytes = await exchange.body();
+  return textOf(await exchange.body());
+}
+
+/** Reads UTF-8, or UTF-16 with a byte order mark, which is what Windows PowerShell saves. */
+export function textOf(bytes: Buffer): string {
+  const encoding = UTF16_MARKS[bytes.toString("hex", 0, 2)];
+  try {
+    if (encoding !== undefined) return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    throw new OttlaError("INVALID_REQUEST", "the body is not valid UTF-16", { field: "body" });
+  }
   if (!isUtf8(bytes)) {
-    throw new OttlaError("INVALID_REQUEST", "the body is not valid UTF-8", { field: "body" });
+    const message =
+      "the body is not valid UTF-8; save it as UTF-8, or send binary values as base64";
+    throw new OttlaError("INVALID_REQUEST", message, { field: "body" });
   }
   const text = bytes.toString();
   return text.startsWith("\ufeff") ? text.slice(1) : text;

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { textOf } from "../../../src/api/http/json-body.ts";
 import { partsOf } from "../../../src/api/http/v1/json-spans.ts";
 import { recordsOfJson, recordsOfLines } from "../../../src/api/http/v1/record-input.ts";
 import { recordsJson } from "../../../src/api/http/v1/record-output.ts";
@@ -71,4 +72,23 @@ test.each([
   ["", "body is not valid JSON"],
 ])("refuses %s", (body, message) => {
   expect(() => [...recordsOfJson(body, 5)]).toThrow(message);
+});
+
+const LINES = ['{"value":"é"}', '{"value":"😀"}'];
+const utf16 = () => Buffer.from(`\ufeff${LINES.join("\r\n")}`, "utf16le");
+
+test.each([
+  ["CRLF and blank lines", Buffer.from(`\r\n${LINES.join("\r\n \r\n")}\r\n`)],
+  ["CR", Buffer.from(LINES.join("\r"))],
+  ["a byte order mark on each line", Buffer.from(LINES.map((each) => `\ufeff${each}\n`).join(""))],
+  ["UTF-16LE", utf16()],
+  ["UTF-16BE", utf16().swap16()],
+])("NDJSON may be saved with %s", (_name, saved) => {
+  expect([...recordsOfLines(textOf(saved), 2)].map(({ value }) => value)).toEqual(["é", "😀"]);
+});
+
+test("a body in another encoding or media type is refused with the remedy", () => {
+  expect(() => textOf(Buffer.from(LINES[0] ?? "", "latin1"))).toThrow("save it as UTF-8");
+  expect(() => textOf(utf16().subarray(0, -1))).toThrow("not valid UTF-16");
+  expect(() => [...recordsOfJson(LINES.join("\n"), 2)]).toThrow("application/x-ndjson");
 });

@@ -1,5 +1,6 @@
 /** Turns the body of a produce request into records. */
 import type { PlainRecord } from "../../../gateway/produce.ts";
+import { OttlaError } from "../../../model/errors.ts";
 import { HttpError, invalid } from "../errors.ts";
 import { parseJson, validated } from "../json-body.ts";
 import { type Encoding, NewRecord } from "./contract.ts";
@@ -7,7 +8,7 @@ import { memberOf, partsOf } from "./json-spans.ts";
 
 /** Yields the records of one object or a list. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
 export function* recordsOfJson(text: string, most: number): Generator<PlainRecord> {
-  const json = parseJson(text);
+  const json = parseBody(text);
   if (!Array.isArray(json)) {
     yield recordOf(json, "", () => text);
     return;
@@ -22,14 +23,26 @@ export function* recordsOfJson(text: string, most: number): Generator<PlainRecor
   }
 }
 
+function parseBody(text: string): unknown {
+  try {
+    return parseJson(text);
+  } catch (thrown) {
+    if (!/^\s*\{.*\}[ \t]*[\r\n]\s*\{/.test(text)) throw thrown;
+    const message = `${(thrown as Error).message}. For one record per line, send Content-Type: application/x-ndjson`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: "body" });
+  }
+}
+
 /** Yields a record for each line that is not blank. */
 export function* recordsOfLines(text: string, most: number): Generator<PlainRecord> {
+  const lineEnd = text.includes("\n") ? "\n" : "\r";
   let count = 0;
   for (let start = 0, number = 1; start < text.length; number++) {
-    const end = text.indexOf("\n", start);
-    const line = text.slice(start, end < 0 ? undefined : end);
-    start += line.length + 1;
-    if (line.trim() === "") continue;
+    const end = text.indexOf(lineEnd, start);
+    // Trimming also removes the byte order marks of files that were concatenated.
+    const line = text.slice(start, end < 0 ? undefined : end).trim();
+    start = end < 0 ? text.length : end + 1;
+    if (line === "") continue;
     if (++count > most) throw tooMany(most);
     const place = `line ${number}`;
     yield recordOf(parseJson(line, place), place, () => line);

@@ -95,7 +95,7 @@ export const RECORD_ROUTES: readonly Route[] = [
 /** Every record is validated before the first is sent. */
 async function recordsIn(exchange: Exchange): Promise<readonly PlainRecord[]> {
   const { limits, ports } = exchange.context;
-  const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE]);
+  const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE, "application/jsonl"]);
   const parse = exchange.mediaType === JSON_TYPE ? recordsOfJson : recordsOfLines;
   const records: PlainRecord[] = [];
   for (const record of parse(text, limits.recordsCount)) {

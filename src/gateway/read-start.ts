@@ -1,5 +1,5 @@
 /** Turns the start of a read into an offset for each partition. */
-import type { Consumer } from "../client/index.ts";
+import type { Consumer, RawRecord } from "../client/index.ts";
 import type { TopicImage } from "../metadata/image.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { SourceOptions } from "./batch-source.ts";
@@ -15,6 +15,10 @@ export type ReadStart =
   | { readonly type: "time"; readonly timestampMs: number }
   | { readonly type: "cursor"; readonly cursor: Cursor };
 
+export interface FilterDecoder {
+  forFilter(filter: string, records: readonly RawRecord[]): Promise<readonly RawRecord[]>;
+}
+
 export interface ReadRequest extends SourceOptions {
   readonly topic: string;
   /** Default: all. A cursor has its own. */
@@ -22,6 +26,8 @@ export interface ReadRequest extends SourceOptions {
   readonly start: ReadStart;
   /** A CEL expression. */
   readonly filter?: string | undefined;
+  /** Gives the filter the decoded keys and values. The read returns the stored ones. */
+  readonly decoder?: FilterDecoder | undefined;
 }
 
 export interface PartitionStart {

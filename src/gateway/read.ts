@@ -194,7 +194,7 @@ class Merge {
 
   async #load(windows: readonly PartitionWindow[]): Promise<void> {
     const { filters, ports } = this.#gateway;
-    const { filter, topic } = this.#request;
+    const { decoder, filter, topic } = this.#request;
     const bytes = WINDOWS.bytes / this.#windows.length;
     const ranges = windows.map((window) => window.nextRange(topic, bytes));
     const patienceMs = GATEWAY_LIMITS.leaderWaitMs;
@@ -205,7 +205,10 @@ class Merge {
       throw new OttlaError("REQUEST_TIMED_OUT", message);
     }
     const loaded = reads.flatMap(({ records }) => records);
-    const matches = filter === undefined ? undefined : await filters.match(filter, loaded);
+    const matches =
+      filter === undefined
+        ? undefined
+        : await filters.match(filter, (await decoder?.forFilter(filter, loaded)) ?? loaded);
     let at = 0;
     for (const [index, read] of reads.entries()) {
       const window = windows[index] as PartitionWindow;

@@ -29,7 +29,7 @@ export async function* tailRecords(
   gateway: Gateway,
   request: ReadRequest,
 ): AsyncGenerator<TailChunk, never> {
-  const { caller, filter, start } = request;
+  const { caller, decoder, filter, start } = request;
   if (start.type === "cursor" && start.cursor.order === "newest") {
     const message =
       "the cursor is of a read with the newest records first, which a tail cannot continue";
@@ -66,7 +66,12 @@ export async function* tailRecords(
       if (scanned.length > 0) {
         for (const { offset, partition } of scanned) positions.set(partition, offset + 1);
         const matches =
-          filter === undefined ? undefined : await gateway.filters.match(filter, scanned);
+          filter === undefined
+            ? undefined
+            : await gateway.filters.match(
+                filter,
+                (await decoder?.forFilter(filter, scanned)) ?? scanned,
+              );
         const records =
           matches === undefined ? scanned : scanned.filter((_, index) => matches[index]);
         const cursor = { ...first.cursor, positions: new Map(positions) };

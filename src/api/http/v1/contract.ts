@@ -257,6 +257,58 @@ export const DeletedRecords = z.object({
 });
 export type DeletedRecords = z.infer<typeof DeletedRecords>;
 
+// ---------------------------------------------------------------- Schemas
+
+export const SchemaType = z.enum(["AVRO", "JSON", "PROTOBUF"]);
+export type SchemaType = z.infer<typeof SchemaType>;
+
+export const SubjectsQuery = z.strictObject({
+  ...paging,
+  search,
+  deleted: flag.default(false).describe("Include subjects whose versions are all soft-deleted"),
+});
+
+export const SubjectVersion = z.object({
+  version: int,
+  id: int,
+  guid: z.string(),
+  type: SchemaType,
+  deleted: z.boolean(),
+});
+export type SubjectVersion = z.infer<typeof SubjectVersion>;
+
+export const SubjectSummary = z.object({
+  name: z.string(),
+  latest: SubjectVersion.describe("A deleted one only if all are deleted"),
+  versionsCount: int.describe("Without deleted versions"),
+  compatibility: z.string().describe("The level that applies"),
+  overridden: z.boolean().describe("The level is set on this subject"),
+});
+export type SubjectSummary = z.infer<typeof SubjectSummary>;
+
+/** `GET /api/v1/subjects` */
+export const SubjectPage = z.object({
+  subjects: z.array(SubjectSummary),
+  compatibility: z.string().describe("The level of subjects that have none of their own"),
+  ...page,
+});
+export type SubjectPage = z.infer<typeof SubjectPage>;
+
+/** `GET /api/v1/subjects/{subject}` */
+export const Subject = SubjectSummary.extend({ versions: z.array(SubjectVersion) });
+export type Subject = z.infer<typeof Subject>;
+
+/** The schema that a key or value names. What the registry does not know is null. */
+export const RecordSchema = z.object({
+  id: int.nullable(),
+  guid: z.string().nullable(),
+  subject: z.string().nullable(),
+  version: int.nullable(),
+  type: SchemaType.nullable(),
+  error: z.string().nullable().describe("Why the bytes could not be decoded"),
+});
+export type RecordSchema = z.infer<typeof RecordSchema>;
+
 // ---------------------------------------------------------------- Records
 
 export const Encoding = z.enum(["text", "json", "base64"]);
@@ -296,11 +348,25 @@ export const NewRecord = z.strictObject({
   topic: z.string().optional().describe(ignored),
   offset: int.optional().describe(ignored),
   sizeBytes: int.optional().describe(ignored),
+  keySchema: z.unknown().optional().describe(ignored),
+  valueSchema: z.unknown().optional().describe(ignored),
+  decodedKey: z.unknown().optional().describe(ignored),
+  decodedValue: z.unknown().optional().describe(ignored),
 });
 export type NewRecord = z.infer<typeof NewRecord>;
 
+const subject = z.string().min(1).optional().describe("Encode JSON with this subject's schema");
+const version = whole(1, 2_147_483_647).optional().describe("Default: the subject's latest");
+const messageName = z.string().optional().describe("Default: the first Protobuf message");
+
 export const ProduceQuery = z.strictObject({
   acks: z.enum(["all", "1", "0"]).default("all"),
+  keySubject: subject,
+  keyVersion: version,
+  keyMessage: messageName,
+  valueSubject: subject,
+  valueVersion: version,
+  valueMessage: messageName,
 });
 
 /**
@@ -346,7 +412,10 @@ export const RecordsQuery = z.strictObject({
     .default("auto")
     .describe("auto embeds JSON objects and arrays; auto and text use base64 if not UTF-8"),
   isolation: z.enum(["read_committed", "read_uncommitted"]).default("read_committed"),
+  decode: flag.default(true).describe("Decode keys and values that name a schema"),
 });
+
+const decoded = z.unknown().optional().describe("JSON; with encoding=text or base64, its text");
 
 /** Can be sent again as it is. */
 export const TopicRecord = z.object({
@@ -361,6 +430,10 @@ export const TopicRecord = z.object({
     z.object({ key: z.string(), value: z.string().nullable(), encoding: headerEncoding }),
   ),
   sizeBytes: int.describe("Of the key and the value"),
+  keySchema: RecordSchema.optional(),
+  decodedKey: decoded,
+  valueSchema: RecordSchema.optional(),
+  decodedValue: decoded,
 });
 export type TopicRecord = z.infer<typeof TopicRecord>;
 

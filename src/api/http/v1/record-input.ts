@@ -6,17 +6,29 @@ import { parseJson, validated } from "../json-body.ts";
 import { type Encoding, NewRecord } from "./contract.ts";
 import { memberOf, partsOf } from "./json-spans.ts";
 
+export interface InputRecord extends PlainRecord {
+  /** Names the record in an error. Empty if it is the whole body. */
+  readonly place: string;
+}
+
+/** The parts that a schema will encode. A string there is a JSON string by default. */
+export type JsonParts = readonly ("key" | "value")[];
+
 /** Yields the records of one object or a list. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
-export function* recordsOfJson(text: string, most: number): Generator<PlainRecord> {
+export function* recordsOfJson(
+  text: string,
+  most: number,
+  jsonParts: JsonParts = [],
+): Generator<InputRecord> {
   const json = parseBody(text);
   if (!Array.isArray(json)) {
-    yield recordOf(json, "", () => text);
+    yield recordOf(json, "", jsonParts, () => text);
     return;
   }
   if (json.length > most) throw tooMany(most);
   let sources: readonly string[] | undefined;
   for (const [index, each] of json.entries()) {
-    yield recordOf(each, `[${index}]`, () => {
+    yield recordOf(each, `[${index}]`, jsonParts, () => {
       sources ??= partsOf(text);
       return sources[index] as string;
     });
@@ -34,7 +46,11 @@ function parseBody(text: string): unknown {
 }
 
 /** Yields a record for each line that is not blank. */
-export function* recordsOfLines(text: string, most: number): Generator<PlainRecord> {
+export function* recordsOfLines(
+  text: string,
+  most: number,
+  jsonParts: JsonParts = [],
+): Generator<InputRecord> {
   const lineEnd = text.includes("\n") ? "\n" : "\r";
   let count = 0;
   for (let start = 0, number = 1; start < text.length; number++) {
@@ -45,7 +61,7 @@ export function* recordsOfLines(text: string, most: number): Generator<PlainReco
     if (line === "") continue;
     if (++count > most) throw tooMany(most);
     const place = `line ${number}`;
-    yield recordOf(parseJson(line, place), place, () => line);
+    yield recordOf(parseJson(line, place), place, jsonParts, () => line);
   }
 }
 
@@ -54,7 +70,12 @@ function tooMany(most: number): HttpError {
   return new HttpError(413, "LIMIT_EXCEEDED", message, "body");
 }
 
-function recordOf(json: unknown, place: string, source: () => string): PlainRecord {
+function recordOf(
+  json: unknown,
+  place: string,
+  jsonParts: JsonParts,
+  source: () => string,
+): InputRecord {
   const record = validated(NewRecord, json, place);
   const { partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
@@ -67,12 +88,14 @@ function recordOf(json: unknown, place: string, source: () => string): PlainReco
     if (isDump && given === undefined && isWrapped(value)) {
       return bytesOf(`${prefix}${name}.base64`, value.base64, "base64");
     }
-    const encoding = given ?? (typeof value === "string" ? "text" : "json");
+    const isText = typeof value === "string" && (isDump || !jsonParts.includes(name));
+    const encoding = given ?? (isText ? "text" : "json");
     if (encoding !== "json") return bytesOf(prefix + name, value, encoding);
     parts ??= partsOf(source());
     return memberOf(parts, name) as string;
   };
   return {
+    place,
     key: payload("key", record.keyEncoding),
     value: payload("value", record.valueEncoding),
     headers: record.headers && headersOf(json as NewRecord, `${prefix}headers`),

@@ -1,9 +1,10 @@
 /** The routes that write, read and follow records. */
 import { z } from "zod";
 import { isoTime } from "../../../base/iso-time.ts";
+import type { RawRecord } from "../../../client/index.ts";
 import { decodeCursor, encodeCursor } from "../../../gateway/cursor.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
-import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
+import { produceRecords } from "../../../gateway/produce.ts";
 import { readPage } from "../../../gateway/read.ts";
 import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
 import { tailRecords } from "../../../gateway/tail.ts";
@@ -20,14 +21,18 @@ import {
   RecordsQuery,
   TailEvent,
 } from "./contract.ts";
-import { recordsOfJson, recordsOfLines } from "./record-input.ts";
-import { type OutputEncoding, recordsJson } from "./record-output.ts";
+import { RecordDecoder } from "./record-decoder.ts";
+import { encodeRecords } from "./record-encoder.ts";
+import { type InputRecord, type JsonParts, recordsOfJson, recordsOfLines } from "./record-input.ts";
+import { recordsJson } from "./record-output.ts";
 import { type Route, route, SENT } from "./route.ts";
+import { openRegistry } from "./subjects.ts";
 
 type Query = z.output<typeof RecordsQuery>;
 
 const NDJSON_TYPE = "application/x-ndjson";
 const ACKS = { all: "all", 1: 1, 0: 0 } as const;
+const PARTS = ["key", "value"] as const;
 const DEFAULT_LIMIT = 100;
 /** The event loop also sends heartbeats, so it is released after this many records. */
 const SLICE_COUNT = 2_000;
@@ -43,7 +48,9 @@ export const RECORD_ROUTES: readonly Route[] = [
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
-      const records = await recordsIn(exchange);
+      const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
+      let records = await recordsIn(exchange, jsonParts);
+      for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
       const request = { caller: exchange.caller, topic, records, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);
       const errors = sent.filter((each) => each instanceof OttlaError);
@@ -71,10 +78,17 @@ export const RECORD_ROUTES: readonly Route[] = [
       const { encoding, isolation } = query;
       const partitions = query.partition?.split(",").map(Number);
       const filter = query.filter?.trim() || undefined;
-      const request = { caller, signal, topic, partitions, filter, isolation };
+      const { names, ports } = exchange.context;
+      const decoder =
+        query.decode && names.includes("registry")
+          ? new RecordDecoder(topic, ports, () => openRegistry(exchange))
+          : undefined;
+      const print = async (records: readonly RawRecord[]): Promise<string> =>
+        recordsJson(records, encoding, await decoder?.decode(records));
+      const request = { caller, signal, topic, partitions, filter, isolation, decoder };
       if (exchange.accepts("text/event-stream")) {
         const start = tailStart(query, exchange.request.headers["last-event-id"]);
-        await sendEvents(exchange, tailEvents(gateway, { ...request, start }, encoding));
+        await sendEvents(exchange, tailEvents(gateway, { ...request, start }, print));
         return SENT;
       }
       const { last, limit = last ?? DEFAULT_LIMIT, order = "oldest" } = query;
@@ -86,19 +100,22 @@ export const RECORD_ROUTES: readonly Route[] = [
         limit,
       });
       const rest = JSON.stringify({ cursor: encodeCursor(cursor), ...page }).slice(1);
-      await exchange.sendJson(200, `{"records":${recordsJson(records, encoding)},${rest}`);
+      await exchange.sendJson(200, `{"records":${await print(records)},${rest}`);
       return SENT;
     },
   }),
 ];
 
 /** Every record is validated before the first is sent. */
-async function recordsIn(exchange: Exchange): Promise<readonly PlainRecord[]> {
+async function recordsIn(
+  exchange: Exchange,
+  jsonParts: JsonParts,
+): Promise<readonly InputRecord[]> {
   const { limits, ports } = exchange.context;
   const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE, "application/jsonl"]);
   const parse = exchange.mediaType === JSON_TYPE ? recordsOfJson : recordsOfLines;
-  const records: PlainRecord[] = [];
-  for (const record of parse(text, limits.recordsCount)) {
+  const records: InputRecord[] = [];
+  for (const record of parse(text, limits.recordsCount, jsonParts)) {
     if (records.push(record) % SLICE_COUNT === 0) await ports.timers.yield();
   }
   return records;
@@ -107,10 +124,10 @@ async function recordsIn(exchange: Exchange): Promise<readonly PlainRecord[]> {
 async function* tailEvents(
   gateway: Gateway,
   request: ReadRequest,
-  encoding: OutputEncoding,
+  print: (records: readonly RawRecord[]) => Promise<string>,
 ): AsyncGenerator<ServerEvent> {
   for await (const { cursor, records, scanned } of tailRecords(gateway, request)) {
-    const data = `{"records":${recordsJson(records, encoding)},"scanned":${scanned}}`;
+    const data = `{"records":${await print(records)},"scanned":${scanned}}`;
     yield { event: "records", id: encodeCursor(cursor), data };
   }
 }

@@ -58,18 +58,39 @@ export async function send<T = undefined>(
   return bodyOf(await request(target, { method, signal, ...content }));
 }
 
+/** A request to the schema registry's own API, which is at the root of the listener. */
+export async function callRegistry<T>(
+  method: "GET" | "POST" | "PUT" | "DELETE",
+  target: string,
+  body?: unknown,
+): Promise<T> {
+  const init: RequestInit = {
+    ...(method !== "GET" && { method }),
+    ...(body !== undefined && { body: JSON.stringify(body) }),
+    headers: { "content-type": "application/json" },
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  };
+  return bodyOf(await request(target, init, ""));
+}
+
 /** Rejects with a `RequestError` unless the status is a success. */
-export async function request(target: string, init: RequestInit): Promise<Response> {
-  const response = await fetch(`/api/v1${target}`, { cache: "no-store", ...init }).catch(() => {
+export async function request(
+  target: string,
+  init: RequestInit,
+  base = "/api/v1",
+): Promise<Response> {
+  const response = await fetch(base + target, { cache: "no-store", ...init }).catch(() => {
     const outcome = init.method === undefined ? "" : " The change may have been applied.";
     throw new RequestError(`The broker did not answer.${outcome}`, 0, true);
   });
   if (response.ok) return response;
   const { status } = response;
   // A proxy in front of the broker answers with a body of its own.
-  const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
+  const body = await response.json().catch(() => ({}));
+  const { error, message } = body as Partial<ErrorResponse> & { message?: string };
   if (error?.message === undefined) {
-    throw new RequestError(`The request failed with HTTP status ${status}.`, status, status >= 500);
+    const text = message ?? `The request failed with HTTP status ${status}.`;
+    throw new RequestError(text, status, status >= 500);
   }
   throw new RequestError(error.message, status, error.retriable, error.field);
 }

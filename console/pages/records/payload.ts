@@ -1,15 +1,26 @@
 /** Keys, values and header values. The console reads with `encoding=text`, which keeps every byte. */
-import type { Encoding, TopicRecord } from "../../lib/contract.ts";
+import type { Encoding, RecordSchema, TopicRecord } from "../../lib/contract.ts";
 
 export interface Payload {
   /** Null for none, which differs from an empty string. */
   readonly data: string | null;
   readonly base64: boolean;
+  readonly schema?: RecordSchema | undefined;
+  /** JSON text, if the schema could decode the bytes. */
+  readonly decoded?: string | undefined;
 }
 
 export type Content = Pick<
   TopicRecord,
-  "key" | "keyEncoding" | "value" | "valueEncoding" | "headers"
+  | "key"
+  | "keyEncoding"
+  | "value"
+  | "valueEncoding"
+  | "headers"
+  | "keySchema"
+  | "decodedKey"
+  | "valueSchema"
+  | "decodedValue"
 >;
 
 const payloadOf = (data: unknown, encoding: Encoding): Payload => ({
@@ -17,9 +28,16 @@ const payloadOf = (data: unknown, encoding: Encoding): Payload => ({
   base64: encoding === "base64",
 });
 
-export const recordKey = (record: Content): Payload => payloadOf(record.key, record.keyEncoding);
-export const recordValue = (record: Content): Payload =>
-  payloadOf(record.value, record.valueEncoding);
+export const recordKey = (record: Content): Payload => ({
+  ...payloadOf(record.key, record.keyEncoding),
+  schema: record.keySchema,
+  decoded: record.decodedKey as string | undefined,
+});
+export const recordValue = (record: Content): Payload => ({
+  ...payloadOf(record.value, record.valueEncoding),
+  schema: record.valueSchema,
+  decoded: record.decodedValue as string | undefined,
+});
 export const headerValue = (header: TopicRecord["headers"][number]): Payload =>
   payloadOf(header.value, header.encoding);
 

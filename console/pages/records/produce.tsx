@@ -3,15 +3,17 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { quote } from "../../lib/command-line.ts";
+import { type Options, quote } from "../../lib/command-line.ts";
 import type { ProduceResponse, Topic, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
 import { parsePairs } from "../../lib/pairs.ts";
-import { setParams } from "../../lib/router.ts";
+import { queryString, setParams } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
+import { REGISTRY_OPTION } from "../schemas/command.ts";
+import { useSubjectNames } from "../schemas/subject-names.ts";
 import { dumpContent } from "./dump.ts";
-import { type Content, type Payload, recordKey, recordValue } from "./payload.ts";
+import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
 
 type Form = "text" | "base64" | "null";
 
@@ -31,7 +33,7 @@ export function Produce(props: {
   original?: TopicRecord;
   onWritten: () => void;
 }): VNode {
-  const { original } = props;
+  const original = props.original && withBinaryFrames(props.original);
   const originalKey = (original && recordKey(original).data) ?? "";
   const originalHeaders = (original?.headers ?? [])
     .map(({ key, value }) => (value === null ? key : `${key}=${value}`))
@@ -42,10 +44,26 @@ export function Produce(props: {
   const [form, setForm] = useState<Form>(original ? formOf(recordValue(original)) : "text");
   const [headers, setHeaders] = useState(originalHeaders);
   const [partition, setPartition] = useState("");
+  const subjects = useSubjectNames(props.topic.name);
+  const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
+  // A copy keeps its bytes unless a subject is chosen.
+  const subjectOf = (part: "key" | "value"): string => {
+    const own = `${props.topic.name}-${part}`;
+    return chosen[part] ?? (original === undefined && subjects.includes(own) ? own : "");
+  };
+  const [keySubject, valueSubject] = [subjectOf("key"), subjectOf("value")];
+  const options = [["", "None"], ...subjects.map((name) => [name, name] as const)] as const;
+  function choose(part: "key" | "value", subject: string): void {
+    setChosen({ ...chosen, [part]: subject });
+    const stored = original && (part === "key" ? recordKey : recordValue)(original);
+    if (stored?.decoded === undefined || (subject === "") === (subjectOf(part) === "")) return;
+    (part === "key" ? setKey : setValue)(subject === "" ? (stored.data ?? "") : stored.decoded);
+    if (part === "value") setForm(subject === "" ? "base64" : "text");
+  }
 
   // Fields that were not edited keep their bytes, which the form cannot always express.
   const keepsKey = original !== undefined && key === originalKey;
-  const keyEncoding = original?.keyEncoding ?? "text";
+  const keyEncoding = keySubject === "" ? (original?.keyEncoding ?? "text") : "text";
   const isBinary = (name: string): boolean =>
     original?.headers.some((header) => header.key === name && header.encoding === "base64") ??
     false;
@@ -66,9 +84,13 @@ export function Produce(props: {
 
   async function run(): Promise<string> {
     const record = { ...content, partition: partition === "" ? undefined : Number(partition) };
+    const query = queryString({
+      keySubject: keySubject || null,
+      valueSubject: valueSubject || null,
+    });
     const {
       results: [result],
-    } = await send<ProduceResponse>("POST", path`/topics/${target}/records`, record);
+    } = await send<ProduceResponse>("POST", path`/topics/${target}/records` + query, record);
     if (result === undefined || "error" in result) throw new Error(result?.error.message);
     return `Wrote offset ${result.offset} of partition ${result.partition} of ${target}.`;
   }
@@ -81,7 +103,12 @@ export function Produce(props: {
     <ActionDialog
       title={original ? "Send again" : "Produce a record"}
       action="Send"
-      command={commandFor(target, content, partition)}
+      command={commandFor(target, content, {
+        partition: partition || undefined,
+        "key-subject": keySubject || undefined,
+        "value-subject": valueSubject || undefined,
+        ...((keySubject || valueSubject) && REGISTRY_OPTION),
+      })}
       run={run}
       onDone={onDone}
     >
@@ -91,7 +118,11 @@ export function Produce(props: {
         mono
         value={key}
         onChange={setKey}
-        hint="Optional. Records with the same key go to the same partition."
+        hint={
+          keySubject === ""
+            ? "Optional. Records with the same key go to the same partition."
+            : 'Optional. JSON, such as "alice" with its quotes.'
+        }
       />
       <TextField
         label="Value"
@@ -100,8 +131,30 @@ export function Produce(props: {
         disabled={form === "null"}
         value={value}
         onChange={setValue}
-        hint={brokenJson ? "This is not valid JSON. It is sent as typed." : undefined}
+        hint={
+          valueSubject !== ""
+            ? `JSON, which the broker encodes with the latest schema of ${valueSubject}.`
+            : brokenJson
+              ? "This is not valid JSON. It is sent as typed."
+              : undefined
+        }
       />
+      {subjects.length > 0 && (
+        <div class="fields">
+          <Select
+            label="Key subject"
+            options={options}
+            value={keySubject}
+            onChange={(subject) => choose("key", subject)}
+          />
+          <Select
+            label="Value subject"
+            options={options}
+            value={valueSubject}
+            onChange={(subject) => choose("value", subject)}
+          />
+        </div>
+      )}
       <div class="fields">
         <Select label="Format" options={FORMS} value={form} onChange={setForm} />
         <TextField
@@ -125,8 +178,17 @@ export function Produce(props: {
   );
 }
 
+/** Bytes that name a schema may be valid UTF-8, but they cannot be edited as text. */
+function withBinaryFrames(record: TopicRecord): TopicRecord {
+  return {
+    ...record,
+    ...(record.keySchema && { key: base64Of(recordKey(record)), keyEncoding: "base64" }),
+    ...(record.valueSchema && { value: base64Of(recordValue(record)), valueEncoding: "base64" }),
+  };
+}
+
 /** A line of text goes in as it is. Anything else needs the JSON input format. */
-function commandFor(topic: string, content: Content, partition: string): string | undefined {
+function commandFor(topic: string, content: Content, flags: Options): string | undefined {
   const { key, value, headers } = content;
   const isLine = (text: unknown): text is string =>
     typeof text === "string" && /^[^\p{Cc}\ufeff]+$/u.test(text);
@@ -138,7 +200,7 @@ function commandFor(topic: string, content: Content, partition: string): string 
       (header) =>
         header.encoding === "text" && /^[\w.-]+$/.test(header.key) && isLine(header.value),
     );
-  const input = plain ? value : JSON.stringify(dumpContent(content));
+  const input = plain ? value : jsonLine(content, flags);
   if (input.length > MAX_COMMAND_LENGTH) return undefined;
   const options = plain
     ? {
@@ -146,5 +208,14 @@ function commandFor(topic: string, content: Content, partition: string): string 
         header: headers.map((header) => `${header.key}=${header.value}`),
       }
     : { input: "json" };
-  return `printf '%s\\n' ${quote(input)} | ${ottla("produce", [topic], { ...options, partition: partition || undefined })}`;
+  return `printf '%s\\n' ${quote(input)} | ${ottla("produce", [topic], { ...options, ...flags })}`;
+}
+
+/** The command takes a key or value that a subject encodes as JSON, not as a string. */
+function jsonLine(content: Content, flags: Options): string {
+  const members = Object.entries(dumpContent(content)).map(([name, value]) => {
+    const embeds = flags[`${name}-subject`] !== undefined && typeof value === "string";
+    return `"${name}":${embeds ? value.replace(/\s*\n\s*/g, " ") : JSON.stringify(value)}`;
+  });
+  return `{${members.join()}}`;
 }

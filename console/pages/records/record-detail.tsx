@@ -13,6 +13,8 @@ import { Code, Command, Tokens } from "../../ui/code.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { Facts } from "../../ui/layout.tsx";
 import { Loaded } from "../../ui/states.tsx";
+import { Notice } from "../../ui/status.tsx";
+import { subjectHref, TYPE_NAMES } from "../schemas/names.ts";
 import {
   base64Of,
   bytesOf,
@@ -28,7 +30,7 @@ import { Preview, recordId } from "./record-table.tsx";
 /** Longer JSON is indented without colours, which would take an element per token. */
 const COLOURED_LENGTH = 50_000;
 
-type View = "JSON" | "Text" | "Hex" | "Base64";
+type View = "Decoded" | "JSON" | "Text" | "Hex" | "Base64";
 
 interface Props {
   readonly topic: Topic;
@@ -114,9 +116,12 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
 }
 
 function PayloadView({ title, payload }: { title: string; payload: Payload }): VNode {
-  const { data, base64 } = payload;
+  const { data, base64, schema, decoded } = payload;
+  const hasContent = Boolean(decoded ?? data);
   const views = useMemo((): readonly View[] => {
+    if (decoded !== undefined) return ["Decoded", "Hex", "Base64"];
     if (base64) return ["Hex", "Base64"];
+    if (schema) return ["Hex", "Text", "Base64"];
     return isJson(data ?? "") ? ["JSON", "Text", "Hex", "Base64"] : ["Text", "Hex", "Base64"];
   }, [data, base64]);
   const [view, setView] = useState(views[0] as View);
@@ -133,7 +138,7 @@ function PayloadView({ title, payload }: { title: string; payload: Payload }): V
     <section class="field" aria-label={title}>
       <div class="row">
         <h3 class="grow">{title}</h3>
-        {Boolean(data) && (
+        {hasContent && (
           <Segments
             label={`View of the ${title.toLowerCase()}`}
             options={views}
@@ -142,13 +147,27 @@ function PayloadView({ title, payload }: { title: string; payload: Payload }): V
           />
         )}
       </div>
-      {data ? code : <Preview payload={payload} />}
+      {hasContent ? code : <Preview payload={payload} />}
+      {schema?.subject && schema.type && (
+        <p class="soft small">
+          {TYPE_NAMES[schema.type]} · id {schema.id} ·{" "}
+          <a href={subjectHref(schema.subject, { version: schema.version })}>
+            {printable(schema.subject)}, version {schema.version}
+          </a>
+        </p>
+      )}
+      {schema?.error && (
+        <Notice tone={schema.subject ? "warn" : "info"}>
+          Not decoded: {printable(schema.error)}
+        </Notice>
+      )}
     </section>
   );
 }
 
 function render(payload: Payload, view: View): readonly Token[] {
   const data = payload.data ?? "";
+  if (view === "Decoded") return indentedJson(payload.decoded ?? "");
   if (view === "JSON") return indentedJson(data);
   const text =
     view === "Hex" ? hexDump(bytesOf(payload)) : view === "Base64" ? base64Of(payload) : data;

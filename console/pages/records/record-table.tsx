@@ -6,6 +6,7 @@ import { hrefWith } from "../../lib/router.ts";
 import { Tokens } from "../../ui/code.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
+import { subjectHref, TYPE_NAMES } from "../schemas/names.ts";
 import { bytesOf, hex, type Payload, recordKey, recordValue } from "./payload.ts";
 
 const PREVIEW_LENGTH = 200;
@@ -17,12 +18,19 @@ const recordHref = (record: TopicRecord): string => hrefWith({ record: recordId(
 
 /** The start of a payload, on one line. */
 export function Preview({ payload }: { payload: Payload }): VNode {
-  const { data, base64 } = payload;
+  const { data, base64, schema, decoded } = payload;
+  if (decoded !== undefined) {
+    return (
+      <bdi class="mono">
+        <Tokens tokens={jsonTokens(decoded.slice(0, PREVIEW_LENGTH))} />
+      </bdi>
+    );
+  }
   if (data === null || data === "") return <i class="soft">{data === null ? "null" : "empty"}</i>;
-  if (base64)
+  if (base64 || schema)
     return (
       <>
-        <Badge>Binary</Badge>{" "}
+        {schema?.subject ? <Badge tone="warn">Undecodable</Badge> : <Badge>Binary</Badge>}{" "}
         <span class="mono soft">{hex(bytesOf(payload, PREVIEW_LENGTH / 4))}</span>
       </>
     );
@@ -31,8 +39,21 @@ export function Preview({ payload }: { payload: Payload }): VNode {
   return <bdi class="mono">{json ? <Tokens tokens={jsonTokens(start)} /> : printable(start)}</bdi>;
 }
 
+const SCHEMA_COLUMN: Column<TopicRecord> = {
+  title: "Schema",
+  width: 7,
+  wideOnly: true,
+  cell: ({ valueSchema: schema }) =>
+    schema?.subject &&
+    schema.type && (
+      <a href={subjectHref(schema.subject, { version: schema.version })} title={schema.subject}>
+        {TYPE_NAMES[schema.type].replace(" Schema", "")} v{schema.version}
+      </a>
+    ),
+};
+
 /** `offsetWidth` is in rem. */
-const columnsOf = (offsetWidth: number): readonly Column<TopicRecord>[] => [
+const columnsOf = (offsetWidth: number, hasSchemas: boolean): readonly Column<TopicRecord>[] => [
   {
     title: "Time",
     width: 13,
@@ -66,6 +87,7 @@ const columnsOf = (offsetWidth: number): readonly Column<TopicRecord>[] => [
     cell: (record) => <Preview payload={recordKey(record)} />,
   },
   { title: "Value", cell: (record) => <Preview payload={recordValue(record)} /> },
+  ...(hasSchemas ? [SCHEMA_COLUMN] : []),
   {
     title: "Size",
     width: 5.5,
@@ -81,7 +103,10 @@ export function RecordTable({ records }: { records: readonly TopicRecord[] }): V
     <div class="records">
       <Table
         label="List of records"
-        columns={columnsOf(Math.max(5, 1.5 + digits * DIGIT_WIDTH))}
+        columns={columnsOf(
+          Math.max(5, 1.5 + digits * DIGIT_WIDTH),
+          records.some(({ valueSchema }) => valueSchema?.subject),
+        )}
         rows={records}
         rowKey={recordId}
         rowHref={recordHref}

@@ -52,6 +52,8 @@ export function Export({
       const query = {
         ...scopeOf(forward),
         ...position,
+        // The file holds the stored bytes, so only a filter needs the decoded ones.
+        decode: String(forward.filter !== undefined),
         limit: Math.min(5000, Number(limit) - exported),
       };
       page = await get<RecordPage>(path`/topics/${name}/records`, query, closed);

@@ -137,7 +137,8 @@ async function readUntilClosed(
 function newest(records: readonly TopicRecord[]): TopicRecord[] {
   let start = records.length;
   for (let bytes = 0; start > 0 && records.length - start < KEPT_COUNT && bytes < KEPT_BYTES; ) {
-    bytes += records[--start]?.sizeBytes ?? 0;
+    const { sizeBytes = 0, decodedKey = "", decodedValue = "" } = records[--start] ?? {};
+    bytes += sizeBytes + String(decodedKey).length + String(decodedValue).length;
   }
   return records.slice(start);
 }

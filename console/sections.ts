@@ -27,6 +27,12 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/topics/topics.tsx")).TopicsSection,
   },
   {
+    path: "schemas",
+    label: "Schemas",
+    icon: "schemas",
+    load: async () => (await import("./pages/schemas/schemas.tsx")).SchemasSection,
+  },
+  {
     path: "groups",
     label: "Groups",
     icon: "groups",

@@ -11,6 +11,7 @@ import { BASE_PATH, openApiDocument } from "./openapi.ts";
 import { RECORD_ROUTES } from "./records.ts";
 import { REPLICA_ROUTES } from "./replicas.ts";
 import { type Route, route, SENT } from "./route.ts";
+import { SUBJECT_ROUTES } from "./subjects.ts";
 import { TOPIC_ROUTES } from "./topics.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
 
@@ -40,6 +41,7 @@ export const ROUTES: readonly Route[] = [
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
   ...REPLICA_ROUTES,
+  ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,
 ];

@@ -32,6 +32,7 @@ export const IN_IMAGE = "OTTLA_IN_IMAGE";
 const OF_COMMANDS: ReadonlySet<string> = new Set([
   "OTTLA_BOOTSTRAP_SERVERS",
   "OTTLA_PROFILE",
+  "OTTLA_REGISTRY_URL",
   IN_IMAGE,
 ]);
 /** JVM options, and variables in which Kafka's image describes itself. */

@@ -1,0 +1,206 @@
+/** The command and the SDK against a broker's registry. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { Admin, Consumer, Producer } from "../../src/client/index.ts";
+import {
+  avroSerializer,
+  SchemaRegistry,
+  schemaDeserializer,
+} from "../../src/schema-client/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { jsonLines, ottla } from "../support/cli.ts";
+import { fakeRegistry, UNAVAILABLE } from "../unit/schema-client/fake-registry.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "ottla-schemas-"));
+const avro = (...more: object[]) =>
+  JSON.stringify(
+    { type: "record", name: "Order", fields: [{ name: "id", type: "long" }, ...more] },
+    undefined,
+    2,
+  );
+let cluster: Cluster;
+let registry: SchemaRegistry;
+
+beforeAll(async () => {
+  cluster = await startCluster({
+    brokers: 1,
+    properties: { "group.initial.rebalance.delay.ms": "0" },
+  });
+  registry = new SchemaRegistry({ url: cluster.httpUrl });
+  await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
+  await admin.createTopics(["orders", "copy", "outage"].map((name) => ({ name, partitions: 1 })));
+});
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(directory, { recursive: true });
+});
+
+function run(words: string, input = "") {
+  const environment = {
+    OTTLA_BOOTSTRAP_SERVERS: cluster.bootstrapServers.join(),
+    OTTLA_REGISTRY_URL: cluster.httpUrl,
+  };
+  return ottla(words.split(" "), { environment, input, cwd: directory });
+}
+
+function file(name: string, content: string | Buffer): string {
+  writeFileSync(join(directory, name), content);
+  return name;
+}
+
+describe("ottla schema", () => {
+  it("registers, checks, lists, prints and deletes", async () => {
+    const first = await run(`schema register life ${file("a.avsc", avro())} --output json`);
+    expect(jsonLines(first.stdout)).toMatchObject([{ subject: "life", version: 1, created: true }]);
+    const windows = Buffer.from(`\uFEFF${avro().replaceAll("\n", "\r\n")}`, "utf16le");
+    const [again, broken, listed, got] = await Promise.all([
+      run(`schema register life ${file("b.AVSC", windows)}`),
+      run("schema check life - --type avro", avro({ name: "payer", type: "string" })),
+      run("schema list"),
+      run("schema get life"),
+    ]);
+    expect(again.stdout).toMatch(/^life already has this schema as version 1/);
+    expect(broken).toMatchObject({
+      code: 3,
+      stdout: expect.stringMatching(/^not compatible.*payer/s),
+    });
+    expect(listed.stdout).toMatch(/^life +1 +\d+ +AVRO$/m);
+    expect(got.stdout).toBe(`${avro()}\n`);
+    expect((await run("schema compatibility life --set full")).stdout).toBe("FULL\n");
+    expect((await run("schema delete life --permanent")).stdout).toBe(
+      "permanently deleted life version 1\n",
+    );
+    expect(await registry.subjects({ deleted: true })).not.toContain("life");
+  });
+
+  it("refuses a file of unknown format, and the default registry for another cluster", async () => {
+    const environment = { OTTLA_BOOTSTRAP_SERVERS: cluster.bootstrapServers.join() };
+    const results = await Promise.all([
+      run(`schema register x ${file("avro.json", avro())}`),
+      ottla(["consume", "orders", "--decode"], { environment }),
+    ]);
+    expect(results).toMatchObject([
+      { code: 2, stderr: expect.stringContaining("give --type AVRO") },
+      { code: 2, stderr: expect.stringContaining("give --registry-url") },
+    ]);
+  });
+
+  it("imports another registry with its ids, references first, and again without a change", async () => {
+    const money = { type: "fixed", name: "Money", size: 4 };
+    const references = [{ name: "Money", subject: "money", version: 3 }];
+    const answers: Record<string, unknown> = {
+      "/subjects": ["bill", "money"],
+      "/subjects/bill/versions": [1],
+      "/subjects/money/versions": [3],
+      "/subjects/bill/versions/1": {
+        version: 1,
+        id: 500,
+        references,
+        schema: avro({ name: "m", type: "Money" }),
+      },
+      "/subjects/money/versions/3": { version: 3, id: 501, schema: JSON.stringify(money) },
+      "/config/bill": { compatibilityLevel: "FORWARD" },
+    };
+    const source = await fakeRegistry((request) => {
+      const answer = answers[request.replace(/^GET |\?.*/g, "")];
+      return answer === undefined ? [404, { error_code: 40408, message: "none" }] : [200, answer];
+    });
+    const command = `schema import ${source.url}`;
+    expect(await run(command)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^imported 2 versions/),
+    });
+    expect(await registry.getVersion("bill")).toMatchObject({ id: 500, references });
+    expect([await registry.getCompatibility("bill"), await registry.getMode()]).toEqual([
+      "FORWARD",
+      "READWRITE",
+    ]);
+    expect((await run(command)).stdout).toContain("2 already present, 0 failed");
+  });
+});
+
+describe("records", () => {
+  it("encodes JSON, keeps every digit, and prints an undecodable record as bytes", async () => {
+    const id = await registry.register("orders-value", { schemaType: "AVRO", schema: avro() });
+    const big = '{"id":9007199254740993}';
+    const lines = `a|${big}\nb|{"id":"x"}\nc|gone\n`;
+    const produced = await run(
+      "produce orders -K | --null-value gone --value-subject orders-value",
+      lines,
+    );
+    expect(produced).toMatchObject({
+      code: 5,
+      stderr: expect.stringMatching(/line 2: .*version 1: .*id/),
+    });
+    await using producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
+    await producer.send({ topic: "orders", key: "d", value: "plain" });
+    const consume = "consume orders --from beginning -e --decode";
+    const [text, json] = await Promise.all([
+      run(`${consume} -f %k=%v\\n`),
+      run(`${consume} --output json`),
+    ]);
+    expect(text.stdout).toBe(`a=${big}\nc=null\nd=plain\n`);
+    expect(text.stderr).toMatch(/^warning: orders-0 at offset 2: .*no schema id.*\n$/);
+    expect(json.stdout).toContain(`"value":${big},"headers":[],"valueSchema":${id}}`);
+    expect(jsonLines(json.stdout)[2]).toMatchObject({
+      value: "plain",
+      valueError: expect.any(String),
+    });
+
+    const copied = await run("produce copy --input json --value-subject orders-value", json.stdout);
+    expect(jsonLines(copied.stdout)).toMatchObject([{ acknowledged: 2, failed: 1 }]);
+    expect((await run("consume copy --from beginning -e --decode")).stdout).toBe(`${big}\nnull\n`);
+  });
+
+  it("loses no record to a registry outage", async () => {
+    const { bootstrapServers } = cluster;
+    let isDown = true;
+    const { url } = await fakeRegistry(() => (isDown ? UNAVAILABLE : [200, { schema: avro() }]));
+    const flaky = new SchemaRegistry({
+      url,
+      retryTimeoutMs: 0,
+      onOutage: () => {
+        isDown = false;
+      },
+    });
+    const record = { topic: "outage", value: { id: 1 } };
+    const producerOf = (client: SchemaRegistry) =>
+      new Producer({
+        bootstrapServers,
+        valueSerializer: avroSerializer(client, { schema: avro() }),
+      });
+    await using failing = producerOf(flaky);
+    await expect(failing.send(record)).rejects.toMatchObject({
+      code: "SCHEMA_REGISTRY_UNAVAILABLE",
+    });
+    await using producer = producerOf(registry);
+    await producer.send(record);
+
+    const command = await run(
+      `consume outage -g g --from beginning --decode --registry-url ${url} --timeout-ms 1500`,
+    );
+    expect(command).toMatchObject({
+      code: 4,
+      stdout: "",
+      stderr: expect.stringContaining("SCHEMA_REGISTRY_UNAVAILABLE"),
+    });
+
+    await using consumer = new Consumer({
+      bootstrapServers,
+      groupId: "g",
+      autoOffsetReset: "earliest",
+      valueDeserializer: schemaDeserializer(flaky),
+    });
+    expect(await consumer.committed([{ topic: "outage", partition: 0 }])).not.toMatchObject([
+      { offset: 1 },
+    ]);
+    await consumer.subscribe({ topics: ["outage"] });
+    for await (const { offset, value } of consumer) {
+      expect({ isDown, offset, value }).toEqual({ isDown: false, offset: 0, value: { id: 1 } });
+      break;
+    }
+  });
+});

@@ -3,6 +3,7 @@ import { abortable } from "../client/abort.ts";
 import { checkOptional } from "../client/arguments.ts";
 import type { DeserializerContext } from "../client/serializers.ts";
 import { OttlaError } from "../model/errors.ts";
+import { parseSchema } from "../schema/formats.ts";
 import { SCHEMA_ID_HEADERS, unframe } from "../schema/framing.ts";
 import type { ParsedSchema, SchemaType } from "../schema/types.ts";
 import { codecError, isRegistryFault } from "./errors.ts";
@@ -15,15 +16,20 @@ export interface SchemaDeserializerOptions {
   readonly isKey?: boolean | undefined;
 }
 
+export interface AvroDeserializerOptions extends SchemaDeserializerOptions {
+  /** Resolve every record to this schema, with its defaults and aliases. It cannot have references. */
+  readonly readerSchema?: string | object | undefined;
+}
+
 /** Returns a promise only if the record's schema is not cached. A tombstone is null. */
 export type SchemaDeserializer<Value> = (
   bytes: Uint8Array | null,
   context?: Partial<DeserializerContext>,
 ) => Value | null | Promise<Value | null>;
 
-export type DeserializerFactory = <Value = unknown>(
+export type DeserializerFactory<Options = SchemaDeserializerOptions> = <Value = unknown>(
   registry: SchemaRegistry,
-  options?: SchemaDeserializerOptions,
+  options?: Options,
 ) => SchemaDeserializer<Value>;
 
 const OUTAGE_PAUSE_MS = 1_000;
@@ -31,7 +37,10 @@ const OUTAGE_PAUSE_MS = 1_000;
 /** Decodes each record by the schema that it names, in any format. */
 export const schemaDeserializer: DeserializerFactory = factory("schemaDeserializer", undefined);
 /** Like `schemaDeserializer`, but a record of another format is an error. */
-export const avroDeserializer: DeserializerFactory = factory("avroDeserializer", "AVRO");
+export const avroDeserializer: DeserializerFactory<AvroDeserializerOptions> = factory(
+  "avroDeserializer",
+  "AVRO",
+);
 /** Like `schemaDeserializer`, but a record of another format is an error. */
 export const jsonSchemaDeserializer: DeserializerFactory = factory(
   "jsonSchemaDeserializer",
@@ -43,10 +52,14 @@ export const protobufDeserializer: DeserializerFactory = factory(
   "PROTOBUF",
 );
 
-function factory(call: string, type: SchemaType | undefined): DeserializerFactory {
-  return <Value>(registry: SchemaRegistry, options: SchemaDeserializerOptions = {}) => {
+function factory(
+  call: string,
+  type: SchemaType | undefined,
+): DeserializerFactory<AvroDeserializerOptions> {
+  return <Value>(registry: SchemaRegistry, options: AvroDeserializerOptions = {}) => {
     const schemas = schemasOf(registry);
-    checkKeys(`${call}()`, options, ["isKey"]);
+    checkKeys(`${call}()`, options, type === "AVRO" ? ["isKey", "readerSchema"] : ["isKey"]);
+    const decodeOptions = { reader: readerOf(options) };
     checkOptional("isKey", options.isKey, "boolean");
     const field = options.isKey === true ? "key" : "value";
     const patience = new OutageWaits(schemas, registry.onOutage);
@@ -55,7 +68,7 @@ function factory(call: string, type: SchemaType | undefined): DeserializerFactor
         throw new OttlaError("INVALID_RECORD", `schema ${key} is ${schema.type}, not ${type}`);
       }
       try {
-        return schema.decode(payload) as Value;
+        return schema.decode(payload, decodeOptions) as Value;
       } catch (thrown) {
         throw codecError(thrown, `the ${field} does not match schema ${key}`);
       }
@@ -71,6 +84,18 @@ function factory(call: string, type: SchemaType | undefined): DeserializerFactor
     };
     return deserializer;
   };
+}
+
+function readerOf({ readerSchema: given }: AvroDeserializerOptions): ParsedSchema | undefined {
+  if (given === undefined) return undefined;
+  try {
+    return parseSchema({
+      type: "AVRO",
+      schema: typeof given === "string" ? given : JSON.stringify(given),
+    });
+  } catch (thrown) {
+    throw codecError(thrown, "readerSchema");
+  }
 }
 
 /** Finds a key's or value's schema id or GUID. Throws INVALID_RECORD if it has none. */

@@ -1,6 +1,7 @@
 /** `ottla/schema`: a schema registry client, and serializers for Confluent's wire format. */
 export type { SchemaType } from "../schema/types.ts";
 export {
+  type AvroDeserializerOptions,
   avroDeserializer,
   jsonSchemaDeserializer,
   protobufDeserializer,

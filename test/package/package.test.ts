@@ -122,6 +122,28 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
     expect((await output([...COMMONJS_NODE, file("codecs")])).split("\n")).toEqual(EVERY_CODEC);
   });
 
+  it("runs every schema format as ES modules, as CommonJS and from a bundle", async () => {
+    const program = readFileSync(join(ROOT, "test/package/schemas.js"), "utf8");
+    const bundle = join(mkdtempSync(join(scratch, "schemas-")), "bundle.cjs");
+    write(join(project, "schemas/esm.mjs"), program);
+    write(join(project, "schemas/common.cjs"), toCommonJs(program));
+    const stdin = { contents: program, resolveDir: project };
+    await build({ stdin, bundle: true, platform: "node", format: "cjs", outfile: bundle });
+    for (const command of [
+      [process.execPath, "schemas/esm.mjs"],
+      [...COMMONJS_NODE, "schemas/common.cjs"],
+      [process.execPath, bundle],
+    ]) {
+      expect(await output([...command, cluster.httpUrl])).toBe("1 2 3");
+    }
+  });
+
+  it("loads no schema code with the main entry point", async () => {
+    const script = `require("ottla");
+      console.log(Object.keys(require.cache).filter((path) => /schema|avsc|ajv/.test(path)))`;
+    expect(await output([...COMMONJS_NODE, "--eval", script])).toBe("[]");
+  });
+
   it("gives `require` and `import` the same classes", async () => {
     const script = `import("ottla").then((esm) => console.log(esm.Admin === require("ottla").Admin))`;
     expect(await output([process.execPath, "--eval", script])).toBe("true");
@@ -137,6 +159,9 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
       write(
         join(directory, "src/types.ts"),
         `import { startCluster } from "ottla/testing";
+        import { SchemaRegistry } from "ottla/schema";
+        // @ts-expect-error: the entry has real types
+        export const connect = () => new SchemaRegistry({ url: 1 });
         // @ts-expect-error: the entry has real types
         export const start = () => startCluster({ brokers: [] });`,
       );

@@ -22,6 +22,7 @@ import { kcat } from "./kcat.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
+import { schemasSuite } from "./schemas.ts";
 import type { Suite } from "./suite.ts";
 import { TRANSACTION_SUITES } from "./transactions.ts";
 
@@ -36,6 +37,7 @@ const CLIENTS: readonly ClientFacts[] = [
 /** They run last, because Streams and Connect kill brokers. */
 const SUITES: readonly Suite[] = [
   recordsSuite(reportNotRun),
+  schemasSuite(reportNotRun),
   ...TRANSACTION_SUITES,
   kafkaStreams,
   kafkaConnect,

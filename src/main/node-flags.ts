@@ -8,10 +8,15 @@
  *
  * `--max-semi-space-size`: a larger young generation is no faster here and stays resident (60 MB in
  * three idle brokers).
+ *
+ * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
+ * directly in the old generation. The buffers of large batches then stay until a full collection,
+ * and bulk writes cost about 30 % more CPU.
  */
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=4",
+  "--no-allocation-site-pretenuring",
 ];
 
 /** The parts of `process` that a restart needs. */
@@ -31,7 +36,7 @@ export interface NodeProcess {
 /** The flags that this process lacks. A value that the operator chose is kept. */
 export function missingNodeFlags(node: NodeProcess = process): readonly string[] {
   const given = [...node.execArgv, node.env["NODE_OPTIONS"] ?? ""].join(" ").replaceAll("_", "-");
-  return NODE_FLAGS.filter((flag) => !given.includes(flag.slice(0, flag.indexOf("="))));
+  return NODE_FLAGS.filter((flag) => !given.includes(flag.replace(/^--(no-)?|=.*$/g, "")));
 }
 
 /**

@@ -27,7 +27,17 @@ test("a broker restarts once with its V8 flags", () => {
 
 test("a value that the operator chose is kept", () => {
   expect(restart({ env: { NODE_OPTIONS: "--max_semi_space_size=16" } })).toEqual([
-    ["node", "--initial-old-space-size=256", "/ottla", "broker"],
+    [
+      "node",
+      "--initial-old-space-size=256",
+      "--no-allocation-site-pretenuring",
+      "/ottla",
+      "broker",
+    ],
+  ]);
+  const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
+  expect(restart({ execArgv })).toEqual([
+    ["node", "--max-semi-space-size=4", ...execArgv, "/ottla", "broker"],
   ]);
 });
 

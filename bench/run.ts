@@ -17,6 +17,7 @@ import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
+import { registry } from "./workloads/registry.ts";
 import { throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
@@ -32,7 +33,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http validation latency startup memory failover groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput clients http registry validation latency startup memory failover groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -71,6 +72,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   throughput: () => throughput(runs),
   clients: () => clients(runs, options.baseline),
   http: () => http(runs),
+  registry: () => registry(runs),
   validation: () => validation(runs),
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),

@@ -10,7 +10,7 @@ const IDLE_MS = 500;
 export async function unusedHttpCost(build: Build, round: number): Promise<Readings> {
   const cost = { httpStart: 0, httpMemory: 0 };
   for (const sign of orderOf([1, -1], round)) {
-    const apis = sign === 1 ? "records,admin,console" : "";
+    const apis = sign === 1 ? "records,admin,console,registry" : "";
     const properties = { ...build.properties, "http.apis": apis };
     const began = performance.now();
     await using cluster = await startBuild({ ...build, properties }, 1);

@@ -208,7 +208,9 @@ export class SchemaLog {
       const { logEndOffset, logStartOffset } = leader.log;
       const mark = ownerValue(leader);
       for (let at = logStartOffset; at < logEndOffset && !this.#owned.has(leader); ) {
-        const { offset, records } = await this.#page(leader, at, logEndOffset);
+        // Retention may delete the beginning of a user's topic during the scan.
+        const from = Math.max(at, leader.log.logStartOffset);
+        const { offset, records } = await this.#page(leader, from, logEndOffset);
         if (records.some(([key, value]) => key === OWNER_KEY && value === mark))
           this.#owned.add(leader);
         at = offset;

@@ -8,18 +8,19 @@ import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS, type SchemaLog } from "../broker/
 import type { TopicImage } from "../metadata/image.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { Ports } from "../ports/ports.ts";
-import { decide } from "../registry/decisions.ts";
+import { checkMode, decide } from "../registry/decisions.ts";
 import { RegistryError } from "../registry/errors.ts";
 import { REGISTRY_LIMITS } from "../registry/limits.ts";
 import {
   first,
+  isUnknownName,
   requireVersion,
   resolveAlias,
   schemaNotFound,
   sourceOf,
   usesOfId,
 } from "../registry/queries.ts";
-import type { RegistryState } from "../registry/state.ts";
+import { RegistryState } from "../registry/state.ts";
 import { qualify } from "../registry/subjects.ts";
 import type { Change, Version, VersionName } from "../registry/types.ts";
 import type { SchemaSource } from "../schema/types.ts";
@@ -32,7 +33,7 @@ import {
   retried,
   unavailable,
 } from "./leader-link.ts";
-import { LogFollower } from "./log-follower.ts";
+import { hash, LogFollower } from "./log-follower.ts";
 import { asRegistryError, SchemaChecks } from "./schema-checks.ts";
 import { Writer } from "./writer.ts";
 
@@ -101,7 +102,7 @@ export class Registry {
   open({ caller, operation }: Access): RegistrySession {
     this.#options.ports.meter.count("ottla_registry_requests_total", { operation }, 1);
     return {
-      byId: (id, subject) => this.#find(id, (state) => usesOfId(state, id, subject)),
+      byId: (id, subject) => this.#byId(id, subject),
       byGuid: (guid) => this.#find(guid, (state) => state.withGuid(guid.toLowerCase())),
       version: async (subject, version, withDeleted) => {
         const state = await this.#current();
@@ -140,6 +141,14 @@ export class Registry {
     });
   }
 
+  async #byId(id: number, subject = ""): Promise<Version> {
+    // An unknown subject may just have been registered in a context where the id has another meaning.
+    if (isUnknownName(this.#follower.state, subject)) {
+      await this.#follower.catchUp().catch(() => undefined);
+    }
+    return await this.#find(id, (state) => usesOfId(state, id, subject));
+  }
+
   async #find(
     name: number | string,
     uses: (state: RegistryState) => ReadonlySet<Version>,
@@ -170,14 +179,19 @@ export class Registry {
 
   /** A change that is refused anyway leaves no topic behind. */
   async #create(change: Change): Promise<TopicImage> {
-    const { state } = this.#follower;
+    const state = new RegistryState(hash);
     if (change.kind === "adopt") {
       throw new RegistryError(
         "notPermitted",
         `topic ${SCHEMAS_TOPIC} does not exist; copy it to this cluster first`,
       );
     }
-    if (change.kind !== "register") decide(state, change);
+    if (change.kind === "register") {
+      checkMode(state, change.submission);
+      await this.checks.prepare(state, change.submission).catch((thrown: unknown) => {
+        throw asRegistryError(thrown);
+      });
+    } else decide(state, change);
     return await this.#options.log.create();
   }
 

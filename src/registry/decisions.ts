@@ -14,7 +14,7 @@ import {
 } from "./queries.ts";
 import { highestIdRecord, scopeRecord, versionKey, versionRecord } from "./records.ts";
 import type { RegistryState } from "./state.ts";
-import { checkSubject, contextOf } from "./subjects.ts";
+import { checkSubject, contextOf, qualify } from "./subjects.ts";
 import type { Decision, LogRecord, Scope, SimpleChange, Submission, Version } from "./types.ts";
 
 type Of<Kind> = Extract<SimpleChange, { kind: Kind }>;
@@ -66,6 +66,7 @@ export function register(state: RegistryState, submission: Submission): Decision
   checkSubject(subject);
   checkMode(state, submission);
   const context = contextOf(subject);
+  if (submission.id === undefined) checkReferences(state, submission);
   const twins = state.withContent(context, submission);
   const id = submission.id ?? first(twins)?.id ?? (state.highestIds.get(context) ?? 0) + 1;
   const holder = first(state.withId(context, id));
@@ -85,6 +86,15 @@ export function register(state: RegistryState, submission: Submission): Decision
   const record = versionRecord(result);
   checkSpace(state, record);
   return { records: [record], result };
+}
+
+/** An import may bring soft-deleted references with it, but a new schema may not start to use one. */
+function checkReferences(state: RegistryState, { references, subject: from }: Submission): void {
+  for (const { name, subject, version } of references) {
+    if (state.at(qualify(subject, contextOf(from)), version)?.deleted === false) continue;
+    const message = `the reference ${JSON.stringify(name)} names version ${version} of subject '${subject}', which is deleted; register it again`;
+    throw new RegistryError("invalidSchema", message);
+  }
 }
 
 function versionFor(state: RegistryState, { id, subject, version }: Submission): number {

@@ -70,6 +70,15 @@ export function usesOfId(state: RegistryState, id: number, subject = ""): Readon
   return uses;
 }
 
+/** Whether `subject` names no context, and no context has a subject of that name. */
+export function isUnknownName(state: RegistryState, subject: string): boolean {
+  if (subject === "" || state.subjects.has(subject) || contextOf(subject) !== DEFAULT_CONTEXT)
+    return false;
+  return ![...state.highestIds.keys()].some((context) =>
+    state.subjects.has(joinSubject(context, subject)),
+  );
+}
+
 export function subjectsWith(state: RegistryState, prefix: string): string[] {
   return [...state.subjects.keys()].filter((subject) => hasPrefix(subject, prefix)).sort();
 }

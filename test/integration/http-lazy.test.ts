@@ -13,6 +13,7 @@ const PARTS = {
   gateway: /this-broker\.invalid/,
   sdk: /new Producer\(\)/,
   console: /max-age=31536000/,
+  registry: /ottla-registry/,
   cel: /homogeneousAggregateLiterals/,
 };
 
@@ -45,4 +46,6 @@ test("a broker loads no API before its first request, and then only that one", a
   expect(loaded()).toEqual(["guards", "routes", "zod", "gateway", "sdk"]);
   await get("/console/");
   expect(loaded()).toContain("console");
+  await get("/subjects");
+  expect(loaded()).toContain("registry");
 });

@@ -56,10 +56,11 @@ describe("a _schemas topic of another registry", () => {
       { subject, version: 1, id, schema: text, deleted: false },
     );
 
-  test("is not created by reads", async () => {
+  test("is not created by reads or by refused changes", async () => {
     expect(await call("GET /subjects")).toEqual([]);
     expect(await codeOf("GET /schemas/ids/1")).toBe(40403);
     expect(await codeOf("DELETE /subjects/none")).toBe(40401);
+    expect(await codeOf("POST /subjects/none/versions", { schema: "{" })).toBe(42201);
     expect((await schemasTopic()).error.code).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   });
 
@@ -201,6 +202,30 @@ test("stores metadata and rules, which later versions inherit", async () => {
   });
   await call("PUT /config/nickname", { alias: "ruled" });
   expect(await call("GET /subjects/nickname/versions")).toEqual([1, 2, 3]);
+});
+
+test("normalizes on request, and checks JSON Schema by the subject's policy", async () => {
+  const route = "POST /subjects/json/versions";
+  const json = (schema: object) => ({ schemaType: "JSON", schema: JSON.stringify(schema) });
+  const properties = { id: { type: "integer" } };
+  const { id } = await call(route, json({ type: "object", properties }));
+  const reordered = json({ properties, type: "object" });
+  expect((await call("POST /subjects/json?normalize=true", reordered)).id).toBe(id);
+  const wider = json({ type: "object", properties: { ...properties, note: { type: "string" } } });
+  expect(await codeOf(route, wider)).toBe(40901);
+  await call("PUT /config/json", { compatibilityPolicy: "LENIENT" });
+  expect(await call(route, wider)).toMatchObject({ schemaType: "JSON", version: 2 });
+  expect(await codeOf(route, record("Order"))).toBe(40901);
+});
+
+test("gives a Protobuf schema one id as text and as a descriptor", async () => {
+  const schema =
+    'syntax = "proto3"; package shop; message Order { int64 id = 1; string note = 2; }';
+  const { id } = await call("POST /subjects/proto/versions", { schemaType: "PROTOBUF", schema });
+  const serialized = await call(`GET /schemas/ids/${id}?format=serialized`);
+  expect(serialized.schema).toMatch(/^[\w+/=]+$/);
+  expect((await call("POST /subjects/proto", serialized)).id).toBe(id);
+  expect((await call("POST /subjects/descriptor/versions", serialized)).id).toBe(id);
 });
 
 const REGISTER = "POST /subjects/bad/versions";

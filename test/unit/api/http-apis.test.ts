@@ -43,6 +43,7 @@ function contextOf(names: readonly HttpApi[], limits: Partial<HttpLimits>) {
     consoleDirectory,
     // A request that gets as far as its topic stays in progress.
     gateway: async () => ({ topic: () => new Promise(() => {}) }) as unknown as Gateway,
+    registry: () => Promise.reject(new Error("no test here reaches the registry")),
   } satisfies ApiContext;
 }
 

@@ -82,7 +82,12 @@ describe("deploy/compose.yaml", () => {
       }
       // The APIs have no login, so only their own listener serves them, and only on loopback.
       expect(httpApisOf(config, { name: "HTTP" })).toEqual([]);
-      expect(httpApisOf(config, { name: "API" })).toEqual(["records", "admin", "console"]);
+      expect(httpApisOf(config, { name: "API" })).toEqual([
+        "records",
+        "admin",
+        "console",
+        "registry",
+      ]);
       expect(broker.ports.filter((each) => each.endsWith(":9492"))).toEqual([
         `127.0.0.1:${9492 + index}:9492`,
       ]);

@@ -5,7 +5,7 @@
 import type { Prng } from "../../src/base/prng.ts";
 import type { ListenerApi } from "../../src/broker/broker-api.ts";
 import type { PartitionImage } from "../../src/metadata/image.ts";
-import { lastSequence, readBatchHeader } from "../../src/record/batch.ts";
+import { isTransactional, lastSequence, readBatchHeader } from "../../src/record/batch.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import { keyByName, partitionByKey } from "./cluster/run-context.ts";
 import { type Sent, StoryClients, type StoryProducer } from "./scenarios/story-clients.ts";
@@ -49,7 +49,8 @@ export class FirstPartition {
     const { cluster } = this.#step;
     const log = cluster.logs.log(cluster.nodeOf(this.state.leader), this.key);
     const last = log?.batches.findLast(({ producerId }) => producerId >= 0);
-    if (last === undefined) return undefined;
+    // A marker has no sequence, and a transactional producer cannot go on outside a transaction.
+    if (last === undefined || isTransactional(readBatchHeader(last.bytes))) return undefined;
     const { producerId, producerEpoch } = last;
     return { producerId, producerEpoch, sequence: lastSequence(readBatchHeader(last.bytes)) + 1 };
   }

@@ -425,19 +425,20 @@ export class LogWriter {
 
   /**
    * Durably clears the clean flag before the first write to a clean log. The store must still end
-   * where the flag says, because appending above a hole would hide the hole.
+   * where the flag says, because appending above a hole would hide the hole. The flag goes first, so
+   * that damage found during a shutdown has the log verified at the next start.
    */
   async #becomeDirty(): Promise<void> {
     const { directory, key } = this.#context;
     const state = this.#state;
+    const inheritedProducersBelow = state.producers.inheritedBelow;
+    state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow };
+    await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
     const end = this.storedEnd;
     if (!(await this.#reads.reach(end))) {
       const message = `the log closed at offset ${end} lost its last batch`;
       throw new OttlaError("KAFKA_STORAGE_ERROR", message);
     }
-    const inheritedProducersBelow = state.producers.inheritedBelow;
-    state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow };
-    await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
   }
 
   async #becomeClean(): Promise<void> {

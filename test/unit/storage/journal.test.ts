@@ -163,6 +163,20 @@ describe("recovery", () => {
     expect(await offsetsOf(await restart())).toEqual([0, 1, 2]);
   });
 
+  test("damage that the drain finds in a clean segment is reported at the next start", async () => {
+    const first = await start();
+    await written(first, 3);
+    await first.close({ cleanShutdownEpoch: 1 });
+    const segment = [...memory.node.disk.below("/data/logs")].find(
+      ([, { type }]) => type === "store",
+    );
+    memory.node.disk.damageStore(segment![0]);
+    const second = await restart();
+    await written(second, 1);
+    await second.close({ cleanShutdownEpoch: 2 });
+    expect((await restart()).lostReplicas).toMatchObject([{ partition: 0 }]);
+  });
+
   test("a journal that is turned off is still read, and then emptied", async () => {
     await written(await start(), 3);
     expect(await offsetsOf(await restart(0))).toEqual([0, 1, 2]);

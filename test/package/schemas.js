@@ -24,4 +24,4 @@ async function main() {
   console.log(numbers.join(" "));
 }
 
-main();
+void main();

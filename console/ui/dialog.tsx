@@ -61,6 +61,12 @@ export function ActionDialog(
 ): VNode {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<string>();
+  const form = useRef<HTMLFormElement>(null);
+  // In a long form the error would appear below the visible part.
+  useLayoutEffect(() => {
+    if (error === undefined) return;
+    form.current?.querySelector('[role="alert"]')?.scrollIntoView({ block: "center" });
+  }, [error]);
   async function submit(): Promise<void> {
     const opened = address.value.href;
     setBusy(true);
@@ -77,6 +83,7 @@ export function ActionDialog(
   return (
     <Dialog {...props}>
       <form
+        ref={form}
         onSubmit={(event) => {
           event.preventDefault();
           if (!busy && !props.disabled) void submit();

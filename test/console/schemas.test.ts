@@ -138,6 +138,9 @@ it("produces by a subject, decodes, and keeps the bytes in a copy and an export"
   await field("Value").fill('{"id":"x"}');
   await dialog().getByRole("button", { name: "Send" }).click();
   await shows("does not fit version 1");
+  const error = await dialog().getByRole("alert").boundingBox();
+  const footer = await dialog().locator(".dialog-footer").boundingBox();
+  expect((error?.y ?? 0) + (error?.height ?? 0)).toBeLessThan(footer?.y ?? 0);
   await field("Value").fill('{"id":7,\n "customer":"alice"}');
   await expectAccessible("produce");
   await runShownCommand(dialog());
@@ -147,6 +150,7 @@ it("produces by a subject, decodes, and keeps the bytes in a copy and an export"
   await link("Offset 2 of partition 0").click();
   await dialog().getByRole("link", { name: "sales-value, version 1" }).waitFor();
   await expectAccessible("record");
+  expect(JSON.parse(await runShownCommand(dialog())).value).toEqual({ id: 7, customer: "alice" });
   await link("Send again").click();
   await submit("Send");
   await open("topics/sales?record=0-2&dialog=resend");

@@ -119,3 +119,15 @@ test("lists subjects by search and page", async () => {
   expect(Subject.parse((await get("/subjects/list-a")).json).versions).toHaveLength(1);
   expect((await get("/subjects/missing")).status).toBe(404);
 });
+
+test("writes and decodes after the registry's leader is killed", async () => {
+  await register("survivor-value", AVRO);
+  await write("survivor", "valueSubject=survivor-value", { value: { id: 1 } });
+  const [{ leader }] = (await get("/topics/_schemas/partitions")).json.partitions;
+  await cluster.killBroker(leader);
+  const other = cluster.httpUrlOf((leader % 3) + 1);
+  const path = "/topics/survivor/records";
+  await callApi(other, `POST ${path}?valueSubject=survivor-value`, { value: { id: 2 } });
+  const { records } = (await callApi(other, `GET ${path}`)).json;
+  expect(records).toMatchObject([{ decodedValue: { id: 1 } }, { decodedValue: { id: 2 } }]);
+});

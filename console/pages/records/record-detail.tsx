@@ -14,6 +14,7 @@ import { Dialog } from "../../ui/dialog.tsx";
 import { Facts } from "../../ui/layout.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
+import { REGISTRY_OPTION } from "../schemas/command.ts";
 import { subjectHref, TYPE_NAMES } from "../schemas/names.ts";
 import {
   base64Of,
@@ -100,6 +101,10 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
                   from: offset,
                   "max-messages": 1,
                   output: "json",
+                  ...((record.decodedKey ?? record.decodedValue) !== undefined && {
+                    decode: true,
+                    ...REGISTRY_OPTION,
+                  }),
                 })}
               />
               {!topic.internal && (

@@ -47,13 +47,10 @@ const truncation = scenario(
     story.cut([A], [B, C]);
     story.send("m2");
     await story.until("A alone has m2", () => story.logEnd(A) === 3);
-    story.losePower(A, B, C);
-    await story.until("no broker leads", () => story.leader === -1);
-    story.join([A], [B, C]);
-    story.start(B, C);
+    story.cut([A], [1]);
     await story.until("B or C leads", () => story.leader === B || story.leader === C);
     await story.produce("n2");
-    story.start(A);
+    story.join([A], [1, B, C]);
     await story.untilAtRest();
     await story.wait(2_000);
     await restartAll(story);

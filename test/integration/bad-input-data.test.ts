@@ -123,6 +123,7 @@ describe("a damaged directory", () => {
     await writeFile(manifest, Buffer.alloc(100, 0xa5));
     await cluster.startBroker(id);
     await writeLast();
+    await whole();
     // The last record is only in the journal. Draining it opens the segment and finds the damage.
     await cluster.stopBroker(id);
     await cluster.startBroker(id);

@@ -1,4 +1,5 @@
 /** Byte streams over TCP. */
+import { channel } from "node:diagnostics_channel";
 import {
   createServer,
   type OnReadOpts,
@@ -162,6 +163,8 @@ function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket | undefin
   if (moved._handle !== handle) return undefined;
   owner._handle = null;
   accepted.destroy();
+  // Connections are counted from this channel, where Node reports only the destroyed socket.
+  channel("net.server.socket").publish({ socket: moved });
   return moved;
 }
 

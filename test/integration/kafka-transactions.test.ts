@@ -5,6 +5,7 @@ import { Admin } from "../../src/client/index.ts";
 import type { RequestInputs } from "../../src/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
 import { ERRORS, type ErrorCode } from "../../src/model/errors.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
@@ -208,7 +209,7 @@ it("advertises transaction.version, and no supported level 0 before version 4", 
   const name = "transaction.version";
   expect(await at(1).ask("ApiVersions", 4, request)).toMatchObject({
     supportedFeatures: [{ name, minVersion: 0, maxVersion: 2 }],
-    finalizedFeaturesEpoch: 2,
+    finalizedFeaturesEpoch: HIGHEST_METADATA_VERSION,
     finalizedFeatures: [{ name, maxVersionLevel: 2 }],
   });
   expect((await at(1).ask("ApiVersions", 3, request)).supportedFeatures).toEqual([]);

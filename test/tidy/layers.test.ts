@@ -54,7 +54,11 @@ const LAYERS = {
   ),
   registry: layer("pure", "base model schema"),
   "api/kafka": layer("host", `${API} kafka-wire`),
-  client: layer("edge", `${COMMON} record kafka-wire group transaction ports adapters gen`, "@grpc/grpc-js"),
+  client: layer(
+    "edge",
+    `${COMMON} record kafka-wire group transaction ports adapters gen`,
+    "@grpc/grpc-js",
+  ),
   "schema-client": layer("edge", `${COMMON} client schema`, "node:"),
   inspect: layer("edge", `${COMMON} client`),
   gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
@@ -64,7 +68,11 @@ const LAYERS = {
     `${API} grpc gen client gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
-  "api/http": layer("edge", `${API} adapters schema registry client inspect gateway registry-host`, "node: zod"),
+  "api/http": layer(
+    "edge",
+    `${API} adapters schema registry client inspect gateway registry-host`,
+    "node: zod",
+  ),
   main: layer("edge", PROCESS, "node:"),
   testing: layer("edge", `${PROCESS} client main`, "node:"),
   cli: layer(

@@ -82,7 +82,13 @@ it("the README's headline figures are those of docs/performance.md", () => {
 it("error codes and settings named in the docs exist", () => {
   const codes = found(OF_USERS, /`([A-Z]+(?:_[A-Z]+)+)`/g);
   const variables = /^(?:CLUSTER_ID|BOOTSTRAP_SERVERS|(?:OTTLA|KAFKA)_.*)$/;
-  const unknown = codes.filter(([, code]) => !(code in ERRORS) && !variables.test(code));
+  const schemaSource = filesBelow("src/schema", ".ts")
+    .map((file) => textOf(file))
+    .join("");
+  const isSchemaRule = (file, code) => /schema/.test(file) && schemaSource.includes(`"${code}"`);
+  const unknown = codes.filter(
+    ([file, code]) => !(code in ERRORS) && !variables.test(code) && !isSchemaRule(file, code),
+  );
   expect(unknown).toEqual([]);
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
     ([, key]) => !/\.(?:js|json|md|ts|yaml|properties)$/.test(key) && !key.startsWith("ottla.dlq."),
@@ -96,6 +102,7 @@ it("error codes and settings named in the docs exist", () => {
     "transaction.version",
     "transactional.id",
     "isolation.level",
+    "schema.registry.url",
   ]);
   const misnamed = settings.filter(
     ([, key]) =>

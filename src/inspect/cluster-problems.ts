@@ -1,4 +1,5 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
+import { compareText } from "../base/text.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
 import { count } from "./wording.ts";
 
@@ -99,5 +100,5 @@ function affected(
     if (length > 0) names.push(name);
     partitionsCount += length;
   }
-  return { names: names.sort(), partitionsCount };
+  return { names: names.sort(compareText), partitionsCount };
 }

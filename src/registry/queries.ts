@@ -1,4 +1,5 @@
 /** Questions to the state. Those that return no undefined throw a `RegistryError` instead. */
+import { compareText } from "../base/text.ts";
 import { SCHEMA_LIMITS } from "../schema/limits.ts";
 import type { ResolvedReference, SchemaSource } from "../schema/types.ts";
 import { RegistryError } from "./errors.ts";
@@ -80,7 +81,9 @@ export function isUnknownName(state: RegistryState, subject: string): boolean {
 }
 
 export function subjectsWith(state: RegistryState, prefix: string): string[] {
-  return [...state.subjects.keys()].filter((subject) => hasPrefix(subject, prefix)).sort();
+  return [...state.subjects.keys()]
+    .filter((subject) => hasPrefix(subject, prefix))
+    .sort(compareText);
 }
 
 /** The subjects that a setting of this scope applies to. */

@@ -1,7 +1,9 @@
 /** `/api/v1` against a real cluster. Requests go to one broker, and partitions lie on all three. */
+
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import * as contract from "../../src/api/http/v1/contract.ts";
 import { ReplicaSample, Trace } from "../../src/api/http/v1/replicas-contract.ts";
+import { compareText } from "../../src/base/text.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { callApi, openTail } from "../support/http-api.ts";
@@ -81,10 +83,15 @@ describe("replication", () => {
       return Trace.parse(json).steps.map(({ type }) => type);
     };
     const all = await typesOf("all");
-    expect(all.slice(0, 4).sort()).toEqual(["appended", "durable", "replicated", "replicated"]);
+    expect(all.slice(0, 4).sort(compareText)).toEqual([
+      "appended",
+      "durable",
+      "replicated",
+      "replicated",
+    ]);
     expect(all.slice(4)).toEqual(["committed", "acknowledged"]);
     expect((await typesOf("1")).join()).toMatch(/durable,acknowledged.*committed/);
-    expect((await typesOf("0")).sort()).toEqual(all.slice(0, 5).sort());
+    expect((await typesOf("0")).sort(compareText)).toEqual(all.slice(0, 5).sort(compareText));
   });
 });
 

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { systemClock } from "../../src/adapters/system-clock.ts";
+import { compareText } from "../../src/base/text.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { Transport } from "../../src/client/cluster/transport.ts";
 import {
@@ -74,7 +75,7 @@ async function read(topic: string, isolationLevel?: IsolationLevel): Promise<str
   );
   await consumer.close();
   await reading;
-  return values.sort();
+  return values.sort(compareText);
 }
 
 /** Starts a transaction, and keeps it open until `finish` is called. */
@@ -101,7 +102,7 @@ async function holdOpen(producer: Producer, topic: string, value: string) {
 }
 
 function numbers(count: number): string[] {
-  return Array.from({ length: count }, (_, index) => String(index)).sort();
+  return Array.from({ length: count }, (_, index) => String(index)).sort(compareText);
 }
 
 it("consumers see committed transactions, and aborted ones only on request", async () => {

@@ -1,4 +1,5 @@
 /** What the subcommands of `ottla schema` do. Each takes the registry, its options and its arguments. */
+import { compareText } from "../../base/text.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import type { SchemaType } from "../../schema/types.ts";
@@ -41,7 +42,7 @@ export async function list(
   const lookups =
     subject === undefined
       ? (await registry.subjects({ deleted }))
-          .sort()
+          .sort(compareText)
           .map((each) => latestOf(registry, each, deleted))
       : (await registry.versions(subject, { deleted })).map((version) =>
           unlessNotFound(registry.getVersion(subject, version, { deleted })),

@@ -2,6 +2,7 @@
  * How a consumer group's leader assigns partitions. An assignor is a pure function of the members'
  * subscriptions and the topics' partition counts.
  */
+import { compareText } from "../../base/text.ts";
 import type { PartitionIndex } from "../../model/ids.ts";
 import type { ConsumerSubscription, TopicPartitions } from "../classic/consumer-protocol.ts";
 
@@ -47,11 +48,6 @@ export function inOrder(members: readonly AssignorMember[]): readonly AssignorMe
     if (a !== null || b !== null) return a !== null ? -1 : 1;
     return compareText(left.memberId, right.memberId);
   });
-}
-
-export function compareText(left: string, right: string): number {
-  if (left === right) return 0;
-  return left < right ? -1 : 1;
 }
 
 /** Returns the existing topics that have a subscriber, sorted. */

@@ -6,6 +6,7 @@
  * Kafka's user data format.
  */
 
+import { compareText } from "../../base/text.ts";
 import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
 import { WireWriter } from "../../kafka-wire/writer.ts";
 import type { PartitionIndex } from "../../model/ids.ts";
@@ -19,7 +20,6 @@ import {
   type Assignments,
   type Assignor,
   type AssignorMember,
-  compareText,
   inOrder,
   type MemberState,
   type PartitionCounts,

@@ -7,11 +7,12 @@
  * generation therefore never decreases when the coordinator moves, and a rebalance continues under
  * the next coordinator.
  */
+
 import { assert } from "../../base/assert.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { compareText } from "../../base/text.ts";
 import type { ErrorCode } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
-import { compareText } from "../assignors/assignor.ts";
 import {
   type GroupCall,
   type GroupError,

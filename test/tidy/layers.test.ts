@@ -35,7 +35,7 @@ const LAYERS = {
   transaction: layer("pure", `${COMMON} kafka-wire coordinator-core`),
   ports: layer("types", `${COMMON} record raft metadata replica`),
   scheduling: layer("host", "ports"),
-  storage: layer("host", `${COMMON} record raft replica ports`),
+  storage: layer("host", `${COMMON} record raft replica ports scheduling`),
   quorum: layer("host", DATA),
   replication: layer("host", DATA),
   controller: layer("host", `${COMMON} metadata ports scheduling quorum`),

@@ -82,6 +82,20 @@ async function openTransaction(): Promise<void> {
 
 const openCount = (): number => fixture.cluster.log(1).producers.openTransactionsCount;
 
+test.each([
+  ["MESSAGE_TOO_LARGE", { maxMessageBytes: 10 }],
+  // A negative limit refuses the broker's own time too.
+  ["INVALID_TIMESTAMP", { messageTimestampBeforeMaxMs: -1, messageTimestampAfterMaxMs: -1 }],
+] as const)("a marker is written although batches get %s", async (code, config) => {
+  await openTransaction();
+  fixture.cluster.config = { ...fixture.cluster.config, ...config };
+  await fixture.publish(image([partition()], { metadataVersion: 2 }));
+  expect(await codeOf(send(1))).toBe(code);
+  expect(await codeOf(mark())).toBe("ok");
+  expect(fixture.cluster.log(1).logEndOffset).toBe(2);
+  expect(openCount()).toBe(0);
+});
+
 describe("a transaction's first batch", () => {
   test("shares one question with the batches behind it, and later batches ask nothing", async () => {
     const sent = [send(0), send(1), send(2)];

@@ -585,7 +585,7 @@ export const ERRORS = {
     -1,
     false,
     "DATA_LOSS",
-    "Move the directory away and keep it. The broker can restore only the data that other brokers also hold.",
+    "Unless the message has other advice, move the directory away and keep it. The broker can restore only the data that other brokers also hold.",
   ),
   DIRECTORY_READ_ONLY: row(
     -1,

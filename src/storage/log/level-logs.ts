@@ -22,6 +22,7 @@ import {
 import { DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
 import { Quarantine } from "../directory/quarantine.ts";
 import { DELETED_SUFFIX, directoryName, parseDirectoryName } from "../directory/replica-names.ts";
+import { assertNothingLeftBehind } from "../journal/moved-replica.ts";
 import { continuation } from "../journal/replay.ts";
 import type {
   DirectorySpace,
@@ -392,7 +393,9 @@ export class LevelLogs implements Logs {
       const { states } = directory;
       for (const key of states.replicas()) {
         // The broker crashed between removing the log and removing its state.
-        if (this.#slots.get(key)?.directory !== directory) {
+        const home = this.#slots.get(key)?.directory;
+        if (home !== directory) {
+          if (home !== undefined) assertNothingLeftBehind(key, directory, home);
           await states.forget(key, () => Promise.resolve());
           directory.journal.release(key);
         }

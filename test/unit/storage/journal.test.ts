@@ -236,6 +236,48 @@ describe("recovery", () => {
   });
 });
 
+describe("a replica's directory that is moved to another log directory", () => {
+  async function move(from: string, to: string): Promise<void> {
+    const { files } = memory.restart("crash");
+    const [name] = await files.list(`${from}/logs`);
+    await files.makeDirectory(`${to}/logs`);
+    await files.rename(`${from}/logs/${name}`, `${to}/logs/${name}`);
+  }
+
+  const startBoth = (journalMaxBytes?: number): Promise<LevelLogs> =>
+    LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data", "/other"], journalMaxBytes });
+
+  beforeEach(async () => {
+    await start(undefined, "/other");
+    await written(await restart(), 3);
+  });
+
+  test("is refused while the journal has its end, and moves once the journal is empty", async () => {
+    await move("/data", "/other");
+    await expect(startBoth()).rejects.toMatchObject({
+      code: "DIRECTORY_DAMAGED",
+      message: expect.stringContaining("its newest records are in /data/journal"),
+    });
+    await move("/other", "/data");
+    expect(await offsetsOf(await startBoth(0))).toEqual([0, 1, 2]);
+    await memory.ports.timers.sleep(TICKS_MS);
+    await move("/data", "/other");
+    expect(await offsetsOf(await startBoth())).toEqual([0, 1, 2]);
+  });
+
+  test("is accepted if its segments have everything that the journal has", async () => {
+    const logs = await restart();
+    const log = await logs.open(replica(), TOPIC_CONFIG);
+    await written(logs, 1);
+    // This batch shares the journal's file, and keeps it from being removed.
+    await written(logs, 1, { partition: 1 });
+    log.append([makeBatch({ baseOffset: 4, valueBytes: 100_000 })]);
+    await memory.ports.timers.sleep(70_000);
+    await move("/data", "/other");
+    expect(await offsetsOf(await startBoth())).toEqual(upTo(5));
+  });
+});
+
 test.each(upTo(12))(
   "seed %i: four logs keep their durable batches through crashes",
   async (seed) => {

@@ -113,11 +113,14 @@ export class RecordDecoder {
     });
   }
 
-  /** Asks the registry's leader once for all unknown names, unless each was missed lately. */
+  /**
+   * Asks the registry's leader once for all unknown names, unless each was missed lately. A schema
+   * that only other subjects have counts too, since the topic's own may have just registered it.
+   */
   async #catchUp({ session }: SchemaAccess, samples: readonly Item[]): Promise<void> {
     const { clock, timers } = this.#ports;
     const unknown = samples
-      .filter((item) => this.#find(session.known(), item) === undefined)
+      .filter((item) => this.#find(session.known(), item)?.subject !== this.#ownSubject(item.part))
       .map(({ framed }) => nameOf(framed));
     const { names, untilMs } = this.#misses;
     const isRecent = clock.monotonicMs() < untilMs;
@@ -135,9 +138,13 @@ export class RecordDecoder {
     this.#misses = { names: new Set(unknown), untilMs: clock.monotonicMs() + MISS_MS, outage };
   }
 
+  #ownSubject(part: Part): string {
+    return `${this.#topic}-${part}`;
+  }
+
   /** Of the subjects that share a schema, the topic's own is preferred. */
   #find(state: RegistryState, { framed, part }: Item): Version | undefined {
-    const own = `${this.#topic}-${part}`;
+    const own = this.#ownSubject(part);
     const uses = [
       ...("id" in framed ? usesOfId(state, framed.id, own) : state.withGuid(framed.guid)),
     ];

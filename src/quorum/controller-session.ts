@@ -188,7 +188,7 @@ export class ControllerSession {
         case "timeout":
           throw this.#timeoutError(name, timeoutMs, true);
         case "broken":
-          if (!REPEATABLE.has(name)) throw this.#timeoutError(name, timeoutMs, true);
+          if (!REPEATABLE.has(name)) throw unansweredError(name);
       }
     }
   }
@@ -254,16 +254,18 @@ export class ControllerSession {
   #tick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     // After a process stall, timers fire before sockets are read, so the voters only appear to be
-    // silent. One round of input is processed before any link is dropped.
-    const stalled = nowMs - this.#lastTickMs > 2 * this.#options.heartbeatIntervalMs;
+    // silent. They also had no heartbeat to answer, so the stall does not count as their silence.
+    const lateMs = nowMs - this.#lastTickMs - this.#options.heartbeatIntervalMs;
+    const stalled = lateMs > this.#options.heartbeatIntervalMs;
     this.#lastTickMs = nowMs;
     if (!stalled) {
       for (const link of this.#links) link.dropIfSilent(this.#options.sessionTimeoutMs);
       this.sendHeartbeats();
       return;
     }
-    // The heartbeat also waits for that round. Disk writes that completed during the stall have not
-    // been processed yet, so the heartbeat would report a hung disk.
+    for (const link of this.#links) link.excuseSilence(lateMs);
+    // The heartbeat waits for one round of input. Disk writes that completed during the stall have
+    // not been processed yet, so the heartbeat would report a hung disk.
     this.#ports.timers.yield().then(
       () => this.sendHeartbeats(),
       (error: unknown) => this.#ports.fatal("a heartbeat failed", error),
@@ -400,6 +402,14 @@ export class ControllerSession {
         )
       : new OttlaError("NO_QUORUM", `no active controller was found within ${timeoutMs} ms`);
   }
+}
+
+/** The code is the one that clients know for an unknown outcome. */
+function unansweredError(name: ControllerRequestName): OttlaError {
+  return new OttlaError(
+    "REQUEST_TIMED_OUT",
+    `the connection to the active controller ended before it answered ${name}; the change may have been applied`,
+  );
 }
 
 /**

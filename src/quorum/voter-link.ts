@@ -99,6 +99,11 @@ export class VoterLink {
     this.#onEnd();
   }
 
+  /** Deducts `ms` from the time for which the voter has been silent. */
+  excuseSilence(ms: number): void {
+    this.#lastHeardMs = Math.min(this.#lastHeardMs + ms, this.#ports.clock.monotonicMs());
+  }
+
   /** Marks the voter as inactive after it refused a request, until its next status arrives. */
   demote(): void {
     if (this.#status?.active === true) this.#status = { ...this.#status, active: false };

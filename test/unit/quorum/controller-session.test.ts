@@ -269,6 +269,20 @@ describe("heartbeats and registration", () => {
     await until(() => voter(2).streams.length === 1, 100);
   });
 
+  test("a request survives a stall of both the broker and the controller", async () => {
+    await registered();
+    voter(1).memory.node.pause();
+    const create = session.request("create-topics", { topics: [], validateOnly: false }, 30_000);
+    create.catch(() => undefined);
+    await broker.world.runFor(100);
+    broker.node.pause();
+    await broker.world.runFor(3_000);
+    broker.node.resume();
+    await broker.world.runFor(600);
+    voter(1).memory.node.resume();
+    await expect(broker.world.settle(create)).resolves.toEqual({});
+  });
+
   test("a voter that falls silent is given up and met again", async () => {
     await registered();
     voter(2).memory.node.pause();
@@ -371,7 +385,10 @@ describe("requests", () => {
       return undefined;
     };
     const create = session.request("create-topics", { topics: [], validateOnly: false }, 5_000);
-    await expect(broker.world.settle(create)).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
+    await expect(broker.world.settle(create)).rejects.toMatchObject({
+      code: "REQUEST_TIMED_OUT",
+      message: expect.stringMatching(/connection .* ended .* may have been applied/),
+    });
     let asked = 0;
     voter(1).answer = () => {
       asked++;

@@ -7,6 +7,7 @@ import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId, ClusterId, DirectoryId } from "../../model/ids.ts";
 import type { FileLock } from "../../ports/files.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import { Journal } from "../journal/journal.ts";
 import type { LogDirectory } from "../log/log-context.ts";
 import type { PendingOperations } from "../pending-operations.ts";
@@ -30,6 +31,11 @@ const MEASURE_AFTER_BYTES = 32 * 1024 * 1024;
 const LOCK_TIMEOUT_MS = 2_000;
 const LOCK_RETRY_MS = 100;
 
+/** Enough to keep the thread pool busy while some wait for a write of the states. */
+const OPENING_WRITES_COUNT = 32;
+/** Each takes a file descriptor, to sync the parent directory. */
+const CREATIONS_COUNT = 128;
+
 export interface DataDirectoryOptions {
   readonly path: string;
   readonly brokerId: BrokerId;
@@ -42,6 +48,9 @@ export class DataDirectory implements LogDirectory {
   readonly path: string;
   readonly marks: DurableMarks;
   readonly journal: Journal;
+  readonly openingWrites = new Semaphore(OPENING_WRITES_COUNT);
+  /** Limits how many directories of new replicas are made at once. */
+  readonly creations = new Semaphore(CREATIONS_COUNT);
   readonly #ports: Ports;
   readonly #options: DataDirectoryOptions;
   readonly #lock: FileLock;

@@ -107,6 +107,8 @@ export class LevelLogs implements Logs {
   readonly #pending: PendingOperations;
   readonly #shared: SharedResources;
   readonly #slots = new Map<string, ReplicaSlot>();
+  /** How many of `#slots` each directory holds. */
+  readonly #slotsCounts = new Map<DataDirectory, number>();
   readonly #cleaner: LogCleaner;
   readonly #quarantine: Quarantine;
   readonly #lost = new Map<string, TopicPartition>();
@@ -299,7 +301,7 @@ export class LevelLogs implements Logs {
       directory.journal.release(key);
       // The replica stays listed until its space is freed, so that a failed removal is retried.
       await files.remove(path + DELETED_SUFFIX);
-      this.#slots.delete(key);
+      this.#removeSlot(slot);
       this.#lost.delete(key);
     });
   }
@@ -443,7 +445,18 @@ export class LevelLogs implements Logs {
       deletionStarted: false,
     };
     this.#slots.set(key, slot);
+    this.#slotsCounts.set(directory, this.#slotsCountOf(directory) + 1);
     return slot;
+  }
+
+  #removeSlot(slot: ReplicaSlot): void {
+    if (this.#slots.get(slot.key) !== slot) return;
+    this.#slots.delete(slot.key);
+    this.#slotsCounts.set(slot.directory, this.#slotsCountOf(slot.directory) - 1);
+  }
+
+  #slotsCountOf(directory: DataDirectory): number {
+    return this.#slotsCounts.get(directory) ?? 0;
   }
 
   async #slotOf(replica: ReplicaName): Promise<ReplicaSlot> {
@@ -457,26 +470,23 @@ export class LevelLogs implements Logs {
     // Add the slot before any await, so that concurrent opens of one replica share it.
     const slot = this.#addSlot(replica, directory, path);
     try {
-      await slot.serial.run(() => this.#ports.files.makeDirectory(path));
+      await slot.serial.run(() =>
+        directory.creations.run(() => this.#ports.files.makeDirectory(path)),
+      );
     } catch (error) {
-      if (this.#slots.get(key) === slot) this.#slots.delete(key);
+      this.#removeSlot(slot);
       throw error;
     }
     return slot;
   }
 
   #leastLoadedDirectory(): DataDirectory {
-    const counts = new Map<DataDirectory, number>();
-    for (const directory of this.#directories) counts.set(directory, 0);
-    for (const { directory } of this.#slots.values()) {
-      counts.set(directory, (counts.get(directory) ?? 0) + 1);
-    }
     const healthy = this.#directories.filter(
       ({ full, states }) => !full && states.failure === undefined,
     );
     const choice = healthy.length > 0 ? healthy : this.#directories;
     return choice.reduce((best, one) =>
-      (counts.get(one) as number) < (counts.get(best) as number) ? one : best,
+      this.#slotsCountOf(one) < this.#slotsCountOf(best) ? one : best,
     );
   }
 

@@ -1,5 +1,6 @@
 /** The dependencies of one replica's log. */
 import type { Ports } from "../../ports/ports.ts";
+import type { Semaphore } from "../../scheduling/semaphore.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
 import type { Journal } from "../journal/journal.ts";
@@ -21,6 +22,8 @@ export interface LogDirectory {
   readonly states: ReplicaStates;
   readonly marks: DurableMarks;
   readonly journal: Journal;
+  /** Limits the appends that must first open their segment. */
+  readonly openingWrites: Semaphore;
   /** Free space is below the reserve: nothing may be appended. */
   readonly full: boolean;
   /** How many bytes the log cleaner may write, as of the last measurement. */

@@ -168,7 +168,9 @@ export class LogWriter {
       this.#queue.shift();
       return this.#seal(next.segment, next.checkpoint);
     }
-    return this.#fitsJournal() ? this.#writeToJournal() : this.#writeToSegment(WRITE_BYTES);
+    if (this.#fitsJournal()) return this.#writeToJournal();
+    const isOpen = this.#context.pool.has(next.segment.path);
+    return isOpen ? this.#writeToSegment(WRITE_BYTES) : this.#writeToClosedSegment();
   }
 
   /** Writes the journaled batches to their segment. Other parts call this within `exclusively`. */
@@ -317,6 +319,20 @@ export class LogWriter {
     if (!this.#health.isUsable) return;
     this.#queue.settled(bytesOf(run));
     this.#advance(lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1, true);
+  }
+
+  /**
+   * When the journal is full, thousands of logs may get here at once. Each one that opens its segment
+   * frees space in the journal, so those that waited try the journal again.
+   */
+  async #writeToClosedSegment(): Promise<void> {
+    const fitsJournal = await this.#context.directory.openingWrites.run(async () => {
+      if (!this.#health.isUsable) return false;
+      if (this.#fitsJournal()) return true;
+      await this.#writeToSegment(WRITE_BYTES);
+      return false;
+    });
+    if (fitsJournal && this.#health.isUsable) await this.#writeToJournal();
   }
 
   /** Writes the journaled batches, and about `queuedBytes` of the queued ones. */

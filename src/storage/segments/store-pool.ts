@@ -8,6 +8,7 @@ import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { KeyValueStore, KeyValueStores } from "../../ports/key-value-store.ts";
 import type { Logger } from "../../ports/logger.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 
 /**
@@ -19,6 +20,11 @@ const WRITE_BUFFER_BYTES_MAX = 4 * 1024 * 1024;
 const WRITE_BUFFER_BYTES_MIN = 256 * 1024;
 /** At this limit, the least recently used database is closed before another is opened. */
 const OPEN_STORES_COUNT = 1_000;
+/**
+ * Only an unused database can be closed, so unlimited opening would exceed `OPEN_STORES_COUNT` and
+ * the limit on open files. It would also fill the thread pool's queue, which the metadata log shares.
+ */
+const OPENING_AT_ONCE_COUNT = 16;
 const IDLE_ACTIVE_MS = 60_000;
 const IDLE_SEALED_MS = 10_000;
 
@@ -57,6 +63,9 @@ export class StorePool {
   readonly #stores = new Map<string, PooledStore>();
   /** Paths that may not be used until their promise settles. */
   readonly #gates = new Map<string, Promise<void>>();
+  readonly #openings = new Semaphore(OPENING_AT_ONCE_COUNT);
+  /** How many of `#stores` have not begun to open. */
+  #waitingCount = 0;
 
   constructor(ports: StorePoolPorts, pending: PendingOperations) {
     this.#ports = ports;
@@ -64,7 +73,13 @@ export class StorePool {
   }
 
   get openCount(): number {
-    return this.#stores.size;
+    return this.#stores.size - this.#waitingCount;
+  }
+
+  /** Whether the database is open or about to be. */
+  has(path: string): boolean {
+    const pooled = this.#stores.get(path);
+    return pooled !== undefined && pooled.closing === undefined;
   }
 
   /**
@@ -154,18 +169,22 @@ export class StorePool {
   }
 
   #open(path: string, use: StoreUse): PooledStore {
-    this.#enforceOpenLimit();
     const share = Math.floor(WRITE_BUFFERS_BYTES / (this.#stores.size + 1));
     const writeBufferBytes = use.active
       ? Math.min(WRITE_BUFFER_BYTES_MAX, Math.max(WRITE_BUFFER_BYTES_MIN, share))
       : WRITE_BUFFER_BYTES_MIN;
-    const opening = this.#pending.watch(
-      this.#ports.stores.open(path, {
-        writeBufferBytes,
-        createIfMissing: use.create,
-        appendOnly: true,
-      }),
-    );
+    this.#waitingCount++;
+    const opening = this.#openings.run(() => {
+      this.#waitingCount--;
+      this.#enforceOpenLimit();
+      return this.#pending.watch(
+        this.#ports.stores.open(path, {
+          writeBufferBytes,
+          createIfMissing: use.create,
+          appendOnly: true,
+        }),
+      );
+    });
     const pooled: PooledStore = {
       opening,
       usersCount: 0,
@@ -182,7 +201,7 @@ export class StorePool {
   }
 
   #enforceOpenLimit(): void {
-    if (this.#stores.size < OPEN_STORES_COUNT) return;
+    if (this.openCount < OPEN_STORES_COUNT) return;
     for (const [path, pooled] of this.#stores) {
       if (pooled.usersCount > 0 || pooled.closing !== undefined) continue;
       pooled.closing = this.#finish(path, pooled);

@@ -17,6 +17,7 @@ const QUIET: Readonly<Record<string, string>> = {
 let cluster: Cluster;
 let admin: Admin;
 let member: LoneMember;
+let endTransaction: () => Promise<void>;
 
 beforeAll(async () => {
   cluster = await startCluster({ brokers: 3 });
@@ -46,9 +47,40 @@ beforeAll(async () => {
   await cluster.stopBroker(3);
   await cluster.startBroker(3);
   await expect(admin.createTopics([{ name: TOPIC }])).rejects.toThrow();
+  endTransaction = await abortOneTransactionAndOpenAnother();
+  await fetch(`${cluster.httpUrl}/subjects/${TOPIC}-value/versions`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ schema: '"string"' }),
+  }).then((response) => response.text());
 });
 
+/** Returns a function that commits the open transaction. */
+async function abortOneTransactionAndOpenAnother(): Promise<() => Promise<void>> {
+  const { bootstrapServers } = cluster;
+  const producer = new Producer({ bootstrapServers, transactionalId: "ledger" });
+  const aborted = producer.transaction(async (tx) => {
+    await tx.send({ topic: TOPIC, value: "aborted" });
+    throw new Error("abort");
+  });
+  await expect(aborted).rejects.toThrow();
+  let commit!: () => void;
+  const committing = new Promise<void>((resolve) => {
+    commit = resolve;
+  });
+  const open = producer.transaction(async (tx) => {
+    await tx.send({ topic: TOPIC, value: "open" });
+    await committing;
+  });
+  return async () => {
+    commit();
+    await open;
+    await producer.close();
+  };
+}
+
 afterAll(async () => {
+  await endTransaction();
   member.close();
   await admin.close();
   await cluster.stop();

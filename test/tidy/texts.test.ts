@@ -73,7 +73,7 @@ it("the README links to every page of the manual", () => {
 });
 
 it("the README's headline figures are those of docs/performance.md", () => {
-  const figures = found(["README.md"], /\| ([\d.,]+ (?:MB\/s|records\/s|s|MB)) \|$/gm);
+  const figures = found(["README.md"], /\| ([\d.,]+(?:x| MB\/s| records\/s| s| MB)) \|$/gm);
   expect(figures.length).toBeGreaterThan(3);
   const page = textOf("docs/performance.md");
   expect(figures.filter(([, figure]) => !page.includes(`| ${figure} |`))).toEqual([]);

@@ -18,6 +18,7 @@ export const GRPC_STATUS = {
   DEADLINE_EXCEEDED: 4,
   NOT_FOUND: 5,
   ALREADY_EXISTS: 6,
+  PERMISSION_DENIED: 7,
   RESOURCE_EXHAUSTED: 8,
   FAILED_PRECONDITION: 9,
   ABORTED: 10,
@@ -25,6 +26,7 @@ export const GRPC_STATUS = {
   INTERNAL: 13,
   UNAVAILABLE: 14,
   DATA_LOSS: 15,
+  UNAUTHENTICATED: 16,
 } as const;
 export type GrpcStatus = keyof typeof GRPC_STATUS;
 
@@ -172,8 +174,8 @@ export const ERRORS = {
   CLUSTER_AUTHORIZATION_FAILED: row(
     31,
     false,
-    "FAILED_PRECONDITION",
-    "This request is not allowed on a client listener. Brokers use the inter-broker listener.",
+    "PERMISSION_DENIED",
+    "Ask an administrator for an ACL on the cluster. Requests between brokers are never allowed on a client listener.",
   ),
   INVALID_TIMESTAMP: row(
     32,
@@ -492,7 +494,7 @@ export const ERRORS = {
     53,
     false,
     "FAILED_PRECONDITION",
-    "Send the transactional id with a transactional batch.",
+    "Ask an administrator for an ACL on the transactional id, and send the id with each transactional batch.",
   ),
   THROTTLING_QUOTA_EXCEEDED: row(
     89,
@@ -500,7 +502,67 @@ export const ERRORS = {
     "RESOURCE_EXHAUSTED",
     "The broker is applying backpressure. Send more slowly, and retry.",
   ),
+  TOPIC_AUTHORIZATION_FAILED: row(
+    29,
+    false,
+    "PERMISSION_DENIED",
+    "Ask an administrator for an ACL on the topic. `ottla acl explain` names the deciding rule.",
+  ),
+  GROUP_AUTHORIZATION_FAILED: row(
+    30,
+    false,
+    "PERMISSION_DENIED",
+    "Ask an administrator for an ACL on the group. `ottla acl explain` names the deciding rule.",
+  ),
+  UNSUPPORTED_SASL_MECHANISM: row(
+    33,
+    false,
+    "UNAUTHENTICATED",
+    "Use one of the listener's sasl.enabled.mechanisms.",
+  ),
+  ILLEGAL_SASL_STATE: row(
+    34,
+    false,
+    "UNAUTHENTICATED",
+    "Check the client's security.protocol, and log in before any other request.",
+  ),
+  SECURITY_DISABLED: row(
+    54,
+    false,
+    "FAILED_PRECONDITION",
+    "Set authorizer.class.name on every broker to turn ACLs on.",
+  ),
+  SASL_AUTHENTICATION_FAILED: row(
+    58,
+    false,
+    "UNAUTHENTICATED",
+    "Check the user name and password, or the token.",
+  ),
+  RESOURCE_NOT_FOUND: row(
+    91,
+    false,
+    "NOT_FOUND",
+    "Check the user name and the mechanism. `ottla user list` shows them.",
+  ),
+  UNACCEPTABLE_CREDENTIAL: row(
+    93,
+    false,
+    "INVALID_ARGUMENT",
+    "Give a user name, and 4,096 to 16,384 iterations.",
+  ),
   // Ottla's own.
+  SSL_AUTHENTICATION_FAILED: row(
+    -1,
+    false,
+    "UNAUTHENTICATED",
+    "Check that both sides use TLS and trust the other's authority, and that the certificate is valid for the host name.",
+  ),
+  SUBJECT_AUTHORIZATION_FAILED: row(
+    -1,
+    false,
+    "PERMISSION_DENIED",
+    "Ask an administrator for an ACL on the subject or its topic.",
+  ),
   INVALID_ARGUMENT: row(
     -1,
     false,

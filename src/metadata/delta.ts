@@ -14,6 +14,7 @@ import {
   type TopicId,
 } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
+import { CopyOnWrite } from "./copy-on-write.ts";
 import {
   type BrokerRegistration,
   EMPTY_IMAGE,
@@ -31,28 +32,7 @@ import type {
   RegisterBrokerRecord,
 } from "./records.ts";
 import { storedValue } from "./secret-configs.ts";
-
-/** A map that is copied at its first change. */
-class CopyOnWrite<Key, Value> {
-  #map: ReadonlyMap<Key, Value>;
-  #copy: Map<Key, Value> | undefined;
-
-  constructor(base: ReadonlyMap<Key, Value>) {
-    this.#map = base;
-  }
-
-  get current(): ReadonlyMap<Key, Value> {
-    return this.#map;
-  }
-
-  change(): Map<Key, Value> {
-    if (this.#copy === undefined) {
-      this.#copy = new Map(this.#map);
-      this.#map = this.#copy;
-    }
-    return this.#copy;
-  }
-}
+import { SecurityDelta, securityRecords } from "./security-delta.ts";
 
 export class MetadataDelta {
   readonly base: MetadataImage;
@@ -60,6 +40,7 @@ export class MetadataDelta {
   readonly #topics: CopyOnWrite<TopicId, TopicImage>;
   readonly #topicIds: CopyOnWrite<string, TopicId>;
   readonly #configs: CopyOnWrite<string, ReadonlyMap<string, string>>;
+  readonly #security: SecurityDelta;
   /** Partition arrays that this delta made and may change in place. */
   readonly #ownPartitions = new Map<TopicId, PartitionState[]>();
   readonly #changedPartitions = new Map<TopicId, Set<PartitionIndex>>();
@@ -79,6 +60,7 @@ export class MetadataDelta {
     this.#topics = new CopyOnWrite(base.topics);
     this.#topicIds = new CopyOnWrite(base.topicIds);
     this.#configs = new CopyOnWrite(base.configs);
+    this.#security = new SecurityDelta(base);
     this.#metadataVersion = base.metadataVersion;
     this.#clusterId = base.clusterId;
     this.#lastBrokerEpoch = base.lastBrokerEpoch;
@@ -201,6 +183,12 @@ export class MetadataDelta {
         this.#lastBrokerEpoch = Math.max(this.#lastBrokerEpoch, record.lastBrokerEpoch);
         this.#uncleanElectionsCount = record.uncleanElectionsCount;
         return;
+      case "acl":
+      case "remove-acl":
+      case "scram-credential":
+      case "client-quota":
+        this.#security.replay(record);
+        return;
       default:
         unreachable(record);
     }
@@ -218,6 +206,7 @@ export class MetadataDelta {
       topics: this.#topics.current,
       topicIds: this.#topicIds.current,
       configs: this.#configs.current,
+      ...this.#security.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
     };
@@ -389,6 +378,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       yield { type: "config", resource, name: resourceId.slice(cut + 1), key, value };
     }
   }
+  yield* securityRecords(image);
   const { nextProducerId, lastBrokerEpoch, uncleanElectionsCount } = image;
   yield { type: "producer-ids", brokerId: NONE, brokerEpoch: NONE, nextProducerId };
   yield { type: "counters", lastBrokerEpoch, uncleanElectionsCount };

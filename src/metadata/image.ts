@@ -12,6 +12,9 @@ import type {
   Term,
   TopicId,
 } from "../model/ids.ts";
+import type { Acls } from "../security/acl/binding.ts";
+import type { ClientQuotas } from "../security/quota/entity.ts";
+import type { ScramCredentials } from "../security/scram-credential.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 
 export interface BrokerRegistration {
@@ -50,6 +53,10 @@ export interface MetadataImage {
   readonly topicIds: ReadonlyMap<string, TopicId>;
   /** Overrides by `topic:<name>`, `broker:<id>` and `broker:` (all brokers). */
   readonly configs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** This map and the next two keep their identity until their content changes or a snapshot loads. */
+  readonly acls: Acls;
+  readonly scramCredentials: ScramCredentials;
+  readonly clientQuotas: ClientQuotas;
   readonly nextProducerId: number;
   /** The number of unclean elections in the cluster's history, kept so that none goes unnoticed. */
   readonly uncleanElectionsCount: number;
@@ -65,6 +72,9 @@ export const EMPTY_IMAGE: MetadataImage = {
   topics: new Map(),
   topicIds: new Map(),
   configs: new Map(),
+  acls: new Map(),
+  scramCredentials: new Map(),
+  clientQuotas: new Map(),
   nextProducerId: 0,
   uncleanElectionsCount: 0,
 };

@@ -7,7 +7,7 @@
 
 import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
-import { requireMetadataVersion } from "../model/metadata-version.ts";
+import { requireMetadataVersion, SECURITY_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { MetadataRecord } from "./records.ts";
 
 type RecordType = MetadataRecord["type"];
@@ -33,6 +33,16 @@ const PARTITION_FIELDS = [
   "adding",
   "removing",
   "leader",
+] as const;
+
+const ACL_FIELDS = [
+  "resourceType",
+  "resourceName",
+  "patternType",
+  "principal",
+  "host",
+  "operation",
+  "permission",
 ] as const;
 
 const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
@@ -75,6 +85,18 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
   config: { version: 1, since: 1, required: ["resource", "name", "key", "value"] },
   "producer-ids": { version: 1, since: 1, required: ["brokerId", "brokerEpoch", "nextProducerId"] },
   counters: { version: 1, since: 1, required: ["lastBrokerEpoch", "uncleanElectionsCount"] },
+  acl: { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
+  "remove-acl": { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
+  "scram-credential": {
+    version: 1,
+    since: SECURITY_METADATA_VERSION,
+    required: ["user", "mechanism", "credential"],
+  },
+  "client-quota": {
+    version: 1,
+    since: SECURITY_METADATA_VERSION,
+    required: ["entity", "key", "value"],
+  },
 };
 
 /** Throws UNSUPPORTED_VERSION for a record that brokers at the cluster's level could not read. */
@@ -103,8 +125,8 @@ export function* textOfRecords(records: Iterable<MetadataRecord>): Generator<str
 
 /**
  * Encodes the records in as few entries as `limitBytes` allows. The log may end after any entry, so
- * a topic is never split from its partitions and configuration. For all other records, each
- * decision must use an order that leaves a valid image after every record.
+ * a topic is never split from its partitions and configuration, nor are one user's credentials. For
+ * all other records, each decision must use an order that leaves a valid image after every record.
  */
 export function encodeInEntries(
   records: readonly MetadataRecord[],
@@ -127,8 +149,12 @@ export function encodeInEntries(
     group = [];
     groupLength = 0;
   };
+  let previousUser: string | undefined;
   for (const record of records) {
-    if (record.type !== "partition" && record.type !== "config") closeGroup();
+    const user = record.type === "scram-credential" ? record.user : undefined;
+    const sameUser = user !== undefined && user === previousUser;
+    previousUser = user;
+    if (record.type !== "partition" && record.type !== "config" && !sameUser) closeGroup();
     const encoded = encodeRecord(record);
     group.push(encoded);
     // A character takes at most three bytes of UTF-8, and the separator takes two.

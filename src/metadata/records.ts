@@ -14,6 +14,9 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../model/ids.ts";
+import type { AclBinding } from "../security/acl/binding.ts";
+import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
+import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -158,6 +161,36 @@ export interface CountersRecord {
   readonly uncleanElectionsCount: number;
 }
 
+export interface AclRecord extends AclBinding {
+  readonly type: "acl";
+}
+
+export interface RemoveAclRecord extends AclBinding {
+  readonly type: "remove-acl";
+}
+
+export interface ScramCredentialRecord {
+  readonly type: "scram-credential";
+  readonly user: string;
+  readonly mechanism: ScramMechanism;
+  /** Null removes the credential. */
+  readonly credential: ScramCredential | null;
+}
+
+export interface ClientQuotaRecord {
+  readonly type: "client-quota";
+  readonly entity: QuotaEntity;
+  readonly key: QuotaKey;
+  /** Null removes the quota. */
+  readonly value: number | null;
+}
+
+export type SecurityRecord =
+  | AclRecord
+  | RemoveAclRecord
+  | ScramCredentialRecord
+  | ClientQuotaRecord;
+
 export type MetadataRecord =
   | FeatureLevelRecord
   | ClusterRecord
@@ -170,4 +203,5 @@ export type MetadataRecord =
   | PartitionChangeRecord
   | ConfigRecord
   | ProducerIdsRecord
-  | CountersRecord;
+  | CountersRecord
+  | SecurityRecord;

@@ -16,6 +16,9 @@ export const TRANSACTIONS_METADATA_VERSION = 2;
 /** The journal that the partitions of a log directory share. */
 export const JOURNAL_METADATA_VERSION = 3;
 
+/** ACLs, SCRAM credentials and client quotas in the metadata log. */
+export const SECURITY_METADATA_VERSION = 4;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -1,0 +1,126 @@
+/** ACL bindings and filters, with Kafka's meaning. The names are stored in the metadata log. */
+
+/** `subject` is a subject of the schema registry. Kafka's APIs neither show nor change its ACLs. */
+export const RESOURCE_TYPES = [
+  "topic",
+  "group",
+  "cluster",
+  "transactional-id",
+  "delegation-token",
+  "user",
+  "subject",
+] as const;
+export type ResourceType = (typeof RESOURCE_TYPES)[number];
+
+export const ACL_OPERATIONS = [
+  "all",
+  "read",
+  "write",
+  "create",
+  "delete",
+  "alter",
+  "describe",
+  "cluster-action",
+  "describe-configs",
+  "alter-configs",
+  "idempotent-write",
+  "create-tokens",
+  "describe-tokens",
+  "two-phase-commit",
+] as const;
+export type AclOperation = (typeof ACL_OPERATIONS)[number];
+
+export const PATTERN_TYPES = ["literal", "prefixed"] as const;
+export type PatternType = (typeof PATTERN_TYPES)[number];
+
+export const ACL_PERMISSIONS = ["allow", "deny"] as const;
+export type AclPermission = (typeof ACL_PERMISSIONS)[number];
+
+/** The only name of the `cluster` resource. */
+export const CLUSTER_RESOURCE_NAME = "kafka-cluster";
+/** As a literal resource name it matches every resource, and as a host every host. */
+export const WILDCARD = "*";
+export const WILDCARD_PRINCIPAL = "User:*";
+
+export interface AclBinding {
+  readonly resourceType: ResourceType;
+  readonly resourceName: string;
+  readonly patternType: PatternType;
+  /** Such as `User:alice`. */
+  readonly principal: string;
+  /** An IP address, or `*`. */
+  readonly host: string;
+  readonly operation: AclOperation;
+  readonly permission: AclPermission;
+}
+
+/** An absent field matches every value. A present field must be equal, even if it is a wildcard. */
+export interface AclFilter {
+  readonly resourceType?: ResourceType | undefined;
+  readonly resourceName?: string | undefined;
+  /** `match` selects every pattern that applies to `resourceName`: literal, wildcard and prefixed. */
+  readonly patternType?: PatternType | "match" | undefined;
+  readonly principal?: string | undefined;
+  readonly host?: string | undefined;
+  readonly operation?: AclOperation | undefined;
+  readonly permission?: AclPermission | undefined;
+  /** Leaves out the ACLs of subjects, which the Kafka protocol cannot express. */
+  readonly excludeSubjects?: boolean | undefined;
+}
+
+/** The ACLs of a cluster by `aclKey`. Immutable: every change makes a new map. */
+export type Acls = ReadonlyMap<string, AclBinding>;
+
+/** Equal for equal bindings, and different for all others. */
+export function aclKey(acl: AclBinding): string {
+  return JSON.stringify([
+    acl.resourceType,
+    acl.resourceName,
+    acl.patternType,
+    acl.principal,
+    acl.host,
+    acl.operation,
+    acl.permission,
+  ]);
+}
+
+/** Copies the binding's fields out of a value that has more, such as a metadata record. */
+export function bindingOf(from: AclBinding): AclBinding {
+  const { resourceType, resourceName, patternType, principal, host, operation, permission } = from;
+  return { resourceType, resourceName, patternType, principal, host, operation, permission };
+}
+
+/** One line for logs and messages. */
+export function formatAcl(acl: AclBinding): string {
+  const name = `${acl.patternType === "prefixed" ? "prefix " : ""}${acl.resourceName}`;
+  return `${acl.permission} ${acl.principal} from ${acl.host} to ${acl.operation} ${acl.resourceType} ${name}`;
+}
+
+/** Whether the binding's pattern applies to the resource of this name. */
+export function coversName(acl: AclBinding, name: string): boolean {
+  if (acl.patternType === "prefixed") return name.startsWith(acl.resourceName);
+  return acl.resourceName === name || acl.resourceName === WILDCARD;
+}
+
+export function matchesFilter(acl: AclBinding, filter: AclFilter): boolean {
+  if (filter.excludeSubjects === true && acl.resourceType === "subject") return false;
+  if ((filter.resourceType ?? acl.resourceType) !== acl.resourceType) return false;
+  if ((filter.principal ?? acl.principal) !== acl.principal) return false;
+  if ((filter.host ?? acl.host) !== acl.host) return false;
+  if ((filter.operation ?? acl.operation) !== acl.operation) return false;
+  if ((filter.permission ?? acl.permission) !== acl.permission) return false;
+  if (filter.patternType === "match") {
+    return filter.resourceName === undefined || coversName(acl, filter.resourceName);
+  }
+  return (
+    (filter.patternType ?? acl.patternType) === acl.patternType &&
+    (filter.resourceName ?? acl.resourceName) === acl.resourceName
+  );
+}
+
+/** The matching bindings, in an order that is the same on every broker. */
+export function findAcls(acls: Acls, filter: AclFilter): AclBinding[] {
+  const keys: string[] = [];
+  for (const [key, acl] of acls) if (matchesFilter(acl, filter)) keys.push(key);
+  return keys.sort().map((key) => acls.get(key) as AclBinding);
+}

@@ -315,6 +315,8 @@ function decodeGatewayUp(bytes: Buffer): GatewayUp {
       principal: open.principal ?? "",
       clientAddress: open.clientAddress ?? "",
       clientId: open.clientId ?? "",
+      protocol: open.protocol ?? "",
+      host: open.host ?? "",
       timeoutMs: open.timeoutMs ?? 0,
     };
   }

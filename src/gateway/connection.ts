@@ -137,7 +137,7 @@ export class GatewayConnection implements Connection {
   }
 
   #open(method: string, timeoutMs: number, events: CallEvents): OpenCall {
-    const { clientAddress, clientId, principal } = this.#options.caller;
+    const { clientAddress, clientId, host, principal, protocol } = this.#options.caller;
     const stream = this.#options.open();
     const unconfirmed: (() => void)[] = [];
     const end = (error: OttlaError | undefined): void => {
@@ -169,7 +169,8 @@ export class GatewayConnection implements Connection {
     };
     // A stream can end within `send`, where the SDK expects no event.
     stream.onEnd = (reason) => queueMicrotask(() => end(this.#broken(reason)));
-    stream.send({ type: "open", method, principal, clientAddress, clientId, timeoutMs });
+    const caller = { principal, protocol, clientAddress, host, clientId };
+    stream.send({ type: "open", method, ...caller, timeoutMs });
     return call;
   }
 

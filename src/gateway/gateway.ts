@@ -198,6 +198,6 @@ export class Gateway {
 }
 
 /** Access rules and quotas may depend on each of these parts, so callers share only if all match. */
-function keyOf(kind: string, { clientAddress, clientId, principal }: Caller): string {
-  return JSON.stringify([kind, principal, clientAddress, clientId]);
+function keyOf(kind: string, { clientId, host, principal, protocol }: Caller): string {
+  return JSON.stringify([kind, principal, protocol, host, clientId]);
 }

@@ -11,6 +11,9 @@ export interface GatewayOpen {
   readonly principal: string;
   readonly clientAddress: string;
   readonly clientId: string;
+  /** The client's protocol and IP address. Both are empty if an older broker opened the call. */
+  readonly protocol: string;
+  readonly host: string;
   /** 0 for a streaming method. */
   readonly timeoutMs: number;
 }

@@ -1,6 +1,6 @@
 /** This broker's copy of the registry. It holds committed records only. */
 import { createHash } from "node:crypto";
-import { anonymousCaller, type Caller } from "../broker/caller.ts";
+import { type Caller, internalCaller } from "../broker/caller.ts";
 import type { LogPage, LogPosition, SchemaLog } from "../broker/schema-log.ts";
 import type { Timer } from "../ports/clock.ts";
 import { REGISTRY_LIMITS } from "../registry/limits.ts";
@@ -33,7 +33,7 @@ export class LogFollower {
   constructor(link: LeaderLinkOptions, log: SchemaLog) {
     this.#link = link;
     this.#log = log;
-    this.#caller = anonymousCaller(link.interBrokerListenerName, "", "ottla-registry");
+    this.#caller = internalCaller(link.interBrokerListenerName, "ottla-registry");
   }
 
   /** Applies everything that was committed before this call. Concurrent callers share one read. */

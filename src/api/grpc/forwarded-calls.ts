@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { ServerDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { AnswerMemory } from "../../broker/answer-memory.ts";
-import type { Caller } from "../../broker/caller.ts";
+import { anonymousCaller, type Caller } from "../../broker/caller.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -81,10 +81,10 @@ export class ForwardedCalls {
 
   #open(peer: Stream, open: GatewayOpen): void {
     const { config, ports } = this.#options;
-    const { clientAddress, clientId, principal } = open;
+    const { clientAddress } = open;
     // A gateway reaches other brokers on their internal listeners, so it needs those addresses.
     const listenerName = config.interBrokerListenerName;
-    const broker = this.#options.broker.as({ principal, listenerName, clientAddress, clientId });
+    const broker = this.#options.broker.as(callerOf(open, listenerName));
     const call = { peer, clientAddress };
     switch (open.method) {
       case "Produce":
@@ -224,6 +224,15 @@ class ForwardedCall extends EventEmitter {
     this.#ended = true;
     this.#peer.send({ type: "end", error });
   }
+}
+
+function callerOf(open: GatewayOpen, listenerName: string): Caller {
+  const { clientAddress, clientId, principal } = open;
+  const protocol =
+    open.protocol === "grpc" || open.protocol === "internal" ? open.protocol : "http";
+  // An older broker sends only the address, which has no port there.
+  const host = open.host || anonymousCaller(listenerName, clientAddress).host;
+  return { principal, protocol, listenerName, clientAddress, host, clientId };
 }
 
 function errorOf({ details: message, metadata }: Status): ItemError {

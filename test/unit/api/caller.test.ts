@@ -46,7 +46,9 @@ test("each Kafka request has the caller of its connection and its header", async
   const caller = {
     principal: "User:ANONYMOUS",
     listenerName: "OUTSIDE",
+    protocol: "kafka",
     clientAddress: "10.0.0.7",
+    host: "10.0.0.7",
   };
   expect(callers).toEqual([
     { ...caller, clientId: "app" },
@@ -60,7 +62,14 @@ test("a gRPC call has the caller of its connection", async () => {
   await callRaw(endpoint.client, "/ottla.v1.Admin/Metadata", new Uint8Array(0));
   const clientAddress = expect.stringContaining("127.0.0.1");
   expect(callers).toEqual([
-    { principal: "User:ANONYMOUS", listenerName: "OUTSIDE", clientAddress, clientId: "" },
+    {
+      principal: "User:ANONYMOUS",
+      listenerName: "OUTSIDE",
+      protocol: "grpc",
+      clientAddress,
+      host: "127.0.0.1",
+      clientId: "",
+    },
   ]);
 });
 

@@ -39,8 +39,10 @@ test("the broker that executes a forwarded call sees the original caller", async
     principal: "User:ann",
     listenerName: "API",
     clientAddress: "10.0.0.7",
+    host: "10.0.0.7",
+    protocol: "grpc",
     clientId: "app",
-  };
+  } as const;
   const open = () => ports.network.open(listener.address, "gateway");
   const connection = new GatewayConnection({ caller, timers: ports.timers, name: "peer", open });
   const call = { timeoutMs: 10_000 };

@@ -1,14 +1,18 @@
 /** A broker's parsed configuration. `parse-broker-config.ts` builds it from properties. */
 import type { BrokerId, ClusterId } from "../model/ids.ts";
 
-/** The protocol of a listener. */
+/** The API of a listener. PLAINTEXT is the Kafka protocol, with or without TLS and SASL. */
 export type ListenerProtocol = "PLAINTEXT" | "GRPC" | "INTERNAL" | "HTTP";
 
 export interface Listener {
   /** The name before `://`, in upper case. `advertised.listeners` refers to the listener by it. */
   readonly name: string;
-  /** The protocol that `listener.security.protocol.map` assigns to the name. */
+  /** The API of the protocol that `listener.security.protocol.map` assigns to the name. */
   readonly protocol: ListenerProtocol;
+  /** Set if the listener serves TLS. `tlsSettingsOf` has the details. */
+  readonly tls?: true;
+  /** Set if clients must log in. `loginSettingsOf` has the details. */
+  readonly login?: true;
   /** "" listens on every interface. */
   readonly host: string;
   readonly port: number;

@@ -16,7 +16,7 @@ import { BROKER_CONFIGS_GROUPS } from "./keys/groups.ts";
 import { BROKER_CONFIGS_HTTP } from "./keys/http.ts";
 import { BROKER_CONFIGS_LOG } from "./keys/log.ts";
 import { BROKER_CONFIGS_OTTLA } from "./keys/ottla.ts";
-import { BROKER_CONFIGS_SECURITY } from "./keys/security.ts";
+import { BROKER_CONFIGS_OTTLA_SECURITY, BROKER_CONFIGS_SECURITY } from "./keys/security.ts";
 import { BROKER_CONFIGS_SERVER } from "./keys/server.ts";
 import { TOPIC_CONFIGS } from "./keys/topic.ts";
 import { refuseProtection } from "./protection.ts";
@@ -85,6 +85,7 @@ export const BROKER_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTa
   BROKER_CONFIGS_LOG,
   BROKER_CONFIGS_GROUPS,
   BROKER_CONFIGS_SECURITY,
+  BROKER_CONFIGS_OTTLA_SECURITY,
 ]);
 export const TOPIC_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTables("topic", [
   TOPIC_CONFIGS,

@@ -11,7 +11,7 @@ const LISTENER_KEY = /^listener\.name\.(.+)\.http\.apis$/;
 
 type Config = Pick<BrokerConfig, "listeners" | "properties">;
 
-/** Whether the key is `http.apis` of one listener. Other per-listener keys have no effect. */
+/** Whether the key is `http.apis` of one listener. */
 export function isListenerApisKey(key: string): boolean {
   return LISTENER_KEY.test(key);
 }

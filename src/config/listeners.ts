@@ -1,6 +1,5 @@
 /** Parses a broker's listeners (names, protocols and addresses) from Kafka's syntax. */
 
-import { OttlaError } from "../model/errors.ts";
 import type { Listener, ListenerProtocol } from "./broker-config.ts";
 import { splitList } from "./definitions.ts";
 import { refuse } from "./refuse.ts";
@@ -12,14 +11,29 @@ const DEFAULT_PORTS: Readonly<Record<ListenerProtocol, number>> = {
   INTERNAL: 9392,
   HTTP: 9292,
 };
-const PROTOCOLS = Object.keys(DEFAULT_PORTS) as readonly ListenerProtocol[];
 const UNBRACKETED_IPV6 = /^((?:[\da-f]{0,4}:){2,7}[\da-f.]*(?:%[\w.-]+)?):(\d+)$/i;
 const MAP_KEY = "listener.security.protocol.map";
 
-/** Kafka's protocols that Ottla does not implement. The map may name them; no listener may use them. */
-const SECURE_PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
-type MappedProtocol = ListenerProtocol | (typeof SECURE_PROTOCOLS)[number];
-const MAPPED_PROTOCOLS: readonly MappedProtocol[] = [...PROTOCOLS, ...SECURE_PROTOCOLS];
+type MappedProtocol = Pick<Listener, "protocol" | "tls" | "login">;
+
+const PROTOCOLS: ProtocolMap = new Map<string, MappedProtocol>([
+  ["PLAINTEXT", { protocol: "PLAINTEXT" }],
+  ["GRPC", { protocol: "GRPC" }],
+  ["INTERNAL", { protocol: "INTERNAL" }],
+  ["HTTP", { protocol: "HTTP" }],
+  ["SSL", { protocol: "PLAINTEXT", tls: true }],
+  ["SASL_PLAINTEXT", { protocol: "PLAINTEXT", login: true }],
+  ["SASL_SSL", { protocol: "PLAINTEXT", tls: true, login: true }],
+  ["GRPC_SSL", { protocol: "GRPC", tls: true }],
+  ["HTTPS", { protocol: "HTTP", tls: true }],
+]);
+
+/** The name of the listener's protocol in `listener.security.protocol.map`. */
+export function securityProtocolOf({ protocol, tls, login }: MappedProtocol): string {
+  if (protocol === "PLAINTEXT") return `${login ? "SASL_" : ""}${tls ? "SSL" : "PLAINTEXT"}`;
+  if (tls !== true || protocol === "INTERNAL") return protocol;
+  return protocol === "GRPC" ? "GRPC_SSL" : "HTTPS";
+}
 
 /** The protocol of each listener name. */
 export type ProtocolMap = ReadonlyMap<string, MappedProtocol>;
@@ -29,7 +43,7 @@ export type ProtocolMap = ReadonlyMap<string, MappedProtocol>;
  * that is named after a protocol uses that protocol unless the map says otherwise.
  */
 export function listenerProtocols(value: string, controllerNames: readonly string[]): ProtocolMap {
-  const protocols = new Map<string, MappedProtocol>(MAPPED_PROTOCOLS.map((name) => [name, name]));
+  const protocols = new Map(PROTOCOLS);
   const given = new Set<string>();
   for (const part of splitList(value)) {
     const match = /^(.+):([^:]+)$/.exec(part);
@@ -39,27 +53,16 @@ export function listenerProtocols(value: string, controllerNames: readonly strin
     if (given.has(name))
       refuse(MAP_KEY, value, `each listener name once, but ${name} appears twice`);
     given.add(name);
-    const known = MAPPED_PROTOCOLS.find((candidate) => candidate === protocol);
-    if (known === undefined) refuse(MAP_KEY, part, `a protocol of ${PROTOCOLS.join(", ")}`);
+    const known = PROTOCOLS.get(protocol);
+    if (known === undefined)
+      refuse(MAP_KEY, part, `a protocol of ${[...PROTOCOLS.keys()].join(", ")}`);
     protocols.set(name, known);
   }
   // Kafka's controller listener speaks the Kafka protocol. Ottla's speaks the internal protocol.
   for (const name of controllerNames.map((each) => each.toUpperCase())) {
-    supported("controller.listener.names", name, protocols.get(name) ?? "INTERNAL");
-    protocols.set(name, "INTERNAL");
+    protocols.set(name, { ...protocols.get(name), protocol: "INTERNAL" });
   }
   return protocols;
-}
-
-/** Throws INVALID_CONFIG for a listener that is meant to be encrypted or authenticated. */
-function supported(key: string, name: string, protocol: MappedProtocol): ListenerProtocol {
-  const found = PROTOCOLS.find((candidate) => candidate === protocol);
-  if (found !== undefined) return found;
-  throw new OttlaError(
-    "INVALID_CONFIG",
-    `${key}: listener ${name} uses ${protocol}, but Ottla has no TLS or SASL; remove the listener, or give it one of ${PROTOCOLS.join(", ")} in ${MAP_KEY} if it may be unprotected`,
-    { field: key },
-  );
 }
 
 /** Kafka's listener list: `NAME://host:port`, an IPv6 host in brackets, no host for all interfaces. */
@@ -87,15 +90,15 @@ function parseListener(key: string, part: string, protocols: ProtocolMap): Liste
   const name = (match[1] as string).toUpperCase();
   const mapped = protocols.get(name);
   if (mapped === undefined) {
-    const usable = [...protocols].filter(([, each]) => each in DEFAULT_PORTS).map(([each]) => each);
+    const usable = [...protocols.keys()];
     refuse(
       key,
       part,
       `a listener name of ${usable.join(", ")}, or one that ${MAP_KEY} gives a protocol`,
     );
   }
-  const protocol = supported(key, name, mapped);
-  return { name, protocol, ...parseAddress(key, match[2] as string, DEFAULT_PORTS[protocol]) };
+  const address = parseAddress(key, match[2] as string, DEFAULT_PORTS[mapped.protocol]);
+  return { name, ...mapped, ...address };
 }
 
 /**
@@ -148,11 +151,14 @@ export function advertisedListeners(
   }
   const placed: Listener[] = [];
   for (const listener of listeners) {
-    const { name, host, protocol } = listener;
+    const { name, host } = listener;
+    const protocol = securityProtocolOf(listener);
     const found = advertised.find((each) => each.name === name) ?? listener;
-    placed.push(found);
-    if (found !== listener || host !== "" || protocol === "HTTP") continue;
-    const alone = listeners.every((each) => each === listener || each.protocol !== protocol);
+    placed.push({ ...listener, host: found.host, port: found.port });
+    if (found !== listener || host !== "" || listener.protocol === "HTTP") continue;
+    const alone = listeners.every(
+      (each) => each === listener || securityProtocolOf(each) !== protocol,
+    );
     if (addressIsKnown && (alone || name === protocol)) continue;
     const reason = addressIsKnown
       ? `another listener also uses ${protocol}, so its clients are in another network`

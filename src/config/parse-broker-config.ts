@@ -19,6 +19,7 @@ import {
 import { refuseProtection } from "./protection.ts";
 import { parseBootstrapServers } from "./quorum-bootstrap.ts";
 import { refuse } from "./refuse.ts";
+import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 const DEFAULT_VOTER_PORT = 9392;
@@ -52,7 +53,7 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
   const listenersText =
     properties.get("listeners") ??
     listenersFor(properties.get("advertised.listeners"), text("listeners"), protocols);
-  const { listeners, interBroker } = brokerListeners(listenersText, {
+  const { listeners: declared, interBroker } = brokerListeners(listenersText, {
     protocols,
     interBrokerName: properties.get("inter.broker.listener.name"),
     controllerNames,
@@ -60,6 +61,7 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
       !properties.has("controller.quorum.voters") &&
       !properties.has("controller.quorum.bootstrap.servers"),
   });
+  const listeners = securedListeners({ listeners: declared, properties });
   checkHttpApis({ listeners, properties });
   const bootstrapServers = parseBootstrapServers(properties);
   const votersText =
@@ -251,6 +253,9 @@ function atLeast(key: string, number: (key: string) => number, least: number): n
 /** Keys that are set but have no effect. The broker logs them at startup. */
 export function keysWithoutEffect(properties: ReadonlyMap<string, string>): readonly string[] {
   return [...properties.keys()].filter(
-    (key) => BROKER_CONFIG_KEYS.get(key)?.effect !== true && !isListenerApisKey(key),
+    (key) =>
+      BROKER_CONFIG_KEYS.get(key)?.effect !== true &&
+      !isListenerApisKey(key) &&
+      !isListenerSecurityKey(key),
   );
 }

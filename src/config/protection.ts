@@ -4,46 +4,58 @@
  */
 import { OttlaError } from "../model/errors.ts";
 
-const TLS = "TLS";
-const AUTHENTICATION = "authentication";
-const AUTHORIZATION = "authorization";
+const KERBEROS = "Kerberos";
+const TOKENS = "delegation tokens";
+const PLUG_INS = "security plug-ins";
 const POLICIES = "policy plug-ins";
+const OAUTH = "org.apache.kafka.common.security.oauthbearer";
 
 export interface Protection {
   /** The missing feature. */
   readonly feature: string;
   /** The value that demands nothing, besides the empty one. */
   readonly neutral?: string;
+  /** Other classes of Kafka whose work Ottla does itself. */
+  readonly builtIn?: readonly string[];
 }
 
 export const PROTECTION_KEYS: ReadonlyMap<string, Protection> = new Map<string, Protection>([
-  ["authorizer.class.name", { feature: AUTHORIZATION }],
-  ["allow.everyone.if.no.acl.found", { feature: AUTHORIZATION, neutral: "true" }],
-  ["super.users", { feature: AUTHORIZATION }],
+  [
+    "authorizer.class.name",
+    { feature: PLUG_INS, neutral: "org.apache.kafka.metadata.authorizer.StandardAuthorizer" },
+  ],
   ["alter.config.policy.class.name", { feature: POLICIES }],
   ["create.topic.policy.class.name", { feature: POLICIES }],
-  ["security.inter.broker.protocol", { feature: "TLS or SASL", neutral: "PLAINTEXT" }],
-  ["ssl.client.auth", { feature: TLS, neutral: "none" }],
-  ["ssl.principal.mapping.rules", { feature: TLS, neutral: "DEFAULT" }],
-  ["connections.max.reauth.ms", { feature: AUTHENTICATION, neutral: "0" }],
-  ["delegation.token.master.key", { feature: AUTHENTICATION }],
-  ["delegation.token.secret.key", { feature: AUTHENTICATION }],
+  ["delegation.token.master.key", { feature: TOKENS }],
+  ["delegation.token.secret.key", { feature: TOKENS }],
   [
     "principal.builder.class",
     {
-      feature: AUTHENTICATION,
+      feature: PLUG_INS,
       neutral: "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
     },
   ],
-  ["sasl.enabled.mechanisms", { feature: AUTHENTICATION, neutral: "GSSAPI" }],
-  ["sasl.jaas.config", { feature: AUTHENTICATION }],
-  ["sasl.kerberos.service.name", { feature: AUTHENTICATION }],
-  ["sasl.mechanism.controller.protocol", { feature: AUTHENTICATION, neutral: "GSSAPI" }],
-  ["sasl.mechanism.inter.broker.protocol", { feature: AUTHENTICATION, neutral: "GSSAPI" }],
-  ["sasl.oauthbearer.expected.audience", { feature: AUTHENTICATION }],
-  ["sasl.oauthbearer.expected.issuer", { feature: AUTHENTICATION }],
-  ["sasl.oauthbearer.jwks.endpoint.url", { feature: AUTHENTICATION }],
-  ["sasl.server.callback.handler.class", { feature: AUTHENTICATION }],
+  ["sasl.kerberos.service.name", { feature: KERBEROS }],
+  [
+    "sasl.oauthbearer.jwt.validator.class",
+    {
+      feature: PLUG_INS,
+      neutral: `${OAUTH}.DefaultJwtValidator`,
+      builtIn: [`${OAUTH}.BrokerJwtValidator`],
+    },
+  ],
+  [
+    "sasl.server.callback.handler.class",
+    {
+      feature: PLUG_INS,
+      neutral: `${OAUTH}.OAuthBearerValidatorCallbackHandler`,
+      builtIn: [`${OAUTH}.secured.OAuthBearerValidatorCallbackHandler`],
+    },
+  ],
+  [
+    "ssl.engine.factory.class",
+    { feature: PLUG_INS, neutral: "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory" },
+  ],
 ]);
 
 /** Also finds the key behind `listener.name.<listener>.` and an optional SASL mechanism. */
@@ -61,6 +73,7 @@ export function refuseProtection(settings: Iterable<readonly [string, string]>):
     if (protection === undefined) continue;
     const given = value.trim().toLowerCase();
     if (given === "" || given === protection.neutral?.toLowerCase()) continue;
+    if (protection.builtIn?.includes(value.trim())) continue;
     keys.push(key);
     features.add(protection.feature);
   }
@@ -69,7 +82,7 @@ export function refuseProtection(settings: Iterable<readonly [string, string]>):
   const [demands, them] = keys.length === 1 ? ["demands", "it"] : ["demand", "them"];
   throw new OttlaError(
     "INVALID_CONFIG",
-    `${keys.join(", ")} ${demands} protection that Ottla does not provide (${[...features].join(", ")}); remove ${them} only if the broker may run unprotected`,
+    `${keys.join(", ")} ${demands} protection that Ottla does not provide (${[...features].join(", ")}); remove ${them} only if the broker may run without that protection`,
     { field },
   );
 }

@@ -5,6 +5,7 @@ import { type ConfigScope, configKeys } from "./definitions.ts";
 import { httpApisOf, isListenerApisKey } from "./http-config.ts";
 import { consequenceOf } from "./keys/consequences.ts";
 import { isLoopback } from "./quorum-bootstrap.ts";
+import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
 
 export interface ConfigWarning {
   readonly message: string;
@@ -21,7 +22,10 @@ export function configWarnings({
   logDirs,
   properties,
 }: BrokerConfig): readonly ConfigWarning[] {
-  const warnings = [...unsupportedSettings("broker", properties)];
+  const warnings = [
+    ...unsupportedSettings("broker", properties),
+    ...securityWarnings({ listeners, properties }),
+  ];
   const logDir = properties.get("log.dir");
   if (logDir !== undefined && properties.has("log.dirs") && !logDirs.includes(logDir)) {
     warnings.push({
@@ -39,7 +43,7 @@ export function configWarnings({
   for (const listener of listeners) {
     if (listener.protocol !== "HTTP" || isLoopback(listener.host)) continue;
     const apis = httpApisOf({ properties }, listener);
-    if (apis.length === 0) continue;
+    if (apis.length === 0 || !isOpen({ listeners, properties }, listener)) continue;
     warnings.push({
       message: "every client that reaches this listener may use its HTTP APIs without a login",
       fields: { listener: listener.name, apis },
@@ -56,7 +60,8 @@ export function unsupportedSettings(
   const keysByConsequence = new Map<string, string[]>();
   for (const [key, value] of settings) {
     const definition = configKeys(scope).get(key);
-    if (definition?.effect === true || isListenerApisKey(key)) continue;
+    if (definition?.effect === true || isListenerApisKey(key) || isListenerSecurityKey(key))
+      continue;
     if (value.trim().toLowerCase() === (definition?.kafkaDefault ?? "").toLowerCase()) continue;
     const consequence = consequenceOf(key);
     if (consequence === undefined) continue;

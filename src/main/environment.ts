@@ -26,6 +26,16 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ["KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth"],
 ]);
 
+/** Variables of Kafka's image that name a file in its directory of secrets. */
+const SECRET_FILES: ReadonlyMap<string, string> = new Map([
+  ["KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"],
+  ["KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password.file"],
+  ["KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password.file"],
+  ["KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"],
+  ["KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password.file"],
+]);
+const SECRETS_DIRECTORY = "/etc/kafka/secrets";
+
 /** Set by the Dockerfile. */
 export const IN_IMAGE = "OTTLA_IN_IMAGE";
 /** Ottla's own variables that are not broker settings. */
@@ -33,6 +43,16 @@ const OF_COMMANDS: ReadonlySet<string> = new Set([
   "OTTLA_BOOTSTRAP_SERVERS",
   "OTTLA_PROFILE",
   "OTTLA_REGISTRY_URL",
+  "OTTLA_TLS",
+  "OTTLA_TLS_SERVERNAME",
+  "OTTLA_CA_FILE",
+  "OTTLA_CERT_FILE",
+  "OTTLA_KEY_FILE",
+  "OTTLA_USERNAME",
+  "OTTLA_PASSWORD",
+  "OTTLA_PASSWORD_FILE",
+  "OTTLA_TOKEN",
+  "OTTLA_TOKEN_FILE",
   IN_IMAGE,
 ]);
 /** JVM options, and variables in which Kafka's image describes itself. */
@@ -83,6 +103,11 @@ export function brokerEnvironment(environment: Environment): BrokerEnvironment {
     const match = PREFIXED.exec(variable);
     if (match === null || value === undefined || OF_COMMANDS.has(variable)) continue;
     if (OF_SERVICES.test(variable) || PORT_OF_SERVICE.test(`${variable}=${value}`)) continue;
+    const fileKey = SECRET_FILES.get(variable);
+    if (fileKey !== undefined) {
+      if (value.trim() !== "") take(variable, fileKey, `${SECRETS_DIRECTORY}/${value.trim()}`);
+      continue;
+    }
     const key = ALIASES.get(variable) ?? keyOf(match[1] as string);
     if (BROKER_CONFIG_KEYS.has(key) || isOpenKey("broker", key) || mayStopStart(key)) {
       take(variable, key, value);

@@ -9,22 +9,34 @@ const HARMLESS = `
   *.purgatory.purge.interval.requests *.cached.buffer.max.bytes log.cleaner.io.buffer.size
   *.checkpoint.interval.ms log.initial.task.delay.ms producer.id.expiration.check.interval.ms
   *index.interval.bytes log.index.size.max.bytes segment.index.bytes
-  *quota.window.num *quota.window.size.seconds controller.performance.* early.start.listeners
+  *.quota.window.num *.quota.window.size.seconds controller.performance.* early.start.listeners
   controller.quorum.append.linger.ms controller.quorum.fetch.max.bytes
   controller.quorum.fetch.snapshot.max.bytes internal.metadata.* metadata.log.segment.*
   metadata.max.idle.interval.ms metrics.num.samples metrics.sample.window.ms
-  kafka.metrics.polling.interval.secs unstable.*`;
+  kafka.metrics.polling.interval.secs unstable.* *ssl.keystore.type *ssl.truststore.type
+  *ssl.protocol *ssl.keymanager.algorithm *ssl.trustmanager.algorithm *ssl.allow.*.changes`;
 
 /** The first match counts. */
 const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[] = [
-  ["ssl.* *.ssl.* security.*", "There is no TLS: all traffic is unencrypted."],
   [
-    "sasl.* *.sasl.* delegation.token.* principal.builder.class connections.max.reauth.ms connection.failed.authentication.delay.ms",
-    "There is no authentication: any client can connect.",
+    "ssl.* *.ssl.* security.providers",
+    "TLS comes from Node's OpenSSL: Java's providers are not used.",
   ],
   [
-    "authorizer.class.name allow.everyone.if.no.acl.found super.users *.policy.class.name",
-    "There are no ACLs or policies: any client can do anything.",
+    "sasl.kerberos.* *.sasl.kerberos.* delegation.token.*",
+    "There are no logins with Kerberos or delegation tokens.",
+  ],
+  [
+    "sasl.oauthbearer.scope.claim.name",
+    "The scopes of a token are not used: ACLs decide what its subject may do.",
+  ],
+  [
+    "sasl.*.class *.sasl.*.class principal.builder.class *.policy.class.name",
+    "Java plug-ins are not loaded.",
+  ],
+  [
+    "sasl.* *.sasl.*",
+    "Brokers do not log in to each other with SASL: inter.broker.tls gives them mutual TLS.",
   ],
   ["listener.name.*", "Settings for one listener are not applied: the broker-wide value is used."],
   [
@@ -56,7 +68,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "group.streams.*",
     "There are no streams groups: an application with group.protocol=streams fails.",
   ],
-  ["client.quota.callback.class", "There are no client quotas: no client is throttled."],
+  ["client.quota.callback.class", "Java plug-ins are not loaded."],
   [
     "max.connection.creation.rate",
     "The rate of new connections is not limited; max.connections limits their number.",

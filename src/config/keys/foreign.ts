@@ -16,16 +16,11 @@ const REMOVED_KEYS: ReadonlySet<string> = new Set([
   "offsets.commit.required.acks",
   "reserved.broker.max.id",
 ]);
-/** Read by Kafka's authorizer plug-in. Values that demand protection are refused. */
-const AUTHORIZER_KEYS: ReadonlySet<string> = new Set([
-  "allow.everyone.if.no.acl.found",
-  "super.users",
-]);
 const FOREIGN_PREFIX = /^(?:zookeeper|password\.encoder|confluent)\./;
 
 /** Whether a broker accepts and ignores the key although no table has it. */
 export function isForeignKey(key: string): boolean {
-  return REMOVED_KEYS.has(key) || AUTHORIZER_KEYS.has(key) || FOREIGN_PREFIX.test(key);
+  return REMOVED_KEYS.has(key) || FOREIGN_PREFIX.test(key);
 }
 
 /**

@@ -2,17 +2,17 @@
  * Broker keys of Kafka 4.3: TLS, SASL, delegation tokens, principals. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_SECURITY = `
-authorizer.class.name | string |  | * | read-only | no | Authorizer class; empty allows everything.
-connection.failed.authentication.delay.ms | int | 100 | 0.. | read-only | no | Wait before a connection that failed to authenticate is closed.
-connections.max.reauth.ms | long | 0 | * | read-only | no | Maximum time until a client must re-authenticate; 0 means never.
+authorizer.class.name | string |  | * | read-only | yes | org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows everything.
+connection.failed.authentication.delay.ms | int | 100 | 0.. | read-only | yes | Wait before a connection that failed to authenticate is closed.
+connections.max.reauth.ms | long | 0 | * | read-only | yes | Maximum time until a client must re-authenticate; 0 means never.
 delegation.token.expiry.check.interval.ms | long | 3600000 | 1.. | read-only | no | Interval between checks for expired delegation tokens.
 delegation.token.expiry.time.ms | long | 86400000 | 1.. | read-only | no | Validity of a delegation token until it must be renewed.
 delegation.token.max.lifetime.ms | long | 604800000 | 1.. | read-only | no | Maximum lifetime of a delegation token, renewals included.
 delegation.token.secret.key | password | ~ | * | read-only | no | Secret that signs delegation tokens.
 principal.builder.class | class | org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder | * | per-broker | no | Class that turns an authenticated connection into a principal.
 sasl.client.callback.handler.class | class | ~ | * | read-only | no | Class that handles SASL callbacks of a client.
-sasl.enabled.mechanisms | list | GSSAPI | * | per-broker | no | SASL mechanisms that are offered.
-sasl.jaas.config | password | ~ | * | per-broker | no | Login context of SASL connections.
+sasl.enabled.mechanisms | list | GSSAPI | * | read-only | yes | The logins of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. A gRPC or HTTP listener demands a login if listener.name.NAME.sasl.enabled.mechanisms is set.
+sasl.jaas.config | password | ~ | * | read-only | yes | As listener.name.NAME.plain.sasl.jaas.config, it defines users of that listener with user_NAME="PASSWORD".
 sasl.kerberos.kinit.cmd | string | /usr/bin/kinit | * | per-broker | no | Path of the kinit command.
 sasl.kerberos.min.time.before.relogin | long | 60000 | * | per-broker | no | Minimum interval between Kerberos logins.
 sasl.kerberos.principal.to.local.rules | list | DEFAULT | * | per-broker | no | Rules that shorten Kerberos principals to names.
@@ -44,44 +44,65 @@ sasl.oauthbearer.assertion.private.key.passphrase | password | ~ | * | read-only
 sasl.oauthbearer.assertion.template.file | string | ~ | * | read-only | no | File with header and claims of OAuth assertions.
 sasl.oauthbearer.client.credentials.client.id | string | ~ | * | read-only | no | Client id at the OAuth provider.
 sasl.oauthbearer.client.credentials.client.secret | password | ~ | * | read-only | no | Client secret at the OAuth provider.
-sasl.oauthbearer.clock.skew.seconds | int | 30 | * | read-only | no | Clock skew tolerated when validating OAuth tokens.
-sasl.oauthbearer.expected.audience | list |  | * | read-only | no | Audiences that an OAuth token may name.
-sasl.oauthbearer.expected.issuer | string | ~ | * | read-only | no | Issuer that an OAuth token must name.
-sasl.oauthbearer.jwks.endpoint.refresh.ms | long | 3600000 | * | read-only | no | Interval between fetches of the OAuth provider's keys.
-sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms | long | 10000 | * | read-only | no | Maximum wait before the OAuth provider's keys are fetched again.
-sasl.oauthbearer.jwks.endpoint.retry.backoff.ms | long | 100 | * | read-only | no | Initial wait before the OAuth provider's keys are fetched again.
-sasl.oauthbearer.jwks.endpoint.url | string | ~ | * | read-only | no | URL of the OAuth provider's keys.
+sasl.oauthbearer.clock.skew.seconds | int | 30 | * | read-only | yes | Clock skew tolerated when validating OAuth tokens.
+sasl.oauthbearer.expected.audience | list |  | * | read-only | yes | Audiences that an OAuth token may name.
+sasl.oauthbearer.expected.issuer | string | ~ | * | read-only | yes | Issuer that an OAuth token must name.
+sasl.oauthbearer.jwks.endpoint.refresh.ms | long | 3600000 | * | read-only | yes | Interval between fetches of the OAuth provider's keys.
+sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms | long | 10000 | * | read-only | yes | Maximum wait before the OAuth provider's keys are fetched again.
+sasl.oauthbearer.jwks.endpoint.retry.backoff.ms | long | 100 | * | read-only | yes | Initial wait before the OAuth provider's keys are fetched again.
+sasl.oauthbearer.jwks.endpoint.url | string | ~ | * | read-only | yes | URL of the OAuth provider's keys.
 sasl.oauthbearer.jwt.retriever.class | class | org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever | * | read-only | no | Class that fetches OAuth tokens.
 sasl.oauthbearer.jwt.validator.class | class | org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator | * | read-only | no | Class that checks OAuth tokens.
 sasl.oauthbearer.scope | string | ~ | * | read-only | no | Scope requested from the OAuth provider.
 sasl.oauthbearer.scope.claim.name | string | scope | * | read-only | no | Name of the scope claim.
-sasl.oauthbearer.sub.claim.name | string | sub | * | read-only | no | Name of the subject claim.
+sasl.oauthbearer.sub.claim.name | string | sub | * | read-only | yes | Name of the subject claim.
 sasl.oauthbearer.token.endpoint.url | string | ~ | * | read-only | no | URL of the OAuth provider's token endpoint.
 sasl.server.callback.handler.class | class | ~ | * | read-only | no | Class that handles SASL callbacks of a server.
-sasl.server.max.receive.size | int | 524288 | * | read-only | no | Maximum size of a SASL message that is accepted before authentication.
-security.inter.broker.protocol | string | PLAINTEXT | PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL | read-only | no | Security protocol between brokers.
+sasl.server.max.receive.size | int | 524288 | * | read-only | yes | Maximum size of a SASL message that is accepted before authentication.
+security.inter.broker.protocol | string | PLAINTEXT | PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL | read-only | yes | Any value but PLAINTEXT stops the start unless the internal listener has TLS or inter.broker.tls is set.
 security.providers | string | ~ | * | read-only | no | Classes that provide security algorithms.
 ssl.allow.dn.changes | boolean | false | * | read-only | no | Whether a new certificate may have another distinguished name.
 ssl.allow.san.changes | boolean | false | * | read-only | no | Whether a new certificate may have other alternative names.
-ssl.cipher.suites | list |  | * | per-broker | no | TLS cipher suites; empty uses the platform's defaults.
-ssl.client.auth | string | none | required,requested,none | per-broker | no | Whether clients must present a certificate.
-ssl.enabled.protocols | list | TLSv1.2,TLSv1.3 | * | per-broker | no | TLS versions that are accepted.
-ssl.endpoint.identification.algorithm | string | https | * | per-broker | no | Algorithm for verifying a server's host name; empty disables verification.
+ssl.cipher.suites | list |  | * | read-only | yes | TLS cipher suites; empty uses the platform's defaults.
+ssl.client.auth | string | none | required,requested,none | read-only | yes | Whether clients must present a certificate. A listener with logins uses only its own listener.name.NAME.ssl.client.auth.
+ssl.enabled.protocols | list | TLSv1.2,TLSv1.3 | * | read-only | yes | TLS versions that are accepted.
+ssl.endpoint.identification.algorithm | string | https | * | read-only | yes | Algorithm for verifying a server's host name; empty disables verification.
 ssl.engine.factory.class | class | ~ | * | per-broker | no | Class that creates TLS engines.
-ssl.key.password | password | ~ | * | per-broker | no | Password of the private key.
+ssl.key.password | password | ~ | * | read-only | yes | Password of the private key.
 ssl.keymanager.algorithm | string | SunX509 | * | per-broker | no | Algorithm of the key manager.
-ssl.keystore.certificate.chain | password | ~ | * | per-broker | no | Certificate chain of this broker, in PEM.
-ssl.keystore.key | password | ~ | * | per-broker | no | Private key of this broker, in PEM.
-ssl.keystore.location | string | ~ | * | per-broker | no | File with certificate and private key.
-ssl.keystore.password | password | ~ | * | per-broker | no | Password of the key store.
+ssl.keystore.certificate.chain | password | ~ | * | read-only | yes | Certificate chain of this broker, in PEM.
+ssl.keystore.key | password | ~ | * | read-only | yes | Private key of this broker, in PEM.
+ssl.keystore.location | string | ~ | * | read-only | yes | File with the certificate and the private key: PEM, PKCS12 or JKS.
+ssl.keystore.password | password | ~ | * | read-only | yes | Password of the key store.
 ssl.keystore.type | string | JKS | * | per-broker | no | Format of the key store.
-ssl.principal.mapping.rules | string | DEFAULT | * | read-only | no | Rules that turn distinguished names into principals.
+ssl.principal.mapping.rules | string | DEFAULT | * | read-only | yes | Rules that turn distinguished names into principals.
 ssl.protocol | string | TLSv1.3 | * | per-broker | no | TLS version that is preferred.
 ssl.provider | string | ~ | * | per-broker | no | Security provider of TLS.
 ssl.secure.random.implementation | string | ~ | * | per-broker | no | Source of randomness of TLS.
 ssl.trustmanager.algorithm | string | PKIX | * | per-broker | no | Algorithm of the trust manager.
-ssl.truststore.certificates | password | ~ | * | per-broker | no | Certificates that are trusted, in PEM.
-ssl.truststore.location | string | ~ | * | per-broker | no | File with certificates that are trusted.
-ssl.truststore.password | password | ~ | * | per-broker | no | Password of the trust store.
+ssl.truststore.certificates | password | ~ | * | read-only | yes | Certificates that are trusted, in PEM.
+ssl.truststore.location | string | ~ | * | read-only | yes | File with the trusted certificates: PEM, PKCS12 or JKS.
+ssl.truststore.password | password | ~ | * | read-only | yes | Password of the trust store.
 ssl.truststore.type | string | JKS | * | per-broker | no | Format of the trust store.
+`;
+
+/** Security keys that Kafka's broker table does not have. */
+export const BROKER_CONFIGS_OTTLA_SECURITY = `
+admin.password.file | string | ~ | * | read-only | yes | File with the password of the super user admin, who exists outside the metadata log.
+allow.everyone.if.no.acl.found | boolean | false | * | read-only | yes | Whether everyone may use a resource that has no ACL at all.
+audit.enable | boolean | ~ | * | read-only | yes | Whether logins, denials and administrative changes are logged. By default they are if there is an authorizer, a listener with logins or an audit.file.
+audit.file | string | ~ | * | read-only | yes | File that audit lines are appended to. By default they go to the broker's log.
+authorizer.mode | string | enforce | enforce,audit | read-only | yes | audit allows everything and logs what the ACLs would deny.
+inter.broker.principals | string | ~ | * | read-only | yes | Principals that count as brokers although their certificates have no broker URI, separated by semicolons. By default, super.users.
+inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off.
+ssl.ca.location | string | ~ | * | read-only | yes | PEM file with the trusted certificates, in place of a trust store.
+ssl.certificate.location | string | ~ | * | read-only | yes | PEM file with the broker's certificate chain, in place of a key store.
+ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Time that a new connection has for its TLS handshake.
+ssl.key.location | string | ~ | * | read-only | yes | PEM file with the private key of ssl.certificate.location.
+ssl.key.password.file | string | ~ | * | read-only | yes | File with the value of ssl.key.password.
+ssl.keystore.password.file | string | ~ | * | read-only | yes | File with the value of ssl.keystore.password.
+ssl.max.pending.handshakes | int | 1024 | 1.. | read-only | yes | Maximum unfinished TLS handshakes on a listener. Beyond it, the oldest one of the address that has the most is closed.
+ssl.reload.interval.ms | int | 5000 | 10.. | read-only | yes | Interval between checks for changed certificates, keys and trust stores.
+ssl.truststore.password.file | string | ~ | * | read-only | yes | File with the value of ssl.truststore.password.
+super.users | string | ~ | * | read-only | yes | Principals that may do everything, separated by semicolons, such as User:alice;User:bob.
 `;

@@ -73,8 +73,8 @@ producer.id.expiration.ms | int | 86400000 | 1.. | read-only | yes | A producer 
 producer.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed produce requests between purges.
 queued.max.request.bytes | long | -1 | * | read-only | yes | Maximum bytes of Kafka protocol requests held in memory; -1 means 192 MiB.
 queued.max.requests | int | 500 | 1.. | read-only | no | Maximum queued requests before the broker stops reading from the network.
-quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for client quotas.
-quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of client quotas.
+quota.window.num | int | 11 | 1.. | read-only | yes | Samples kept for client quotas.
+quota.window.size.seconds | int | 1 | 1.. | read-only | yes | Length of one sample of client quotas.
 request.timeout.ms | int | 30000 | * | read-only | yes | Timeout for inter-broker requests.
 server.max.startup.time.ms | long | 9223372036854775807 | 0.. | read-only | no | A broker that has not started within this time stops.
 socket.connection.setup.timeout.max.ms | long | 30000 | * | read-only | no | Maximum connection setup timeout after repeated failures.

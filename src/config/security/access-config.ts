@@ -1,0 +1,85 @@
+/** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
+import { refuse } from "../refuse.ts";
+import { configBoolean, configNumber, resolveConfig } from "../values.ts";
+import type { SecuritySources } from "./listener-values.ts";
+
+type Sources = Pick<SecuritySources, "properties">;
+
+/** The user whose password is in `admin.password.file`. */
+export const ADMIN_USER = "admin";
+
+export interface AuthorizerSettings {
+  /** `audit` allows everything and logs what `enforce` would deny. */
+  readonly mode: "enforce" | "audit";
+  /** Principals such as `User:alice`. With `admin.password.file`, `User:admin` is one of them. */
+  readonly superUsers: ReadonlySet<string>;
+  readonly allowEveryoneIfNoAclFound: boolean;
+}
+
+/** Undefined if there is no authorizer, so that everything is allowed. Throws INVALID_CONFIG. */
+export function authorizerSettingsOf(config: Sources): AuthorizerSettings | undefined {
+  const superUsers = new Set(principalsOf(config, "super.users"));
+  const modeKey = "authorizer.mode";
+  if (textOf(config, "authorizer.class.name") === undefined) {
+    const given = config.properties.get(modeKey);
+    if (given !== undefined) refuse(modeKey, given, "no value, or an authorizer.class.name");
+    return undefined;
+  }
+  if (adminPasswordFileOf(config) !== undefined) superUsers.add(`User:${ADMIN_USER}`);
+  const mode = textOf(config, modeKey) === "audit" ? "audit" : "enforce";
+  if (mode === "enforce" && superUsers.size === 0) {
+    const allowed =
+      "at least one principal such as User:alice, or an admin.password.file: otherwise nobody can create the first ACL";
+    refuse("super.users", undefined, allowed);
+  }
+  const allowKey = "allow.everyone.if.no.acl.found";
+  return { mode, superUsers, allowEveryoneIfNoAclFound: configBoolean("broker", allowKey, config) };
+}
+
+export function adminPasswordFileOf(config: Sources): string | undefined {
+  return textOf(config, "admin.password.file");
+}
+
+export interface AuditSettings {
+  /** Undefined for the broker's log. */
+  readonly file: string | undefined;
+}
+
+/** Undefined if there is no audit. By default there is one with an authorizer, a login or a file. */
+export function auditSettingsOf(config: SecuritySources): AuditSettings | undefined {
+  const file = textOf(config, "audit.file");
+  const enabled =
+    textOf(config, "audit.enable") === undefined
+      ? file !== undefined ||
+        textOf(config, "authorizer.class.name") !== undefined ||
+        config.listeners.some(({ login }) => login)
+      : configBoolean("broker", "audit.enable", config);
+  return enabled ? { file } : undefined;
+}
+
+export interface QuotaSettings {
+  readonly windowsCount: number;
+  readonly windowMs: number;
+}
+
+export function quotaSettingsOf(config: Sources): QuotaSettings {
+  return {
+    windowsCount: configNumber("broker", "quota.window.num", config),
+    windowMs: configNumber("broker", "quota.window.size.seconds", config) * 1000,
+  };
+}
+
+/** Semicolons separate principals, because a certificate's subject has commas. */
+export function principalsOf(config: Sources, key: string): readonly string[] {
+  const parts = (textOf(config, key) ?? "").split(";").map((part) => part.trim());
+  const principals = parts.filter((part) => part !== "");
+  for (const principal of principals) {
+    if (/^\w+:./.test(principal) && !principal.includes(",User:")) continue;
+    refuse(key, principal, "principals such as User:alice, separated by semicolons");
+  }
+  return principals;
+}
+
+function textOf({ properties }: Sources, key: string): string | undefined {
+  return resolveConfig("broker", key, { properties }).value?.trim() || undefined;
+}

@@ -1,0 +1,109 @@
+/** Checks the security settings as a whole: what stops the start, and what deserves a warning. */
+import { OttlaError } from "../../model/errors.ts";
+import type { Listener } from "../broker-config.ts";
+import { BROKER_CONFIG_KEYS, validateConfigValue } from "../definitions.ts";
+import { isLoopback } from "../quorum-bootstrap.ts";
+import { authorizerSettingsOf } from "./access-config.ts";
+import { interBrokerSettingsOf, withInterBrokerTls } from "./inter-broker-config.ts";
+import { type SecuritySources, splitListenerKey } from "./listener-values.ts";
+import { loginSettingsOf, MECHANISMS_KEY, withLogin } from "./login-config.ts";
+import { tlsSettingsOf } from "./tls-config.ts";
+
+const CLIENT_AUTH_KEY = "ssl.client.auth";
+
+/** Sets `tls` and `login` where a setting other than the protocol decides. Throws INVALID_CONFIG. */
+export function securedListeners(given: SecuritySources): readonly Listener[] {
+  const { properties } = given;
+  const listeners = given.listeners.map((listener) =>
+    listener.protocol === "INTERNAL"
+      ? withInterBrokerTls(given, listener)
+      : withLogin(properties, listener),
+  );
+  const config = { properties, listeners };
+  checkListenerKeys(config);
+  for (const listener of listeners) {
+    tlsSettingsOf(config, listener);
+    loginSettingsOf(config, listener);
+  }
+  interBrokerSettingsOf(config);
+  authorizerSettingsOf(config);
+  return listeners;
+}
+
+function checkListenerKeys({ properties, listeners }: SecuritySources): void {
+  for (const [field, value] of properties) {
+    const { listenerName, setting } = splitListenerKey(field) ?? {};
+    if (setting === undefined) continue;
+    try {
+      validateConfigValue("broker", setting, value);
+    } catch (cause) {
+      const message = `${field}: ${(cause as Error).message}`;
+      throw new OttlaError("INVALID_CONFIG", message, { cause, field });
+    }
+    const demandsTls = setting === CLIENT_AUTH_KEY && value !== "none";
+    if (!demandsTls && (setting !== MECHANISMS_KEY || value === "")) continue;
+    const listener = listeners.find(({ name }) => name === listenerName);
+    if (listener !== undefined && (listener.tls || !demandsTls)) continue;
+    const reason =
+      listener === undefined
+        ? `there is no listener ${listenerName}; the listeners are ${listeners.map(({ name }) => name).join(", ")}`
+        : `listener ${listenerName} does not use TLS`;
+    throw new OttlaError("INVALID_CONFIG", `${field} would protect nothing: ${reason}`, { field });
+  }
+}
+
+/** Whether the key is a TLS or SASL setting of one listener that Ottla acts on. */
+export function isListenerSecurityKey(key: string): boolean {
+  return BROKER_CONFIG_KEYS.get(splitListenerKey(key)?.setting ?? "")?.effect === true;
+}
+
+interface Warning {
+  readonly message: string;
+  readonly fields: Readonly<Record<string, readonly string[]>>;
+}
+
+export function securityWarnings(config: SecuritySources): readonly Warning[] {
+  const exposed = config.listeners.filter(({ host }) => !isLoopback(host));
+  const namesOf = (test: (listener: Listener) => boolean): readonly string[] =>
+    exposed.filter(test).map(({ name }) => name);
+  const warnings: Warning[] = [
+    {
+      message:
+        "anyone who reaches these listeners can connect without a login; see docs/security.md",
+      fields: { listeners: namesOf((each) => each.protocol !== "HTTP" && isOpen(config, each)) },
+    },
+    {
+      message: "passwords and tokens cross the network unencrypted; use SASL_SSL",
+      fields: { listeners: namesOf((each) => !each.tls && sendsSecrets(config, each)) },
+    },
+    {
+      message: "these settings protect nothing, because no listener uses them",
+      fields: { settings: [...config.properties.keys()].filter((key) => isUnused(config, key)) },
+    },
+  ];
+  return warnings.filter(({ fields }) => Object.values(fields).flat().length > 0);
+}
+
+/** Whether a connection needs neither a login nor a certificate. */
+export function isOpen(config: SecuritySources, listener: Listener): boolean {
+  if (listener.protocol === "INTERNAL") return interBrokerSettingsOf(config)?.mode !== "required";
+  return !listener.login && tlsSettingsOf(config, listener)?.clientAuth !== "required";
+}
+
+function sendsSecrets(config: SecuritySources, listener: Listener): boolean {
+  const mechanisms = loginSettingsOf(config, listener)?.mechanisms ?? [];
+  return mechanisms.includes("PLAIN") || mechanisms.includes("OAUTHBEARER");
+}
+
+function isUnused({ listeners, properties }: SecuritySources, key: string): boolean {
+  const { listenerName, setting = key } = splitListenerKey(key) ?? {};
+  const definition = BROKER_CONFIG_KEYS.get(setting);
+  if (!definition?.effect || properties.get(key) === (definition.defaultValue ?? "")) return false;
+  if (key === "sasl.jaas.config") return true;
+  const users = listeners.filter(({ name }) => name === (listenerName ?? name));
+  if (setting.startsWith("ssl.")) return !users.some(({ tls }) => tls);
+  if (setting.startsWith("sasl.") || key === "admin.password.file") {
+    return !users.some(({ login }) => login);
+  }
+  return false;
+}

@@ -174,7 +174,7 @@ export const ERRORS = {
   CLUSTER_AUTHORIZATION_FAILED: row(
     31,
     false,
-    "PERMISSION_DENIED",
+    "FAILED_PRECONDITION",
     "Ask an administrator for an ACL on the cluster. Requests between brokers are never allowed on a client listener.",
   ),
   INVALID_TIMESTAMP: row(

@@ -73,7 +73,7 @@ const LAYERS = {
     `${API} adapters schema registry client inspect gateway registry-host`,
     "node: zod",
   ),
-  main: layer("edge", PROCESS, "node:"),
+  main: layer("edge", PROCESS, "node: @peculiar/x509 reflect-metadata"),
   testing: layer("edge", `${PROCESS} client main`, "node:"),
   cli: layer(
     "edge",

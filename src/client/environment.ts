@@ -8,6 +8,7 @@ import type { Codecs } from "../ports/codecs.ts";
 import type { Random } from "../ports/random.ts";
 import { GrpcTransport } from "./cluster/grpc-transport.ts";
 import type { Transport } from "./cluster/transport.ts";
+import type { SecurityOptions } from "./security.ts";
 
 export interface ClientEnvironment {
   readonly clock: Clock;
@@ -21,6 +22,7 @@ export interface ClientEnvironment {
 export function clientEnvironment(
   overrides: Partial<ClientEnvironment> = {},
   clientId = "",
+  security: SecurityOptions = {},
 ): ClientEnvironment {
   const clock = overrides.clock ?? systemClock;
   return {
@@ -28,6 +30,6 @@ export function clientEnvironment(
     timers: overrides.timers ?? systemTimers,
     random: overrides.random ?? systemRandom,
     codecs: overrides.codecs ?? nativeCodecs,
-    transport: overrides.transport ?? new GrpcTransport(clock, clientId),
+    transport: overrides.transport ?? new GrpcTransport(clock, clientId, security),
   };
 }

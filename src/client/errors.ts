@@ -33,6 +33,11 @@ export function isUnreachable(error: OttlaError): boolean {
   );
 }
 
+/** Whether TLS, the login or an ACL refused the client. Retrying would only hide the reason. */
+export function isDenied(error: OttlaError): boolean {
+  return /_(?:AUTHENTICATION|AUTHORIZATION)_FAILED$/.test(error.code);
+}
+
 export function closedError(what: string): OttlaError {
   return new OttlaError("CLOSED", `the ${what} is closed`);
 }

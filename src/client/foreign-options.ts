@@ -31,14 +31,14 @@ const without =
   (value: unknown, options: Options): boolean =>
     options[name] === undefined && isUnsafe(value);
 
-const NO_TLS: ForeignOption = {
+const FOREIGN_TLS: ForeignOption = {
   names: ["ssl", "tls", "socketFactory"],
-  advice: "Ottla has no TLS, so the connection would not be encrypted",
+  advice: "set tls in the client's constructor: true, or { caFile, certFile, keyFile }",
   isUnsafe: isOn,
 };
-const NO_SASL: ForeignOption = {
+const FOREIGN_SASL: ForeignOption = {
   names: ["sasl", "username", "password", "oauthbearer_token_refresh_cb"],
-  advice: "Ottla has no authentication, so the credentials would not be checked",
+  advice: "set auth in the client's constructor: { username, password } or { token }",
   isUnsafe: isOn,
 };
 
@@ -67,11 +67,11 @@ const RENAMED: Readonly<Record<string, readonly string[]>> = {
 };
 
 const FOREIGN: readonly ForeignOption[] = [
-  NO_TLS,
-  NO_SASL,
+  FOREIGN_TLS,
+  FOREIGN_SASL,
   {
     names: ["security.protocol"],
-    advice: "Ottla has no TLS and no authentication",
+    advice: "set tls and auth in the client's constructor",
     isUnsafe: (value) => typeof value !== "string" || value.toLowerCase() !== "plaintext",
   },
   {
@@ -224,8 +224,8 @@ export function foreignOption(
   if (scope === "record") return listed?.isUnsafe === undefined ? listed : undefined;
   if (listed !== undefined) return listed;
   // librdkafka has dozens of `ssl.*` and `sasl.*` properties.
-  if (wanted.startsWith("ssl")) return NO_TLS;
-  if (wanted.startsWith("sasl")) return NO_SASL;
+  if (wanted.startsWith("ssl")) return FOREIGN_TLS;
+  if (wanted.startsWith("sasl")) return FOREIGN_SASL;
   const ours =
     known.find((each) => isWanted(each) || isWanted(each.replace(/Ms$/, ""))) ??
     known.find((each) => RENAMED[each]?.some(isWanted) === true);

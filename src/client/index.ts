@@ -135,6 +135,7 @@ export type {
   TransactionGroup,
   TransactionOffset,
 } from "./producer/transaction/types.ts";
+export type { AuthOptions, SecurityOptions, TlsOptions } from "./security.ts";
 export {
   type AsyncDeserializer,
   type AsyncSerializer,

@@ -6,8 +6,9 @@ import { checkObject, describeValue, invalidArgument } from "./arguments.ts";
 import type { KnownKeys } from "./check-options.ts";
 import type { ClientEnvironment } from "./environment.ts";
 import type { ObservabilityOptions } from "./observability/options.ts";
+import type { SecurityOptions } from "./security.ts";
 
-export interface ClientOptions extends ObservabilityOptions {
+export interface ClientOptions extends ObservabilityOptions, SecurityOptions {
   /**
    * gRPC addresses of brokers, as `host:port` in an array or separated by commas. One is enough:
    * the client discovers the others.
@@ -32,6 +33,8 @@ export const CLIENT_OPTION_KEYS: KnownKeys<ClientOptions> = {
   clientId: true,
   requestTimeoutMs: true,
   connectTimeoutMs: true,
+  tls: true,
+  auth: true,
   environment: true,
   logger: true,
   metrics: true,

@@ -31,6 +31,7 @@ function codeOf(status: number, registryCode = 0): ErrorCode {
 /** Whether the error says nothing about the record or schema that was asked for. */
 export function isRegistryFault(thrown: unknown): thrown is OttlaError {
   if (!(thrown instanceof OttlaError)) return false;
+  if (thrown.code === "SSL_AUTHENTICATION_FAILED") return true;
   return thrown.code === "SCHEMA_REGISTRY_UNAVAILABLE" || thrown.code === "SCHEMA_REGISTRY_REFUSED";
 }
 

@@ -1,6 +1,7 @@
 /** Sends JSON requests to a registry's URLs, with failover, retries and timeouts. */
 import * as http from "node:http";
 import * as https from "node:https";
+import { type ClientTls, type Login, tlsProblem } from "../client/security.ts";
 import { OttlaError } from "../model/errors.ts";
 import { SchemaRegistryError } from "./errors.ts";
 
@@ -8,6 +9,10 @@ export interface HttpSettings {
   readonly urls: readonly URL[];
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: https.AgentOptions | undefined;
+  /** Read for each request. The agent keeps separate connections for different certificates. */
+  readonly tlsFiles: ClientTls | undefined;
+  /** Set for a bearer token. A password is in `headers`. */
+  readonly login: Login | undefined;
   readonly requestTimeoutMs: number;
   readonly retryTimeoutMs: number;
 }
@@ -43,19 +48,25 @@ export class HttpClient {
       const failures: string[] = [];
       const first = this.#current;
       let cause: unknown;
+      let tlsFailuresCount = 0;
       for (let step = 0; step < urls.length; step++) {
         const index = (first + step) % urls.length;
         const url = urls[index] as URL;
         try {
-          const result = parseResponse(url, await this.#send(url, method, path, text));
+          const result = parseResponse(url, await this.#exchange(url, method, path, text));
           this.#current = index;
           return result;
         } catch (thrown) {
           if (thrown instanceof OttlaError && !thrown.retriable) throw thrown;
           const { code, message } = thrown as NodeJS.ErrnoException;
-          failures.push(`${url.origin}: ${message || code}`);
+          const problem = thrown instanceof OttlaError ? undefined : tlsProblem(message);
+          if (problem !== undefined) tlsFailuresCount++;
+          failures.push(`${url.origin}: ${problem ?? (message || code)}`);
           cause = thrown;
         }
+      }
+      if (tlsFailuresCount === urls.length) {
+        throw new OttlaError("SSL_AUTHENTICATION_FAILED", failures.join("; "), { cause });
       }
       if (performance.now() + backoffMs >= deadlineMs) {
         const message = `the schema registry is unavailable: ${failures.join("; ")}`;
@@ -65,11 +76,47 @@ export class HttpClient {
     }
   }
 
-  #send(url: URL, method: Method, path: string, body: string | undefined): Promise<Response> {
-    const { headers, requestTimeoutMs } = this.#settings;
+  /** Repeats a request once with a new token if the registry refuses the last one. */
+  async #exchange(url: URL, method: Method, path: string, body?: string): Promise<Response> {
+    const { headers, login } = this.#settings;
+    if (login === undefined) return await this.#send(url, method, path, body, headers);
+    const send = async (): Promise<Response> =>
+      await this.#send(url, method, path, body, {
+        ...headers,
+        authorization: await this.#token(login),
+      });
+    const { generation } = login;
+    const response = await send();
+    if (response.status !== 401 || !login.isRenewable) return response;
+    login.refuse(generation);
+    return await send();
+  }
+
+  /** Any failure counts as an outage of the registry, because it says nothing about a record. */
+  #token(login: Login): Promise<string> {
+    const { requestTimeoutMs } = this.#settings;
+    return new Promise((resolve, reject) => {
+      const fail = (why: unknown): void => reject(new Error(`the token function failed: ${why}`));
+      const timer = setTimeout(fail, requestTimeoutMs, `no result within ${requestTimeoutMs} ms`);
+      void login
+        .header()
+        .then(resolve, fail)
+        .finally(() => clearTimeout(timer));
+    });
+  }
+
+  #send(
+    url: URL,
+    method: Method,
+    path: string,
+    body: string | undefined,
+    headers: HttpSettings["headers"],
+  ): Promise<Response> {
+    const { requestTimeoutMs, tlsFiles } = this.#settings;
     const isSecure = url.protocol === "https:";
     return new Promise((resolve, reject) => {
       const request = (isSecure ? https : http).request(url, {
+        ...(isSecure ? tlsFiles?.current() : {}),
         method,
         path: url.pathname.replace(/\/+$/, "") + path,
         agent: isSecure ? this.#secure : this.#plain,

@@ -2,18 +2,27 @@
 import { validateHeaderName, validateHeaderValue } from "node:http";
 import type { AgentOptions } from "node:https";
 import { checkObject, checkOptional, checkString, invalidArgument } from "../client/arguments.ts";
+import {
+  type AuthOptions,
+  clientTls,
+  isLoopback,
+  Login,
+  type TlsOptions,
+} from "../client/security.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { HttpSettings } from "./http-client.ts";
+
+type TlsFiles = Pick<TlsOptions, "caFile" | "certFile" | "keyFile">;
 
 export interface SchemaRegistryOptions {
   /** One URL or several, as a list or separated by commas. On Ottla, the brokers' HTTP ports. */
   readonly url: string | readonly string[];
-  /** HTTP basic authentication. */
-  readonly auth?: { readonly username: string; readonly password: string } | undefined;
+  /** HTTP basic authentication, or a bearer token. A token needs `https` or a loopback address. */
+  readonly auth?: AuthOptions | undefined;
   /** Sent with every request, such as `authorization` with a bearer token. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** For `https` URLs: `ca`, `cert`, `key` and Node's other TLS options. */
-  readonly tls?: AgentOptions | undefined;
+  /** For `https` URLs: the other clients' `tls` option, and Node's TLS options. */
+  readonly tls?: boolean | TlsOptions | (AgentOptions & TlsFiles) | undefined;
   /** The wait for one response, before the next URL is tried. Default 10,000. */
   readonly requestTimeoutMs?: number | undefined;
   /** How long a call retries while the registry is unavailable. Default 30,000. */
@@ -36,11 +45,12 @@ export function registrySettings(options: SchemaRegistryOptions): RegistrySettin
     ...["cacheCapacity", "onOutage"],
   ]);
   checkOptional("onOutage", options.onOutage, "function");
-  checkObject("tls", options.tls ?? {});
+  const urls = parseUrls(options.url);
   return {
-    urls: parseUrls(options.url),
+    urls,
+    login: loginOf(options.auth, urls),
     headers: headersOf(options),
-    tls: options.tls,
+    ...tlsOf(options.tls),
     requestTimeoutMs: checkedInteger("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1),
     retryTimeoutMs: checkedInteger("retryTimeoutMs", options.retryTimeoutMs ?? 30_000, 0),
     cacheCapacity: checkedInteger("cacheCapacity", options.cacheCapacity ?? 1_000, 1),
@@ -75,6 +85,29 @@ function parseUrls(given: unknown): readonly URL[] {
   });
 }
 
+function tlsOf(given: SchemaRegistryOptions["tls"]): Pick<HttpSettings, "tls" | "tlsFiles"> {
+  const tls = typeof given === "boolean" ? {} : (given ?? {});
+  checkObject("tls", tls);
+  const { caFile, certFile, keyFile, ...rest } = tls as TlsOptions;
+  if ((caFile ?? certFile ?? keyFile) === undefined) {
+    return { tls: rest as AgentOptions, tlsFiles: undefined };
+  }
+  const { ca, cert, key, ...others } = rest;
+  return { tls: others, tlsFiles: clientTls({ ca, cert, key, caFile, certFile, keyFile }) };
+}
+
+function loginOf(auth: AuthOptions | undefined, urls: readonly URL[]): Login | undefined {
+  if (!hasToken(auth)) return undefined;
+  const exposed = urls.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
+  if (exposed === undefined) return new Login(auth, () => performance.now());
+  const message = `url is ${exposed.origin}; a token is sent only over https or to a loopback address`;
+  throw new OttlaError("INVALID_ARGUMENT", message, { field: "url" });
+}
+
+function hasToken(auth: AuthOptions | undefined): auth is Extract<AuthOptions, { token: unknown }> {
+  return (auth as { token?: unknown } | undefined)?.token !== undefined;
+}
+
 function headersOf({ auth, headers = {} }: SchemaRegistryOptions): Record<string, string> {
   checkObject("headers", headers);
   for (const [name, value] of Object.entries(headers)) {
@@ -85,9 +118,12 @@ function headersOf({ auth, headers = {} }: SchemaRegistryOptions): Record<string
       throw new OttlaError("INVALID_ARGUMENT", (thrown as Error).message, { field: "headers" });
     }
   }
-  if (auth === undefined) return { ...headers };
+  if (auth === undefined || hasToken(auth)) return { ...headers };
   checkString("auth.username", auth?.username);
-  checkString("auth.password", auth.password);
+  if (typeof auth.password !== "string") {
+    const field = "auth.password";
+    throw new OttlaError("INVALID_ARGUMENT", `${field} must be a string`, { field });
+  }
   const credentials = Buffer.from(`${auth.username}:${auth.password}`).toString("base64");
   return { ...headers, authorization: `Basic ${credentials}` };
 }

@@ -76,7 +76,8 @@ export class ClusterClient {
   #closed = false;
 
   constructor(options: ClientOptions & ObserverOptions) {
-    this.environment = clientEnvironment(options.environment, clientIdOption(options.clientId));
+    const clientId = clientIdOption(options.clientId);
+    this.environment = clientEnvironment(options.environment, clientId, options);
     this.options = sharedOptions(options);
     this.#bootstrap = parseBootstrapServers(options.bootstrapServers);
     this.observer = new Observer(options, systemDiagnostics);

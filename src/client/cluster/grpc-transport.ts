@@ -1,10 +1,12 @@
 /** The transport over gRPC: one channel for each broker, all calls and streams on it. */
-import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { Client, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { onAbort } from "../abort.ts";
-import { abortedError } from "../errors.ts";
+import { abortedError, isDenied } from "../errors.ts";
+import { clientSecurity, type SecurityOptions } from "../security.ts";
+import { ChannelSecurity, type SharedSecurity } from "./channel-security.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
 import type {
   Calls,
@@ -26,9 +28,10 @@ import type {
   StreamEvents,
   Transport,
 } from "./transport.ts";
-import { deserializer, methodPath, serializer, statusError } from "./wire.ts";
+import { deserializer, methodPath, serializer } from "./wire.ts";
 
 const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
+const LOGIN_CHECK_MS = 2_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 
 /**
@@ -65,14 +68,16 @@ const identity = (bytes: Buffer): Buffer => bytes;
 export class GrpcTransport implements Transport {
   readonly #clock: Clock;
   readonly #metadata = new Metadata();
+  readonly #security: SharedSecurity;
 
-  constructor(clock: Clock, clientId = "") {
+  constructor(clock: Clock, clientId = "", security: SecurityOptions = {}) {
+    this.#security = { ...clientSecurity(security, () => clock.monotonicMs()), hasWorked: false };
     this.#clock = clock;
     if (clientId !== "") this.#metadata.set(CLIENT_ID_KEY, Buffer.from(clientId));
   }
 
   connect(address: BrokerAddress): Connection {
-    return new GrpcConnection(address, this.#clock, this.#metadata);
+    return new GrpcConnection(address, this.#clock, this.#metadata, this.#security);
   }
 }
 
@@ -81,15 +86,36 @@ class GrpcConnection implements Connection {
   readonly #clock: Clock;
   readonly #client: Client;
   readonly #metadata: Metadata;
+  readonly #security: SharedSecurity;
+  readonly #channel: ChannelSecurity;
 
-  constructor({ host, port }: BrokerAddress, clock: Clock, metadata: Metadata) {
+  constructor(address: BrokerAddress, clock: Clock, metadata: Metadata, security: SharedSecurity) {
+    const { host, port } = address;
+    this.#security = security;
+    this.#channel = new ChannelSecurity(address, security);
     this.#metadata = metadata;
     this.#address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
     this.#clock = clock;
-    this.#client = new Client(this.#address, credentials.createInsecure(), CHANNEL_OPTIONS);
+    this.#client = new Client(this.#address, this.#channel, CHANNEL_OPTIONS);
   }
 
   call<Name extends UnaryName>(
+    name: Name,
+    request: UnaryCalls[Name]["request"],
+    options: CallOptions,
+  ): Promise<UnaryCalls[Name]["response"]> {
+    const { login } = this.#security;
+    if (login?.isRenewable !== true) return this.#call(name, request, options);
+    const { generation } = login;
+    return this.#call(name, request, options).catch((error: OttlaError) => {
+      // The broker checks the login before it runs a call, so the retry cannot apply it twice.
+      if (error.code !== "SASL_AUTHENTICATION_FAILED") throw error;
+      login.refuse(generation);
+      return this.#call(name, request, options);
+    });
+  }
+
+  #call<Name extends UnaryName>(
     name: Name,
     request: UnaryCalls[Name]["request"],
     options: CallOptions,
@@ -109,9 +135,10 @@ class GrpcConnection implements Connection {
         { deadline: this.#clock.wallMs() + timeoutMs },
         (error, response) => {
           forget?.();
+          if (error === null) this.#security.hasWorked = true;
           // A broker that shuts down also cancels calls. Only the caller's signal means ABORTED.
           if (error !== null && signal?.aborted === true) reject(abortedError(signal));
-          else if (error !== null) reject(statusError(error, `${name} to ${this.#address}`));
+          else if (error !== null) reject(this.#errorOf(error, name));
           else resolve(response as UnaryCalls[Name]["response"]);
         },
       );
@@ -147,6 +174,24 @@ class GrpcConnection implements Connection {
     this.#client.close();
   }
 
+  #errorOf(error: ServiceError, name: string): OttlaError {
+    return this.#channel.errorOf(error, `${name} to ${this.#address}`);
+  }
+
+  /**
+   * A broker ends a stream when its token expires or its user changes. A call with the current
+   * credentials shows whether the stream can be opened again.
+   */
+  async #afterLogout(error: OttlaError): Promise<OttlaError> {
+    const request = { topics: [], noTopics: true, allowAutoTopicCreation: false };
+    try {
+      await this.call("Metadata", request, { timeoutMs: LOGIN_CHECK_MS });
+    } catch (thrown) {
+      if (thrown instanceof OttlaError && isDenied(thrown)) return thrown;
+    }
+    return new OttlaError("NETWORK_EXCEPTION", error.message, { cause: error });
+  }
+
   #open<Name extends StreamName>(
     name: Name,
     events: StreamEvents<Calls[Name]["response"]>,
@@ -161,18 +206,23 @@ class GrpcConnection implements Connection {
       this.#metadata,
       {},
     );
+    const { login } = this.#security;
+    const generation = login?.generation ?? 0;
     let ended = false;
+    let closed = false;
     const end = (error: OttlaError) => {
       if (ended) return;
       ended = true;
-      events.onEnd(error);
+      if (error.code !== "SASL_AUTHENTICATION_FAILED") events.onEnd(error);
+      else {
+        login?.refuse(generation);
+        void this.#afterLogout(error).then((last) => (closed ? undefined : events.onEnd(last)));
+      }
     };
     call.on("data", (response: Calls[Name]["response"]) => {
       if (!ended) events.onMessage(response);
     });
-    call.on("error", (error: ServiceError) =>
-      end(statusError(error, `${name} to ${this.#address}`)),
-    );
+    call.on("error", (error: ServiceError) => end(this.#errorOf(error, name)));
     call.on("end", () => {
       end(new OttlaError("NETWORK_EXCEPTION", `${this.#address} ended the ${name} stream`));
     });
@@ -192,6 +242,7 @@ class GrpcConnection implements Connection {
       },
       close: () => {
         ended = true;
+        closed = true;
         call.cancel();
       },
     };

@@ -57,6 +57,8 @@ export function statusError(error: ServiceError, what: string): OttlaError {
         `${what}: the broker runs an older release without this call; upgrade it first`,
         { cause: error },
       );
+    case status.UNAUTHENTICATED:
+      return new OttlaError("SASL_AUTHENTICATION_FAILED", message, { cause: error });
     case status.RESOURCE_EXHAUSTED:
       return new OttlaError("LIMIT_EXCEEDED", message, { cause: error });
     default:

@@ -11,7 +11,7 @@ import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { UNKNOWN_TOPIC_MS, UnknownTopics } from "../cluster/core/unknown-topics.ts";
 import type { MetadataResponse } from "../cluster/messages.ts";
 import { Reconnector } from "../cluster/reconnector.ts";
-import { errorFrom } from "../errors.ts";
+import { errorFrom, isDenied } from "../errors.ts";
 import { ConsumerHealth } from "../observability/consumer-health.ts";
 import type { ConsumerStatus, StatusOptions } from "../observability/status.ts";
 import { WakeTimer } from "../wake-timer.ts";
@@ -166,6 +166,7 @@ export class ConsumerDriver {
 
   #onBrokerLost(brokerId: BrokerId, error: OttlaError): void {
     if (this.#closed) return;
+    if (isDenied(error)) this.core.failAll(error);
     const lost = new OttlaError("NETWORK_EXCEPTION", error.message, { cause: error });
     this.core.onBrokerLost(brokerId, lost, this.#cluster.nowMs());
     this.touch();
@@ -238,7 +239,8 @@ export class ConsumerDriver {
         this.#onMetadata(response);
       } catch (thrown) {
         // Once the cluster has been reached, the consumer retries without a time limit.
-        if (this.#cluster.cache.brokers().length === 0) this.core.failAll(toOttlaError(thrown));
+        const error = toOttlaError(thrown);
+        if (isDenied(error) || this.#cluster.cache.brokers().length === 0) this.core.failAll(error);
         this.touch();
       }
       // Send the next request to another broker, in case this one has stale metadata.
@@ -261,7 +263,8 @@ export class ConsumerDriver {
       }
       const refusal = errorFrom(error);
       const isFinal = this.#unknownTopics.isFinal(name, refusal, nowMs);
-      if (isFinal && !this.#events.onTopicGone()) this.core.failTopic(name, refusal);
+      if (isDenied(refusal)) this.core.failTopic(name, refusal);
+      else if (isFinal && !this.#events.onTopicGone()) this.core.failTopic(name, refusal);
     }
     this.touch();
   }

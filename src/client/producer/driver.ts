@@ -11,7 +11,7 @@ import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { UnknownTopics } from "../cluster/core/unknown-topics.ts";
 import type { MetadataResponse } from "../cluster/messages.ts";
 import { Reconnector } from "../cluster/reconnector.ts";
-import { closedError, errorFrom } from "../errors.ts";
+import { closedError, errorFrom, isDenied } from "../errors.ts";
 import type { ProducerStatus, StatusOptions } from "../observability/status.ts";
 import { checkTopicName } from "../topic-name.ts";
 import { WakeTimer } from "../wake-timer.ts";
@@ -301,6 +301,7 @@ export class ProducerDriver {
 
   #onBrokerLost(brokerId: BrokerId, error: OttlaError): void {
     if (this.#closed) return;
+    if (isDenied(error)) this.discard(error);
     const lost = new OttlaError("NETWORK_EXCEPTION", error.message, { cause: error });
     this.core.onBrokerLost(brokerId, lost, this.#cluster.nowMs());
     this.touch();
@@ -373,6 +374,7 @@ export class ProducerDriver {
 
   #onMetadataFailed(error: OttlaError): void {
     if (this.#closed) return;
+    if (isDenied(error)) this.discard(error);
     for (const name of this.jobs.topics()) {
       this.#missing.set(name, error);
       // The cluster was never reached, and `find` has used up its timeout.
@@ -427,8 +429,13 @@ export class ProducerDriver {
         this.core.setIdentity({ producerId, producerEpoch });
         return;
       } catch (thrown) {
-        // Whatever the error, records wait for a producer id until `deliveryTimeoutMs`.
-        this.core.noteIdentityError(toOttlaError(thrown));
+        const error = toOttlaError(thrown);
+        if (isDenied(error)) {
+          this.core.failAll(error);
+          return;
+        }
+        // After any other error, records wait for a producer id until `deliveryTimeoutMs`.
+        this.core.noteIdentityError(error);
       }
       const waitMs = retryDelayMs(this.#cluster.nowMs() - sinceMs, RETRY_LIMITS);
       await timers.sleep(waitMs, signal);

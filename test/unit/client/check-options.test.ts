@@ -19,7 +19,7 @@ afterEach(() => {
 describe("an option that is unsafe to ignore", () => {
   it.each([
     { ssl: true },
-    { tls: {} },
+    { TLS: {} },
     { sasl: { mechanism: "plain" } },
     { "security.protocol": "sasl_ssl" },
     { "ssl.ca.location": "ca.pem" },
@@ -38,7 +38,7 @@ describe("an option that is unsafe to ignore", () => {
 
   it("is named without its value, which may be a secret", () => {
     expect(() => new Admin({ ...base, "sasl.password": "secret" } as never)).toThrow(
-      /^sasl.password is not an option of new Admin\(\); Ottla has no authentication, so the credentials would not be checked$/,
+      /^sasl.password is not an option of new Admin\(\); set auth in the client's constructor: \{ username, password \} or \{ token \}$/,
     );
   });
 

@@ -10,7 +10,7 @@ import type { Timer } from "../../../ports/clock.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../../cluster/cluster-client.ts";
 import { retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import { UnknownTopics } from "../../cluster/core/unknown-topics.ts";
-import { errorFrom } from "../../errors.ts";
+import { errorFrom, isDenied } from "../../errors.ts";
 
 export interface TopicWatchOptions {
   readonly maxAgeMs: number;
@@ -24,7 +24,7 @@ export interface TopicWatchOptions {
     counts: ReadonlyMap<string, number>,
     request: number | undefined,
   ) => void;
-  /** No broker has ever answered. */
+  /** No broker has ever answered, or the login or a subscribed topic was refused. */
   readonly onUnreachable: (error: OttlaError) => void;
 }
 
@@ -102,8 +102,9 @@ export class TopicWatch {
         await this.#refresh();
       } catch (thrown) {
         this.#wanted = true;
-        if (this.#cluster.cache.brokers().length === 0) {
-          this.#options.onUnreachable(toOttlaError(thrown));
+        const error = toOttlaError(thrown);
+        if (isDenied(error) || this.#cluster.cache.brokers().length === 0) {
+          this.#options.onUnreachable(error);
         }
         const waitMs = retryDelayMs(this.#cluster.nowMs() - sinceMs, RETRY_LIMITS);
         await this.#cluster.environment.timers.sleep(waitMs, signal);
@@ -146,6 +147,10 @@ export class TopicWatch {
       if (counts.has(name)) continue;
       missing = true;
       const refusal = refusals.get(name);
+      // A pattern matches only the topics that the client may see.
+      if (refusal !== undefined && isDenied(refusal) && pattern === undefined) {
+        this.#options.onUnreachable(refusal);
+      }
       if (refusal === undefined || !this.#unknownTopics.isFinal(name, refusal, nowMs)) {
         this.#keep(name, counts);
       }

@@ -1,9 +1,10 @@
 /** Options shared by all commands that connect to a cluster. */
 import { type Command, Option } from "commander";
-import type { Admin } from "../client/index.ts";
+import type { Admin, SecurityOptions } from "../client/index.ts";
 import { bootstrapServers, requestTimeout } from "./arguments.ts";
+import { securityOf, withCredentials } from "./credentials.ts";
 import type { OutputFormat } from "./output.ts";
-import { profileNamed, readProfiles } from "./profile/profile-file.ts";
+import { type Profile, selectedProfile } from "./profile/profile-file.ts";
 
 const DEFAULT_BOOTSTRAP_SERVER = "127.0.0.1:9192";
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -11,6 +12,8 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 export interface ClusterOptions {
   readonly bootstrapServer: readonly string[];
   readonly timeoutMs: number;
+  /** Spread this into the options of each client. */
+  readonly security?: SecurityOptions | undefined;
 }
 
 export interface OutputOptions {
@@ -20,10 +23,14 @@ export interface OutputOptions {
 export function withCluster(command: Command, timeoutMs: number = DEFAULT_TIMEOUT_MS): Command {
   command.option("--timeout-ms <n>", "request timeout in milliseconds", requestTimeout, timeoutMs);
   command.addOption(
-    new Option("--profile <name>", "connect with this profile").env("OTTLA_PROFILE"),
+    new Option("--profile <name>", "connect with this profile, or this profile file").env(
+      "OTTLA_PROFILE",
+    ),
   );
-  command.hook("preAction", applyProfile);
-  return command.addOption(
+  command.hook("preAction", async () => {
+    command.setOptionValue("security", await securityOf(command, await applyProfile(command)));
+  });
+  command.addOption(
     new Option(
       "-b, --bootstrap-server <host:port,...>",
       "gRPC addresses of the bootstrap brokers; one is enough",
@@ -32,6 +39,7 @@ export function withCluster(command: Command, timeoutMs: number = DEFAULT_TIMEOU
       .argParser(bootstrapServers)
       .default([DEFAULT_BOOTSTRAP_SERVER], DEFAULT_BOOTSTRAP_SERVER),
   );
+  return withCredentials(command);
 }
 
 /**
@@ -39,21 +47,19 @@ export function withCluster(command: Command, timeoutMs: number = DEFAULT_TIMEOU
  * OTTLA_PROFILE, the current profile. The file is read only if it is needed, so a script that gives
  * an address does not depend on it.
  */
-async function applyProfile(command: Command): Promise<void> {
+async function applyProfile(command: Command): Promise<Profile | undefined> {
   const sourceOf = (key: string) => command.getOptionValueSource(key);
-  if (sourceOf("bootstrapServer") !== "default" && sourceOf("profile") !== "cli") return;
-  const profiles = await readProfiles();
+  if (sourceOf("bootstrapServer") !== "default" && sourceOf("profile") !== "cli") return undefined;
   const given = command.getOptionValue("profile") as string | undefined;
-  // An empty --profile, as from an unset shell variable, must not fall back to another cluster.
-  const name = sourceOf("profile") === "cli" ? given : given || profiles.current;
-  if (name === undefined) return;
-  const profile = profileNamed(profiles, name);
+  const profile = await selectedProfile(given, sourceOf("profile") === "cli");
+  if (profile === undefined) return undefined;
   if (sourceOf("bootstrapServer") !== "cli") {
     command.setOptionValueWithSource("bootstrapServer", profile.bootstrapServers, "config");
   }
   if (sourceOf("timeoutMs") !== "cli" && profile.timeoutMs !== undefined) {
     command.setOptionValueWithSource("timeoutMs", profile.timeoutMs, "config");
   }
+  return profile;
 }
 
 export function withOutput(command: Command): Command {
@@ -70,6 +76,7 @@ export async function withAdmin<Result>(
   const { Admin } = await import("../client/index.ts");
   await using admin = new Admin({
     bootstrapServers: options.bootstrapServer,
+    ...options.security,
     requestTimeoutMs: options.timeoutMs,
   });
   return await use(admin);

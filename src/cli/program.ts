@@ -10,6 +10,7 @@ import { registerCluster } from "./cluster/cluster.ts";
 import { hasColour, paint } from "./colour.ts";
 import { registerCompletion } from "./completion.ts";
 import { registerConfig } from "./config/config.ts";
+import { CREDENTIAL_OPTIONS } from "./credentials.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
 import { formatError, note } from "./output.ts";
@@ -27,6 +28,7 @@ const SHARED_OPTIONS: ReadonlySet<string> = new Set([
   "registryUrl",
   "profile",
   "output",
+  ...CREDENTIAL_OPTIONS,
   "help",
 ]);
 

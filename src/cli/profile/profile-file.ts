@@ -1,7 +1,7 @@
 /** The file of named connection profiles in the user's configuration directory. */
 import { mkdir, readFile, realpath, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
-import { dirname, isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 
@@ -9,7 +9,15 @@ export interface Profile {
   readonly bootstrapServers: readonly string[];
   readonly timeoutMs?: number | undefined;
   readonly registryUrl?: readonly string[] | undefined;
+  readonly tls?: boolean | Texts<(typeof TLS_FIELDS)[number]> | undefined;
+  /** Names files, so that a profile holds no secret. */
+  readonly auth?: Texts<(typeof AUTH_FIELDS)[number]> | undefined;
 }
+
+type Texts<Key extends string> = { readonly [Each in Key]?: string | undefined };
+
+const TLS_FIELDS = ["caFile", "certFile", "keyFile", "servername"] as const;
+const AUTH_FIELDS = ["username", "passwordFile", "tokenFile"] as const;
 
 export interface Profiles {
   /** The profile chosen with `ottla profile use`. */
@@ -60,6 +68,37 @@ export async function writeProfiles({ byName, current }: Profiles): Promise<void
   }
 }
 
+/** The profile that --profile or OTTLA_PROFILE names, or else the current one. */
+export async function selectedProfile(
+  given: string | undefined,
+  isFlag: boolean,
+): Promise<Profile | undefined> {
+  // The name of a saved profile has no path separator.
+  if (given !== undefined && /[/\\]/.test(given)) return await readProfileFile(given);
+  const profiles = await readProfiles();
+  // An empty --profile, as from an unset shell variable, must not fall back to another cluster.
+  const name = isFlag ? given : given || profiles.current;
+  return name === undefined ? undefined : profileNamed(profiles, name);
+}
+
+/** A file with one profile, such as `ottla security init` writes. */
+export async function readProfileFile(path: string): Promise<Profile> {
+  try {
+    return profileOf("profile", parseJson(await readFile(path, "utf8")), dirname(path));
+  } catch (thrown) {
+    throw new UsageError(`the profile in ${path} cannot be read: ${(thrown as Error).message}`);
+  }
+}
+
+/** The parser's message quotes the text, which is a secret if the wrong file was named. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text.trim());
+  } catch {
+    throw new Error("it is not valid JSON");
+  }
+}
+
 export function profileNamed({ byName }: Profiles, name: string): Profile {
   const profile = byName.get(name);
   if (profile !== undefined) return profile;
@@ -76,21 +115,40 @@ function parseProfiles(text: string): Profiles {
     throw new Error("current must be the name of a profile");
   }
   const entries = Object.entries(fieldsOf(profiles, "profiles"));
-  return { current, byName: new Map(entries.map(([name, each]) => [name, profileOf(name, each)])) };
+  const directory = dirname(profilesPath());
+  const byName = new Map(
+    entries.map(([name, each]) => [name, profileOf(`profiles.${name}`, each, directory)]),
+  );
+  return { current, byName };
 }
 
-/** Keeps unknown fields, which a later release may have written. */
-function profileOf(name: string, value: unknown): Profile {
-  const fields = fieldsOf(value, `profiles.${name}`);
+/** Keeps unknown fields, which a later release may have written. Paths are relative to `directory`. */
+function profileOf(name: string, value: unknown, directory: string): Profile {
+  const fields = fieldsOf(value, name);
   const parsed = <Value>(key: keyof Profile, parse: (text: string) => Value): Value => {
     try {
       return parse(String(fields[key] ?? ""));
     } catch (thrown) {
-      throw new Error(`profiles.${name}.${key} is invalid. ${(thrown as Error).message}`);
+      throw new Error(`${name}.${key} is invalid. ${(thrown as Error).message}`);
     }
+  };
+  const texts = (key: "tls" | "auth", known: readonly string[]): Texts<string> | undefined => {
+    if (fields[key] === undefined) return undefined;
+    const entries = Object.entries(fieldsOf(fields[key], `${name}.${key}`)).map(([field, text]) => {
+      // An ignored field could weaken the protection that it asks for.
+      if (!known.includes(field) || typeof text !== "string") {
+        throw new Error(
+          `${name}.${key}.${field} is invalid. The fields are the strings ${known.join(", ")}.`,
+        );
+      }
+      return [field, field.endsWith("File") ? resolve(directory, text) : text];
+    });
+    return Object.fromEntries(entries);
   };
   return {
     ...fields,
+    tls: typeof fields["tls"] === "boolean" ? fields["tls"] : texts("tls", TLS_FIELDS),
+    auth: texts("auth", AUTH_FIELDS),
     bootstrapServers: parsed("bootstrapServers", bootstrapServers),
     timeoutMs: fields["timeoutMs"] === undefined ? undefined : parsed("timeoutMs", requestTimeout),
     registryUrl:

@@ -2,10 +2,22 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
+import {
+  CREDENTIAL_OPTIONS,
+  type CredentialFlags,
+  profileCredentials,
+  withCredentials,
+} from "../credentials.ts";
 import { formatTable, note, UsageError, writeJson, writeLine } from "../output.ts";
-import { profileNamed, readProfiles, writeProfiles } from "./profile-file.ts";
+import {
+  type Profile,
+  profileNamed,
+  readProfileFile,
+  readProfiles,
+  writeProfiles,
+} from "./profile-file.ts";
 
-interface SetOptions extends OutputOptions {
+interface SetOptions extends OutputOptions, CredentialFlags {
   readonly bootstrapServer?: readonly string[];
   readonly timeoutMs?: number;
   readonly registryUrl?: readonly string[];
@@ -27,14 +39,23 @@ export function registerProfile(program: Command): void {
       "after",
       `\nExamples:\n  $ ottla profile ${example}`,
     );
-  command("create", "save a connection under a name", "create staging -b staging-1:9192 --use")
+  withCredentials(
+    command("create", "save a connection under a name", "create staging -b staging-1:9192 --use"),
+  )
     .argument("<name>", "letters, digits, '.', '_' and '-'", profileName)
     .requiredOption(...SERVERS, bootstrapServers)
     .option(...TIMEOUT, requestTimeout)
     .option(...REGISTRY, registryUrls)
     .option("--use", "also make it the current profile", false)
     .action(create);
-  command("set <name>", "change a profile", "set staging --timeout-ms 5000")
+  command("import", "save a profile file under a name", "import prod security/ottla.json --use")
+    .argument("<name>", "letters, digits, '.', '_' and '-'", profileName)
+    .argument("<file>", "a JSON file with one profile")
+    .option("--use", "also make it the current profile", false)
+    .action(async (name: string, file: string, options: CreateOptions) => {
+      await save(name, await readProfileFile(file), options);
+    });
+  withCredentials(command("set <name>", "change a profile", "set staging --timeout-ms 5000"))
     .option(...SERVERS, bootstrapServers)
     .option(...TIMEOUT, requestTimeout)
     .option(...REGISTRY, registryUrls)
@@ -51,12 +72,16 @@ function profileName(text: string): string {
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {
+  const { bootstrapServer, registryUrl, timeoutMs } = options;
+  const profile = { bootstrapServers: bootstrapServer, timeoutMs, registryUrl };
+  await save(name, { ...profile, ...profileCredentials(options) }, options);
+}
+
+async function save(name: string, profile: Profile, options: CreateOptions): Promise<void> {
   const { byName, current } = await readProfiles();
   if (byName.has(name)) {
     throw new UsageError(`profile "${name}" already exists; change it with: ottla profile set`);
   }
-  const { bootstrapServer, registryUrl, timeoutMs } = options;
-  const profile = { bootstrapServers: bootstrapServer, timeoutMs, registryUrl };
   await writeProfiles({
     current: options.use ? name : current,
     byName: new Map(byName).set(name, profile),
@@ -67,15 +92,20 @@ async function create(name: string, options: CreateOptions): Promise<void> {
 }
 
 async function set(name: string, options: SetOptions): Promise<void> {
-  if ((options.bootstrapServer ?? options.timeoutMs ?? options.registryUrl) === undefined) {
+  const hasCredentials = CREDENTIAL_OPTIONS.some((each) => each in options);
+  if (
+    !hasCredentials &&
+    (options.bootstrapServer ?? options.timeoutMs ?? options.registryUrl) === undefined
+  ) {
     throw new UsageError(
-      "there is nothing to change; give --bootstrap-server, --registry-url or --timeout-ms",
+      "there is nothing to change; give --bootstrap-server, --registry-url, --timeout-ms, or a TLS or login option",
     );
   }
   const profiles = await readProfiles();
   const before = profileNamed(profiles, name);
   const byName = new Map(profiles.byName).set(name, {
     ...before,
+    ...profileCredentials(options, before),
     bootstrapServers: options.bootstrapServer ?? before.bootstrapServers,
     timeoutMs: options.timeoutMs ?? before.timeoutMs,
     registryUrl: options.registryUrl ?? before.registryUrl,
@@ -93,6 +123,8 @@ async function list(options: OutputOptions): Promise<void> {
     current: name === current,
     // A URL may hold a password.
     registryUrl: profile.registryUrl?.map((url) => url.replace(/\/\/[^/]*@/, "//")),
+    tls: profile.tls,
+    auth: profile.auth,
   }));
   if (options.output === "json") {
     for (const each of listed) await writeJson(each);

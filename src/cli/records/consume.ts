@@ -165,6 +165,7 @@ async function consume(
   const { Consumer } = await import("../../client/index.ts");
   await using consumer = new Consumer({
     bootstrapServers: options.bootstrapServer,
+    ...options.security,
     autoOffsetReset,
     isolationLevel: options.isolation,
     ...(options.clientRack === undefined ? {} : { clientRack: options.clientRack }),

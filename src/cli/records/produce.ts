@@ -153,6 +153,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   const { Producer } = await import("../../client/index.ts");
   await using producer = new Producer({
     bootstrapServers: options.bootstrapServer,
+    ...options.security,
     acks: options.acks === "all" ? "all" : options.acks === "1" ? 1 : 0,
     compressionType: options.compression,
     // The topic's limit decides what is too large. Without acknowledgements, its refusal would be lost.

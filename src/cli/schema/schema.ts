@@ -8,6 +8,7 @@ import {
 } from "../../schema-client/types.ts";
 import { integer, registryUrls, requestTimeout } from "../arguments.ts";
 import { withOutput } from "../common.ts";
+import { withCredentials } from "../credentials.ts";
 import { registryOf, withRegistry } from "./connection.ts";
 
 type Actions = typeof import("./actions.ts");
@@ -23,14 +24,18 @@ export function registerSchema(program: Command): void {
     description: string,
     ...examples: string[]
   ) =>
-    withOutput(withRegistry(schema.command(usage).description(description)))
+    withCredentials(withOutput(withRegistry(schema.command(usage).description(description))))
       .option(
         "--timeout-ms <n>",
         "request timeout in milliseconds",
         requestTimeout,
         DEFAULT_TIMEOUT_MS,
       )
-      .addOption(new Option("--profile <name>", "connect with this profile").env("OTTLA_PROFILE"))
+      .addOption(
+        new Option("--profile <name>", "connect with this profile, or this profile file").env(
+          "OTTLA_PROFILE",
+        ),
+      )
       .addHelpText(
         "after",
         `\nExamples:${examples.map((each) => `\n  $ ottla schema ${each}`).join("")}`,

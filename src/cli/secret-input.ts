@@ -1,0 +1,51 @@
+/** Reads a password or a token from a file or the terminal. */
+import { createReadStream } from "node:fs";
+import { createInterface } from "node:readline";
+import { Writable } from "node:stream";
+import { UsageError } from "./output.ts";
+
+const MAX_SECRET_BYTES = 64 * 1024;
+
+/** Drops a byte order mark and the final line break. */
+export async function readSecretFile(path: string, what: string): Promise<string> {
+  return await readSecret(createReadStream(path), `the ${what} file`);
+}
+
+/** Messages omit the path, in case the secret itself was given in its place. */
+export async function readSecret(input: AsyncIterable<Buffer>, name: string): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  try {
+    for await (const chunk of input) {
+      bytes = Buffer.concat([bytes, chunk]);
+      if (bytes.length > MAX_SECRET_BYTES) break;
+    }
+  } catch (thrown) {
+    const [reason] = (thrown as Error).message.split(",");
+    throw new UsageError(`${name} cannot be read: ${reason}`);
+  }
+  if (bytes.length > MAX_SECRET_BYTES) {
+    throw new UsageError(`${name} has more than ${MAX_SECRET_BYTES} bytes`);
+  }
+  const text = bytes.toString().replace(/^\uFEFF|\r?\n$/g, "");
+  if (text === "") throw new UsageError(`${name} is empty`);
+  return text;
+}
+
+/** Asks without echo. `otherwise` is the advice for a script, which has no terminal. */
+export async function promptSecret(question: string, otherwise: string): Promise<string> {
+  if (!process.stdin.isTTY) {
+    throw new UsageError(`a password is needed, and there is no terminal to ask on; ${otherwise}`);
+  }
+  const output = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
+  process.stderr.write(`${question}: `);
+  try {
+    return await new Promise((resolve, reject) => {
+      lines.once("line", resolve);
+      lines.once("close", () => reject(new UsageError("no password was entered")));
+    });
+  } finally {
+    lines.close();
+    process.stderr.write("\n");
+  }
+}

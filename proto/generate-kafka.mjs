@@ -9,9 +9,9 @@
  *       request                                       (KIP-482); without `flexible` it has none
  *         name type [versions] [null[=versions]] [tag=N] [default=V]
  *
- * Types: bool int8 int16 uint16 int32 int64 exactInt64 string topic uuid bytes records, `[]` before one
- * makes a list; a capital letter begins a structure, whose fields follow one level deeper. `topic`
- * is a string that names a topic and is followed by a list of its partitions (reader.ts).
+ * Types: bool int8 int16 uint16 int32 int64 exactInt64 float64 string topic uuid bytes records, `[]`
+ * before one makes a list; a capital letter begins a structure, whose fields follow one level deeper.
+ * `topic` is a string that names a topic and is followed by a list of its partitions (reader.ts).
  * Versions: `7+`, `-12`
  * (up to it), `3-5`, `3`; none: all that the structure around it has. `null`: null is allowed, in
  * these versions only if some are named. `tag`: a tagged field. A field with a default or a tag may be
@@ -29,6 +29,7 @@ const SCALARS = {
   int64: { ts: "number", zero: "0", call: "int64" },
   // For a value that a client must get back unchanged, whatever its size.
   exactInt64: { ts: "number | bigint", zero: "0", call: "exactInt64" },
+  float64: { ts: "number", zero: "0", call: "float64" },
   uuid: { ts: "string", zero: "ZERO_UUID", call: "uuid" },
   string: { ts: "string", zero: '""', call: "string", sized: true },
   topic: { ts: "string", zero: '""', call: "topic", written: "string", sized: true },

@@ -1,8 +1,10 @@
 /** Maps each request to the function that decides it. */
 
 import type { ControllerRequestName, ControllerRequests } from "../metadata/commands.ts";
+import { decideCreateAcls, decideDeleteAcls } from "../metadata/decide/acls.ts";
 import { decideAlterConfigs } from "../metadata/decide/alter-configs.ts";
 import { decideAlterPartition } from "../metadata/decide/alter-partition.ts";
+import { decideAlterClientQuotas } from "../metadata/decide/client-quotas.ts";
 import { decideCreatePartitions } from "../metadata/decide/create-partitions.ts";
 import { decideCreateTopics } from "../metadata/decide/create-topics.ts";
 import type { DecideContext, Decision } from "../metadata/decide/decision.ts";
@@ -11,6 +13,7 @@ import { decideElectLeaders } from "../metadata/decide/elect-leaders.ts";
 import { decideAllocateProducerIds } from "../metadata/decide/producer-ids.ts";
 import { decideReassignPartitions } from "../metadata/decide/reassign-partitions.ts";
 import { decideReplicasFailed } from "../metadata/decide/replica-reports.ts";
+import { decideAlterUserScramCredentials } from "../metadata/decide/scram-credentials.ts";
 import { decideUnregisterBroker } from "../metadata/decide/unregister-broker.ts";
 import { decideUpgradeCluster } from "../metadata/decide/upgrade-cluster.ts";
 import type { MetadataImage } from "../metadata/image.ts";
@@ -41,4 +44,8 @@ export const DECISIONS: {
   "elect-leaders": decideElectLeaders,
   "allocate-producer-ids": decideAllocateProducerIds,
   "replicas-failed": decideReplicasFailed,
+  "create-acls": decideCreateAcls,
+  "delete-acls": decideDeleteAcls,
+  "alter-user-scram-credentials": decideAlterUserScramCredentials,
+  "alter-client-quotas": decideAlterClientQuotas,
 };

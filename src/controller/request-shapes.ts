@@ -2,6 +2,7 @@
 import type { ControllerRequestName, ControllerRequests } from "../metadata/commands.ts";
 import type { Heartbeat } from "../metadata/session-messages.ts";
 import { LIMITS } from "../model/limits.ts";
+import { SECURITY_SHAPES } from "./security-shapes.ts";
 import {
   boolean,
   dictionary,
@@ -47,6 +48,7 @@ export const REQUEST_ENVELOPE = object({ id: integer(0), timeoutMs: integer(0, 2
 export const REQUEST_SHAPES: {
   readonly [Name in ControllerRequestName]: Shape<ControllerRequests[Name]["request"]>;
 } = {
+  ...SECURITY_SHAPES,
   "register-broker": (value, field) => {
     const { clusterId, ...rest } = REGISTRATION(value, field);
     return { ...rest, clusterId };

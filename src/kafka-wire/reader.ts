@@ -83,6 +83,11 @@ export class WireReader {
     return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + at, 8).getBigInt64(0);
   }
 
+  float64(): number {
+    const at = this.#take(8);
+    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + at, 8).getFloat64(0);
+  }
+
   /** An unsigned varint of 32 bits. */
   uvarint(): number {
     let value = 0;

@@ -105,6 +105,11 @@ export class WireWriter {
     }
   }
 
+  float64(value: number): void {
+    const at = this.#reserve(8);
+    new DataView(this.#bytes.buffer, this.#bytes.byteOffset + at, 8).setFloat64(0, value);
+  }
+
   uvarint(value: number): void {
     let rest = value >>> 0;
     let at = this.#reserve(5);

@@ -20,6 +20,7 @@ import type {
   TopicPartition,
 } from "../model/ids.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
+import type { SecurityRequests } from "./security-commands.ts";
 
 export interface RegisterBroker {
   readonly brokerId: BrokerId;
@@ -225,7 +226,7 @@ export interface QuorumMember {
 }
 
 /** Request and reply by name. */
-export interface ControllerRequests {
+export interface ControllerRequests extends SecurityRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;
     readonly reply: { readonly brokerEpoch: BrokerEpoch; readonly index: LogIndex };

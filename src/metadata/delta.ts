@@ -14,6 +14,7 @@ import {
   type TopicId,
 } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
+import { byCodeUnits } from "../security/order.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {
   type BrokerRegistration,
@@ -341,11 +342,6 @@ export function recordsToImage(
   const delta = new MetadataDelta(EMPTY_IMAGE);
   delta.replayAll(records);
   return delta.apply(index, term);
-}
-
-function byCodeUnits(left: string, right: string): number {
-  if (left === right) return 0;
-  return left < right ? -1 : 1;
 }
 
 /**

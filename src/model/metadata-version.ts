@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 3];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 4];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;

@@ -1,4 +1,5 @@
 /** What the cluster stores of a password: one SCRAM verifier (RFC 5802) for each mechanism. */
+import { byCodeUnits } from "./order.ts";
 
 export const SCRAM_MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
 export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number];
@@ -32,4 +33,24 @@ export function sameCredential(
     left?.serverKey === right?.serverKey &&
     left?.iterations === right?.iterations
   );
+}
+
+/** What a client may know of a user. */
+export interface UserDescription {
+  readonly name: string;
+  readonly credentials: readonly {
+    readonly mechanism: ScramMechanism;
+    readonly iterations: number;
+  }[];
+}
+
+/** Sorted by name. */
+export function describeUsers(users: ScramCredentials): UserDescription[] {
+  return [...users.keys()].sort(byCodeUnits).map((name) => ({
+    name,
+    credentials: SCRAM_MECHANISMS.flatMap((mechanism) => {
+      const credential = users.get(name)?.get(mechanism);
+      return credential === undefined ? [] : [{ mechanism, iterations: credential.iterations }];
+    }),
+  }));
 }

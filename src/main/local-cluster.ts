@@ -19,6 +19,9 @@ export const FIRST_INTERNAL_PORT = 9392;
 /** More would run from one listener's range of ports into the next one's. */
 export const LOCAL_BROKERS_MAX = 100;
 
+/** Keeps the last broker's internal port, the highest, below 65536. */
+export const PORT_OFFSET_MAX = 56_000;
+
 export const LOOPBACK = "127.0.0.1";
 
 /** Brokers 1 to `count` on the default ports, moved by `portOffset`. */

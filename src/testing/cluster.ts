@@ -11,6 +11,7 @@ import {
   localBrokerProperties,
   votersCountOf,
 } from "../main/local-cluster.ts";
+import { type ClusterSecurity, localSecuritySettings } from "../main/security/local-security.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
 import type { BrokerId } from "../model/ids.ts";
 import {
@@ -19,8 +20,9 @@ import {
   type StartClusterOptions,
   type StopOptions,
 } from "./options.ts";
+import { prepareSecurity } from "./security.ts";
 import { makeTemporaryDirectory } from "./temporary-directory.ts";
-import { createTopics } from "./topics.ts";
+import { type ClusterClientOptions, createTopics } from "./topics.ts";
 
 const START_TIMEOUT_MS = 120_000;
 const STOP_TIMEOUT_MS = 45_000;
@@ -42,6 +44,7 @@ interface Member {
  */
 export class Cluster implements AsyncDisposable {
   readonly directory: string;
+  readonly #security: ClusterSecurity | undefined;
   readonly #temporary: boolean;
   readonly #members: ReadonlyMap<BrokerId, Member>;
   readonly #nodeArguments: readonly string[];
@@ -51,7 +54,9 @@ export class Cluster implements AsyncDisposable {
     directory: string,
     members: ReadonlyMap<BrokerId, Member>,
     options: StartClusterOptions,
+    security: ClusterSecurity | undefined,
   ) {
+    this.#security = security;
     this.directory = directory;
     this.#temporary = options.directory === undefined;
     this.#members = members;
@@ -77,7 +82,7 @@ export class Cluster implements AsyncDisposable {
       const cluster = await Cluster.#make(options);
       try {
         await Promise.all([...cluster.#members.keys()].map((id) => cluster.startBroker(id)));
-        await createTopics(cluster.bootstrapServers, options.topics ?? [], cluster.#startTimeoutMs);
+        await createTopics(cluster.clientOptions, options.topics ?? [], cluster.#startTimeoutMs);
         return cluster;
       } catch (thrown) {
         await cluster.stop({ graceful: false });
@@ -108,6 +113,7 @@ export class Cluster implements AsyncDisposable {
       internalPort: ports[index * PORTS_PER_BROKER + 2] as number,
       kafkaPort: ports[index * PORTS_PER_BROKER + 3] as number,
     }));
+    const security = await prepareSecurity(directory, brokers, options);
     const members = new Map<BrokerId, Member>();
     for (const broker of brokers) {
       const brokerDirectory = join(directory, `broker-${broker.id}`);
@@ -119,6 +125,8 @@ export class Cluster implements AsyncDisposable {
       });
       properties.set("http.apis", HTTP_APIS.join());
       if (options.autoCreateTopics === true) properties.set("auto.create.topics.enable", "true");
+      const secured = security ? localSecuritySettings(security.directory, broker) : [];
+      for (const [key, value] of secured) properties.set(key, value);
       const own = { ...options.properties, ...options.brokerProperties?.[broker.id] };
       for (const [key, value] of Object.entries(own)) properties.set(key, String(value));
       members.set(broker.id, {
@@ -128,7 +136,20 @@ export class Cluster implements AsyncDisposable {
         process: undefined,
       });
     }
-    return new Cluster(directory, members, options);
+    return new Cluster(directory, members, options, security);
+  }
+
+  /** The super user's credentials. Throws unless the cluster was started with `secure: true`. */
+  get security(): ClusterSecurity {
+    if (this.#security !== undefined) return this.#security;
+    throw new OttlaError("INVALID_REQUEST", "the cluster was started without secure: true");
+  }
+
+  /** Options for any client of the SDK. In a secure cluster they log it in as the super user. */
+  get clientOptions(): ClusterClientOptions {
+    const { bootstrapServers } = this;
+    if (this.#security === undefined) return { bootstrapServers };
+    return { bootstrapServers, tls: this.#security.tls, auth: this.#security.auth };
   }
 
   /** The gRPC `host:port` of every broker, running or not. */
@@ -152,7 +173,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   httpUrlOf(id: BrokerId): string {
-    return `http://${LOOPBACK}:${this.#member(id).broker.httpPort}`;
+    return `${this.#security ? "https" : "http"}://${LOOPBACK}:${this.#member(id).broker.httpPort}`;
   }
 
   get brokerIds(): readonly BrokerId[] {

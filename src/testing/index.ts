@@ -16,5 +16,7 @@ export function startCluster(options: StartClusterOptions = {}): Promise<Cluster
   return Cluster.start(options);
 }
 
+export type { ClusterSecurity } from "../main/security/local-security.ts";
 export type { Cluster } from "./cluster.ts";
 export type { StartClusterOptions, StopOptions } from "./options.ts";
+export type { ClusterClientOptions } from "./topics.ts";

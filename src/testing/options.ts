@@ -30,6 +30,11 @@ export interface StartClusterOptions {
   readonly topics?: readonly (string | NewTopic)[] | undefined;
   /** Creates a missing topic when a client sends to it (`auto.create.topics.enable`). Default false. */
   readonly autoCreateTopics?: boolean | undefined;
+  /**
+   * Requires TLS and a login on every listener, and enforces ACLs. `cluster.security` has the
+   * credentials of the super user. Default false.
+   */
+  readonly secure?: boolean | undefined;
   /** Settings for every broker, by their Kafka names. They override the generated settings. */
   readonly properties?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** Settings for single brokers, by broker id. They override `properties`. */
@@ -73,6 +78,7 @@ const startOptions = optionsObject<StartClusterOptions>("startCluster()", "call"
     arrayOf((value, field) => (typeof value === "string" ? value : newTopic(value, field))),
   ),
   autoCreateTopics: optional(boolean),
+  secure: optional(boolean),
   properties: optional(recordOf(setting)),
   brokerProperties: optional(recordOf(recordOf(setting))),
   directory: optional(systemString),

@@ -4,28 +4,33 @@ import type { NewTopic } from "../client/admin/types.ts";
 import { parseBootstrapServers } from "../client/cluster/addresses.ts";
 import type { Connection } from "../client/cluster/transport.ts";
 import { type ClientEnvironment, clientEnvironment } from "../client/environment.ts";
+import type { ClusterSecurity } from "../main/security/local-security.ts";
 import { OttlaError } from "../model/errors.ts";
 import { NONE } from "../model/ids.ts";
+
+export interface ClusterClientOptions extends Partial<Pick<ClusterSecurity, "tls" | "auth">> {
+  readonly bootstrapServers: readonly string[];
+}
 
 const POLL_MS = 20;
 
 /** Resolves once every broker reports a leader for each partition. Keeps topics that exist. */
 export async function createTopics(
-  bootstrapServers: readonly string[],
+  options: ClusterClientOptions,
   topics: readonly (string | NewTopic)[],
   timeoutMs: number,
 ): Promise<void> {
   if (topics.length === 0) return;
   const wanted = topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic));
-  const admin = new Admin({ bootstrapServers });
+  const admin = new Admin(options);
   try {
     await admin.createTopics(wanted, { ifNotExists: true, timeoutMs });
   } finally {
     await admin.close();
   }
-  const environment = clientEnvironment();
+  const environment = clientEnvironment({}, "", options);
   const names = wanted.map(({ name }) => name);
-  for (const address of parseBootstrapServers(bootstrapServers)) {
+  for (const address of parseBootstrapServers(options.bootstrapServers)) {
     const connection = environment.transport.connect(address);
     try {
       await waitForLeaders(connection, names, timeoutMs, environment);

@@ -20,6 +20,11 @@ export function commandName({ directory, environment, script }: Invocation): str
   return `node ${path}`;
 }
 
-function shellWord(text: string): string {
+export function ownCommand(): string {
+  const script = process.argv[1] ?? "ottla";
+  return commandName({ script, directory: process.cwd(), environment: process.env });
+}
+
+export function shellWord(text: string): string {
   return /^[\w./@:+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -14,9 +14,15 @@ import {
   localBrokers,
   votersCountOf,
 } from "../../main/local-cluster.ts";
+import {
+  type ClusterSecurity,
+  localSecuritySettings,
+  readClusterSecurity,
+  securityDirectoryOf,
+  wasSecure,
+} from "../../main/security/local-security.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
-import { withAdmin } from "../common.ts";
 import { note, UsageError } from "../output.ts";
 import type { ConsoleServer } from "./tour/console-server.ts";
 import type { SupervisedBroker } from "./tour/tour.ts";
@@ -26,6 +32,7 @@ export interface DevOptions {
   readonly dataDirectory: string;
   readonly portOffset: number;
   readonly restart: boolean;
+  readonly secure?: boolean;
   /** Settings for every broker, from `--set`. */
   readonly settings?: ReadonlyMap<string, string>;
 }
@@ -61,6 +68,8 @@ export type DevEvent =
       readonly httpAddresses: readonly string[];
       /** Null if `http.apis` leaves the console out. */
       readonly consoleUrl: string | null;
+      /** With `--secure`: holds the authority, the password and the client files. */
+      readonly securityDirectory?: string;
     }
   | ({ readonly event: "upgraded" } & ClusterUpgrade)
   | { readonly event: "stopped" };
@@ -103,6 +112,9 @@ export class DevSupervisor {
   readonly #members: readonly Member[];
   readonly #report: (event: DevEvent) => void;
   #console: ConsoleServer | undefined;
+  #security: ClusterSecurity | undefined;
+  /** With `--secure`: the security settings of each broker. */
+  #securitySettings: readonly ReadonlyMap<string, string>[] = [];
   #started = false;
   #stopping = false;
 
@@ -125,6 +137,13 @@ export class DevSupervisor {
 
   get kafkaBootstrapServers(): readonly string[] {
     return this.#members.map(({ broker }) => `${LOOPBACK}:${broker.kafkaPort}`);
+  }
+
+  /** The options of a client; with `--secure` it logs in as the super user. */
+  get connection() {
+    const { bootstrapServers } = this;
+    if (this.#security === undefined) return { bootstrapServers };
+    return { bootstrapServers, tls: this.#security.tls, auth: this.#security.auth };
   }
 
   get brokers(): readonly SupervisedBroker[] {
@@ -157,9 +176,12 @@ export class DevSupervisor {
 
   /** Settles when every broker is ready; rejects, with all of them stopped, if one cannot start. */
   async start(): Promise<void> {
+    // The real id is known once the security directory is written, which follows the checks.
+    if (this.#options.secure) this.#useSecuritySettings("unknown");
     await this.#checkSettings();
     await this.#refusePortsInUse();
     await prepareData(this.#options);
+    if (this.#options.secure) await this.#prepareSecurity();
     if (this.#stopping) return;
     try {
       await withDeadline(Promise.all(this.#members.map((member) => this.#launch(member).ready)));
@@ -171,15 +193,14 @@ export class DevSupervisor {
     const [consoleUrl] = await Promise.all([this.#serveConsole(), this.#upgrade()]);
     if (this.#stopping) return await this.#console?.close();
     const { bootstrapServers, kafkaBootstrapServers } = this;
-    const httpAddresses = this.#members.map(
-      ({ broker }) => `http://${LOOPBACK}:${broker.httpPort}`,
-    );
+    const httpAddresses = this.#members.map((member) => this.#httpUrlOf(member));
     this.#report({
       event: "ready",
       bootstrapServers,
       kafkaBootstrapServers,
       httpAddresses,
       consoleUrl,
+      ...(this.#security && { securityDirectory: this.#security.directory }),
     });
   }
 
@@ -200,15 +221,41 @@ export class DevSupervisor {
     await Promise.all(this.#members.map(({ process }) => process?.exited));
   }
 
-  /** Returns the console's URL. The tour needs every API, so without one a broker serves it. */
+  async #prepareSecurity(): Promise<void> {
+    const { prepareLocalSecurity } = await import("../../main/security/prepare-local.ts");
+    const directory = securityDirectoryOf(this.#options.dataDirectory);
+    await prepareLocalSecurity({
+      directory,
+      brokers: this.#members.map(({ broker }) => broker),
+      clusterId: this.#options.settings?.get("cluster.id"),
+    });
+    this.#security = readClusterSecurity(directory);
+    this.#useSecuritySettings();
+  }
+
+  #useSecuritySettings(clusterId?: string): void {
+    const directory = securityDirectoryOf(this.#options.dataDirectory);
+    this.#securitySettings = this.#members.map(({ broker }) =>
+      localSecuritySettings(directory, broker, clusterId),
+    );
+  }
+
+  #httpUrlOf({ broker }: Member): string {
+    return `${this.#options.secure ? "https" : "http"}://${LOOPBACK}:${broker.httpPort}`;
+  }
+
+  /**
+   * Returns the console's URL. The tour needs every API, so without one a broker serves it. A broker
+   * also serves a secure cluster's console, because the tour kills brokers without a login.
+   */
   async #serveConsole(): Promise<string | null> {
     const [first] = this.#members as [Member];
     const { parseBrokerConfig } = await import("../../config/parse-broker-config.ts");
     const config = parseBrokerConfig(this.#propertiesOf(first));
-    const apis = httpApisOf(config, { name: "HTTP" });
+    const apis = httpApisOf(config, { name: this.#options.secure ? "HTTPS" : "HTTP" });
     if (!apis.includes("console")) return null;
-    if (!apis.includes("admin") || !apis.includes("records")) {
-      return `http://${LOOPBACK}:${first.broker.httpPort}/console/`;
+    if (this.#options.secure || !apis.includes("admin") || !apis.includes("records")) {
+      return `${this.#httpUrlOf(first)}/console/`;
     }
     const { startConsoleServer } = await import("./tour/console-server.ts");
     const port = CONSOLE_PORT + this.#options.portOffset;
@@ -219,9 +266,10 @@ export class DevSupervisor {
 
   /** All brokers run this release, so data of an earlier one is raised to the highest level. */
   async #upgrade(): Promise<void> {
-    const cluster = { bootstrapServer: this.bootstrapServers, timeoutMs: UPGRADE_TIMEOUT_MS };
     try {
-      const upgrade = await withAdmin(cluster, (admin) => admin.upgradeCluster());
+      const { Admin } = await import("../../client/index.ts");
+      await using admin = new Admin({ ...this.connection, requestTimeoutMs: UPGRADE_TIMEOUT_MS });
+      const upgrade = await admin.upgradeCluster();
       if (upgrade.metadataVersion > upgrade.previousMetadataVersion) {
         this.#report({ event: "upgraded", ...upgrade });
       }
@@ -259,7 +307,8 @@ export class DevSupervisor {
     });
     properties.set("auto.create.topics.enable", "true");
     properties.set("http.apis", HTTP_APIS.join());
-    return new Map([...properties, ...(this.#options.settings ?? [])]);
+    const security = this.#securitySettings[member.broker.id - 1] ?? [];
+    return new Map([...properties, ...security, ...(this.#options.settings ?? [])]);
   }
 
   #launch(member: Member): BrokerProcess {
@@ -345,7 +394,11 @@ export class DevSupervisor {
 }
 
 /** A cluster that lacks some of its brokers may never become ready, so fail before the timeout. */
-async function prepareData({ brokersCount, dataDirectory }: DevOptions): Promise<void> {
+async function prepareData({
+  brokersCount,
+  dataDirectory,
+  secure = false,
+}: DevOptions): Promise<void> {
   let names: readonly string[];
   try {
     await mkdir(dataDirectory, { recursive: true });
@@ -353,6 +406,12 @@ async function prepareData({ brokersCount, dataDirectory }: DevOptions): Promise
     names = await readdir(dataDirectory);
   } catch (thrown) {
     throw new UsageError(`--data cannot be used: ${(thrown as Error).message}`);
+  }
+  if (wasSecure(dataDirectory) === !secure) {
+    const [made, mend] = secure ? ["without", "leave it out"] : ["with", "add it"];
+    throw new UsageError(
+      `the cluster in ${dataDirectory} was created ${made} --secure: ${mend}, or give another --data`,
+    );
   }
   const ids = names.map((name) => Number(/^broker-(\d+)$/.exec(name)?.[1] ?? 0));
   const count = Math.max(0, ...ids);

@@ -1,15 +1,16 @@
 /** `ottla dev`: runs a local cluster with one command. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { FIRST_GRPC_PORT, LOCAL_BROKERS_MAX } from "../../main/local-cluster.ts";
+import { FIRST_GRPC_PORT, LOCAL_BROKERS_MAX, PORT_OFFSET_MAX } from "../../main/local-cluster.ts";
 import { parseAssignment } from "../../main/properties.ts";
+import { securityFiles } from "../../main/security/layout.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { collect, integer } from "../arguments.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
 import { readProfiles } from "../profile/profile-file.ts";
-import { commandName } from "./command-name.ts";
+import { ownCommand, shellWord } from "./command-name.ts";
 import { type DevEvent, DevSupervisor } from "./dev-supervisor.ts";
 import { watchLeaders } from "./leader-watch.ts";
 
@@ -18,6 +19,7 @@ interface Options extends OutputOptions {
   readonly data: string;
   readonly portOffset: number;
   readonly restart: boolean;
+  readonly secure: boolean;
   readonly set: readonly string[];
 }
 
@@ -25,9 +27,6 @@ interface Run extends Options {
   /** Whether a command without an address would connect to another cluster. */
   readonly needsAddress: boolean;
 }
-
-/** Keeps the last broker's internal port, the highest, below 65536. */
-const PORT_OFFSET_MAX = 56_000;
 
 export function registerDev(program: Command): void {
   withOutput(
@@ -42,6 +41,7 @@ export function registerDev(program: Command): void {
         integer(0, PORT_OFFSET_MAX),
         0,
       )
+      .option("--secure", "require TLS and a login on every listener, and enforce ACLs", false)
       .option("--set <key=value>", "a setting for every broker; repeatable", collect, [])
       .option("--no-restart", "do not restart a broker that dies")
       .addHelpText(
@@ -51,6 +51,7 @@ Missing topics are auto-created on the first write. To see a failover, kill -9 o
 
 Examples:
   $ ottla dev
+  $ ottla dev --secure
   $ ottla dev --brokers 5 --data /tmp/five --port-offset 100
   $ ottla dev --set num.partitions=3 --set auto.create.topics.enable=false
   $ ottla dev --output json`,
@@ -67,6 +68,7 @@ async function runDev(options: Options): Promise<void> {
       dataDirectory: resolve(options.data),
       portOffset: options.portOffset,
       restart: options.restart,
+      secure: options.secure,
       settings: new Map(options.set.map((text) => parseAssignment(text, "--set"))),
     },
     print,
@@ -75,7 +77,7 @@ async function runDev(options: Options): Promise<void> {
   const started = supervisor.start();
   await Promise.race([started, stop.requested]);
   if (!stop.signal.aborted) {
-    await watchLeaders(supervisor.bootstrapServers, print, stop.signal);
+    await watchLeaders(supervisor.connection, print, stop.signal);
   }
   await started.catch((thrown: unknown) => {
     // Startup errors are expected when the user stops the cluster while it starts.
@@ -153,27 +155,33 @@ function readyText(
   tookMs: number,
 ): string {
   const { bootstrapServers: servers, kafkaBootstrapServers: kafka } = ready;
-  const command = commandName({
-    script: process.argv[1] ?? "ottla",
-    directory: process.cwd(),
-    environment: process.env,
-  });
-  const server = options.needsAddress
+  const command = ownCommand();
+  const files =
+    ready.securityDirectory === undefined ? undefined : securityFiles(ready.securityDirectory);
+  const address = options.needsAddress
     ? ` -b 127.0.0.1:${FIRST_GRPC_PORT + options.portOffset}`
     : "";
+  const server = files === undefined ? address : ` --profile ${shellWord(files.profile)}`;
+  const login =
+    files === undefined
+      ? ""
+      : `Every listener requires TLS and a login. The password of the user admin is in ${files.password}.
+Java clients take ${files.java}. Browsers and curl must trust ${files.ca}.
+`;
   const settings = new Map(options.set.map((text) => parseAssignment(text, "--set")));
   const isAutoCreated = settings.get("auto.create.topics.enable")?.toLowerCase() !== "false";
   const hints = [
     ...(isAutoCreated ? [] : [`${command} topic create greetings${server}`]),
     `echo 'hello, world' | ${command} produce greetings${server}`,
     `${command} consume greetings --from beginning${server}`,
+    ...(files === undefined ? [] : [`kcat -F ${shellWord(files.librdkafka)} -L`]),
   ];
   const brokers = servers.length === 1 ? "broker listens" : "brokers listen";
   return `
 ${paint("good", "Ready")} after ${(tookMs / 1000).toFixed(1)} s: ${servers.length} ${brokers} on ${servers.join(", ")}; data in ${options.data}.
 Kafka clients connect to ${kafka.join(", ")}.
 HTTP (/metrics, /health/ready) is on ${ready.httpAddresses.join(", ")}.
-${ready.consoleUrl === null ? "" : `The console is at ${ready.consoleUrl}\n`}In another terminal:
+${ready.consoleUrl === null ? "" : `The console is at ${ready.consoleUrl}\n`}${login}In another terminal:
 
 ${hints.map((hint) => `  ${paint("command", hint)}`).join("\n")}
 

@@ -1,5 +1,5 @@
 /** Reports every partition leader change, as a client of the cluster sees it. */
-import type { Admin, TopicDescription } from "../../client/index.ts";
+import type { Admin, AdminOptions, TopicDescription } from "../../client/index.ts";
 import type { DevEvent } from "./dev-supervisor.ts";
 
 type LeaderChanged = Extract<DevEvent, { readonly event: "leader-changed" }>;
@@ -48,12 +48,12 @@ export class LeaderTracker {
 
 /** Settles once `signal` aborts. Cluster errors never cause a rejection. */
 export async function watchLeaders(
-  bootstrapServers: readonly string[],
+  connection: AdminOptions,
   report: (event: LeaderChanged) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const { Admin } = await import("../../client/index.ts");
-  await using admin = new Admin({ bootstrapServers });
+  await using admin = new Admin(connection);
   const book = new LeaderTracker();
   while (!signal.aborted) {
     const topics = await topicsOf(admin, signal);

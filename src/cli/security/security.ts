@@ -1,0 +1,180 @@
+/** `ottla security`: creates and maintains the certificates and settings of a secure cluster. */
+import { join, resolve } from "node:path";
+import type { Command } from "commander";
+import { PORT_OFFSET_MAX, votersCountOf } from "../../main/local-cluster.ts";
+import type { Issued } from "../../main/security/directory.ts";
+import { readManifest } from "../../main/security/files.ts";
+import { CERTIFICATE_DAYS } from "../../main/security/issuer.ts";
+import { brokerFiles, clientFiles, securityFiles } from "../../main/security/layout.ts";
+import { bootstrapOf, type Manifest, placeBrokers } from "../../main/security/settings.ts";
+import { integer } from "../arguments.ts";
+import { paint } from "../colour.ts";
+import { type OutputOptions, withOutput } from "../common.ts";
+import { ownCommand, shellWord } from "../dev/command-name.ts";
+import { writeJson, writeLine } from "../output.ts";
+import { certificateNames, clientName, clusterId, host, hosts } from "./names.ts";
+
+interface Options extends OutputOptions {
+  readonly directory: string;
+  readonly days: number;
+}
+
+interface InitOptions extends Options {
+  readonly hosts: readonly string[];
+  readonly extraHosts: readonly string[];
+  readonly clusterId?: string;
+  readonly installDirectory?: string;
+  readonly portOffset: number;
+}
+
+const DAYS_MAX = 3_650;
+
+const load = () => import("../../main/security/directory.ts");
+
+export function registerSecurity(program: Command): void {
+  const security = program
+    .command("security")
+    .description("create and renew the certificates and settings of a secure cluster");
+  const subcommand = (name: string, description: string, help: string): Command =>
+    withOutput(security.command(name))
+      .description(description)
+      .option("--directory <path>", "the security directory", "security")
+      .option("--days <n>", "validity of the certificates", integer(1, DAYS_MAX), CERTIFICATE_DAYS)
+      .addHelpText("after", help);
+
+  subcommand(
+    "init",
+    "write an authority, certificates, an administrator, and broker and client settings",
+    `
+No file is overwritten. Brokers that share a host get consecutive ports.
+
+Examples:
+  $ ottla security init --hosts a.example.com,b.example.com,c.example.com --install-directory /etc/ottla
+  $ ottla security init --hosts localhost,localhost,localhost`,
+  )
+    .requiredOption("--hosts <host,...>", "the host of broker 1, 2 and so on", hosts)
+    .option(
+      "--extra-hosts <host,...>",
+      "more names for every broker's certificate, such as a load balancer's",
+      certificateNames,
+      [],
+    )
+    .option(
+      "--install-directory <path>",
+      "where each broker's machine will have its broker-N directory (default: --directory)",
+    )
+    .option("--cluster-id <id>", "the id of an existing cluster (default: random)", clusterId)
+    .option("--port-offset <n>", "added to every port", integer(0, PORT_OFFSET_MAX), 0)
+    .action(init);
+
+  subcommand(
+    "renew",
+    "replace the certificates and keys of all brokers, or of one client",
+    `
+The authority and the password stay. Brokers load the new files without a restart.
+
+Examples:
+  $ ottla security renew
+  $ ottla security renew --client billing --days 90`,
+  )
+    .option("--client <name>", "renew this client's certificate instead", clientName)
+    .action(renew);
+
+  subcommand(
+    "issue",
+    "issue a client certificate",
+    `
+Examples:
+  $ ottla security issue billing`,
+  )
+    .argument("<name>", "the common name; the principal is User:CN=<name>", clientName)
+    .action(issue);
+
+  subcommand(
+    "add-broker",
+    "write the certificate and settings of one more broker",
+    `
+Examples:
+  $ ottla security add-broker d.example.com`,
+  )
+    .argument("<host>", "the new broker's host", host)
+    .action(add);
+}
+
+async function init(options: InitOptions): Promise<void> {
+  const { initSecurity, issuedAt, randomClusterId } = await load();
+  const directory = resolve(options.directory);
+  const manifest: Manifest = {
+    clusterId: options.clusterId ?? randomClusterId(),
+    hosts: options.hosts,
+    extraHosts: options.extraHosts,
+    votersCount: votersCountOf(options.hosts.length),
+    installDirectory: resolve(options.installDirectory ?? directory),
+    portOffset: options.portOffset,
+  };
+  await initSecurity(directory, manifest, options.days);
+  const brokers = placeBrokers(manifest);
+  const issued = brokers.map(({ id }) => ({ id, ...issuedAt(brokerFiles(directory, id)) }));
+  if (options.output === "json") {
+    const { clusterId } = manifest;
+    return await writeJson({ directory, clusterId, brokers: issued, ...bootstrapOf(brokers) });
+  }
+  const files = securityFiles(options.directory);
+  await writeLine(`Wrote the authority, certificates and settings to ${options.directory}.
+
+1. ${brokers.map(({ id }) => startStep(options.directory, manifest, id)).join("\n   ")}
+2. Connect as the super user admin, whose password is in ${files.password}:
+     ${paint("command", `${ownCommand()} cluster describe --profile ${profileWord(files.profile)}`)}
+     ${paint("command", `kcat -F ${shellWord(files.librdkafka)} -L`)}
+   Java clients and Kafka's tools take ${files.java}.
+3. Keep ${files.caKey} off the brokers: it can issue a certificate for any identity.
+4. Run ottla security renew before ${dayOf(issued[0] as Issued)}, when the certificates expire.`);
+}
+
+async function renew(options: Options & { readonly client?: string }): Promise<void> {
+  const { issueClient, renewBrokers } = await load();
+  const { client, days, directory } = options;
+  const renewed =
+    client === undefined
+      ? await renewBrokers(directory, days)
+      : [await issueClient(directory, client, { days, isRenewal: true })];
+  if (options.output === "json") return await writeJson({ renewed });
+  for (const each of renewed) await writeLine(`Renewed ${each.directory} until ${dayOf(each)}.`);
+  if (client !== undefined) return;
+  await writeLine("Copy tls.crt and tls.key to each broker. It loads them without a restart.");
+}
+
+async function issue(name: string, { days, directory, output }: Options): Promise<void> {
+  const issued = await (await load()).issueClient(directory, name, { days, isRenewal: false });
+  const principal = `User:CN=${name}`;
+  const { ca: caFile, cert: certFile, key: keyFile } = clientFiles(directory, name);
+  if (output === "json")
+    return await writeJson({ principal, ...issued, caFile, certFile, keyFile });
+  await writeLine(`Wrote ${certFile} and ${keyFile}, valid until ${dayOf(issued)}.
+The principal is ${principal}. Grant it rights with ottla acl.`);
+}
+
+async function add(host: string, { days, directory, output }: Options): Promise<void> {
+  const { addBroker, issuedAt } = await load();
+  const id = await addBroker(directory, host, days);
+  if (output === "json") return await writeJson({ id, ...issuedAt(brokerFiles(directory, id)) });
+  await writeLine(startStep(directory, readManifest(directory), id));
+}
+
+function startStep(directory: string, manifest: Manifest, id: number): string {
+  const [own, installed] = [brokerFiles(directory, id), brokerFiles(manifest.installDirectory, id)];
+  const isHere = resolve(own.directory) === installed.directory;
+  const data = isHere ? resolve("data", `broker-${id}`) : "/var/lib/ottla";
+  const start = `${isHere ? ownCommand() : "ottla"} broker --config ${shellWord(installed.properties)} --set log.dirs=${shellWord(data)}`;
+  return `On ${manifest.hosts[id - 1]}, with ${own.directory} at ${installed.directory}, start broker ${id}:
+     ${paint("command", start)}`;
+}
+
+/** `--profile` tells a path from a name by its separator. */
+function profileWord(path: string): string {
+  return shellWord(path === join(".", "ottla.json") ? `./${path}` : path);
+}
+
+function dayOf({ expires }: Issued): string {
+  return expires.slice(0, "YYYY-MM-DD".length);
+}

@@ -1,0 +1,186 @@
+/** Creates a security directory, and issues and renews the certificates in it. */
+import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
+import { existsSync } from "node:fs";
+import type { BrokerId } from "../../model/ids.ts";
+import {
+  createFiles,
+  manifestText,
+  readManifest,
+  readText,
+  refusal,
+  replaceFiles,
+  type Texts,
+} from "./files.ts";
+import {
+  type Credentials,
+  createAuthority,
+  DAY_MS,
+  issueBrokerCertificate,
+  issueCertificate,
+} from "./issuer.ts";
+import { brokerFiles, type CertificateFiles, clientFiles, securityFiles } from "./layout.ts";
+import {
+  bootstrapOf,
+  brokerPropertiesText,
+  clientTexts,
+  type Manifest,
+  placeBrokers,
+} from "./settings.ts";
+
+export interface Issued {
+  readonly directory: string;
+  readonly expires: string;
+}
+
+/** Hexadecimal needs no quoting in a shell, a URL or a JAAS line. */
+export function randomPassword(): string {
+  return randomBytes(20).toString("hex");
+}
+
+/** Kafka's form. It never starts with "-", which a command would take for an option. */
+export function randomClusterId(): string {
+  return randomBytes(16).toString("base64url").replace(/^-/, "A");
+}
+
+export function newAuthority(clusterId: string): Promise<Credentials> {
+  return createAuthority(`Ottla CA ${clusterId}`.slice(0, 64));
+}
+
+export async function initSecurity(
+  directory: string,
+  manifest: Manifest,
+  days: number,
+): Promise<void> {
+  const files = securityFiles(directory);
+  const authority = await newAuthority(manifest.clusterId);
+  const password = randomPassword();
+  const brokers = placeBrokers(manifest);
+  const texts: (readonly [string, string])[] = [
+    [files.caKey, authority.key],
+    [files.ca, authority.cert],
+    [files.password, `${password}\n`],
+    ...clientTexts(directory, bootstrapOf(brokers), { ca: authority.cert, password }),
+  ];
+  for (const { id } of brokers) {
+    const own = brokerFiles(directory, id);
+    texts.push(
+      ...(await brokerCertificate({ directory, manifest, authority, days }, id)),
+      [own.password, `${password}\n`],
+      [own.properties, brokerPropertiesText(manifest, id)],
+    );
+  }
+  createFiles(new Map([...texts, manifestText(directory, manifest)]));
+}
+
+/** The new broker is not a voter. Returns its id. */
+export async function addBroker(directory: string, host: string, days: number): Promise<BrokerId> {
+  const before = readManifest(directory);
+  const manifest = { ...before, hosts: [...before.hosts, host] };
+  const id = manifest.hosts.length;
+  const own = brokerFiles(directory, id);
+  const authority = readAuthority(directory);
+  createFiles(
+    new Map([
+      ...(await brokerCertificate({ directory, manifest, authority, days }, id)),
+      [own.password, readText(securityFiles(directory).password)],
+      [own.properties, brokerPropertiesText(manifest, id)],
+    ]),
+  );
+  replaceFiles(new Map([manifestText(directory, manifest)]));
+  return id;
+}
+
+export async function renewBrokers(directory: string, days: number): Promise<readonly Issued[]> {
+  const manifest = readManifest(directory);
+  const authority = readAuthority(directory);
+  const issued: Issued[] = [];
+  for (const { id } of placeBrokers(manifest)) {
+    replaceFiles(await brokerCertificate({ directory, manifest, authority, days }, id));
+    issued.push(issuedAt(brokerFiles(directory, id)));
+  }
+  return issued;
+}
+
+export async function issueClient(
+  directory: string,
+  name: string,
+  { days, isRenewal }: { readonly days: number; readonly isRenewal: boolean },
+): Promise<Issued> {
+  const authority = readAuthority(directory);
+  const files = clientFiles(directory, name);
+  if (isRenewal !== existsSync(files.cert)) {
+    throw refusal(
+      isRenewal
+        ? `${files.cert} does not exist; create it with: ottla security issue ${name}`
+        : `${files.cert} already exists; replace it with: ottla security renew --client ${name}`,
+      "name",
+    );
+  }
+  const notAfter = expiryOf(authority, days);
+  const credentials = await issueCertificate(authority, { subject: name, notAfter });
+  (isRenewal ? replaceFiles : createFiles)(certificateTexts(files, authority, credentials));
+  return issuedAt(files);
+}
+
+export async function brokerCertificate(
+  from: {
+    readonly directory: string;
+    readonly manifest: Manifest;
+    readonly authority: Credentials;
+    readonly days: number;
+  },
+  brokerId: BrokerId,
+): Promise<Texts> {
+  const { authority, days, directory, manifest } = from;
+  const credentials = await issueBrokerCertificate(authority, {
+    clusterId: manifest.clusterId,
+    brokerId,
+    hosts: [...new Set([manifest.hosts[brokerId - 1] as string, ...manifest.extraHosts])],
+    notAfter: expiryOf(authority, days),
+  });
+  return certificateTexts(brokerFiles(directory, brokerId), authority, credentials);
+}
+
+export function readAuthority(directory: string): Credentials {
+  const { ca, caKey } = securityFiles(directory);
+  const authority = { cert: readText(ca), key: readText(caKey) };
+  if (!isP256Pair(authority)) throw refusal(`${caKey} is not the P-256 key of ${ca}`);
+  const { validTo } = new X509Certificate(authority.cert);
+  if (Date.parse(validTo) < Date.now()) {
+    throw refusal(`the authority ${ca} expired on ${validTo}; create one in a new directory`);
+  }
+  return authority;
+}
+
+export function issuedAt({ cert, directory }: CertificateFiles): Issued {
+  const { validTo } = new X509Certificate(readText(cert));
+  return { directory, expires: new Date(validTo).toISOString() };
+}
+
+function isP256Pair({ cert, key }: Credentials): boolean {
+  try {
+    const privateKey = createPrivateKey(key);
+    const isP256 = privateKey.asymmetricKeyDetails?.namedCurve === "prime256v1";
+    return isP256 && new X509Certificate(cert).checkPrivateKey(privateKey);
+  } catch {
+    return false;
+  }
+}
+
+/** A certificate stops working when its authority expires, so it must not claim a later date. */
+function expiryOf(authority: Credentials, days: number): Date {
+  const lastMs = Date.parse(new X509Certificate(authority.cert).validTo);
+  return new Date(Math.min(Date.now() + days * DAY_MS, lastMs));
+}
+
+function certificateTexts(
+  files: CertificateFiles,
+  authority: Credentials,
+  own: Credentials,
+): Texts {
+  return new Map([
+    [files.ca, authority.cert],
+    [files.key, own.key],
+    [files.cert, own.cert],
+  ]);
+}

@@ -1,0 +1,42 @@
+/** The files of a security directory. Broker and client files use cert-manager's names. */
+import { join } from "node:path";
+import type { BrokerId } from "../../model/ids.ts";
+
+export const ADMIN_USERNAME = "admin";
+
+export function securityFiles(directory: string) {
+  return {
+    manifest: join(directory, "cluster.json"),
+    ca: join(directory, "ca.crt"),
+    caKey: join(directory, "ca.key"),
+    password: join(directory, "admin.password"),
+    java: join(directory, "java.properties"),
+    librdkafka: join(directory, "librdkafka.properties"),
+    profile: join(directory, "ottla.json"),
+  };
+}
+
+/** All that one broker needs. The authority's key is not among them. */
+export function brokerFiles(directory: string, id: BrokerId) {
+  const own = join(directory, `broker-${id}`);
+  return {
+    ...certificateFiles(own),
+    password: join(own, "admin.password"),
+    properties: join(own, "broker.properties"),
+  };
+}
+
+export function clientFiles(directory: string, name: string) {
+  return certificateFiles(join(directory, "clients", name));
+}
+
+export type CertificateFiles = ReturnType<typeof certificateFiles>;
+
+function certificateFiles(directory: string) {
+  return {
+    directory,
+    ca: join(directory, "ca.crt"),
+    cert: join(directory, "tls.crt"),
+    key: join(directory, "tls.key"),
+  };
+}

@@ -6,7 +6,7 @@
  *   is up and unfenced;
  * - L3: every replica on a healed broker is in sync within 30 s and what its bytes take;
  * - L9: whoever flaps, or hears or is heard one way only, changes the quorum's leader at most once an
- *   election timeout.
+ *   election timeout. A leader outside the core whose process ends is replaced at once, as designed.
  */
 
 import type { Cluster, SimBroker } from "./cluster/cluster.ts";
@@ -130,13 +130,14 @@ export class Liveness {
     const { roles } = this.#stage;
     let { term } = roles;
     let changedMs = Number.NEGATIVE_INFINITY;
+    let leaderEnded = (): boolean => false;
     // A broker that reached a higher term during the faults deposes any leader below it, once.
     const highestTerm = Math.max(...cluster.nodes.map((node) => cluster.quorumOf(node)?.term ?? 0));
     const endMs = world.nowMs + DISTURBED_MS;
     while (world.nowMs < endMs) {
       const changed = await world.runUntil(() => roles.term !== term, endMs - world.nowMs);
       if (!changed) return;
-      if (world.nowMs - changedMs < this.#electionTimeoutMs) {
+      if (world.nowMs - changedMs < this.#electionTimeoutMs && !leaderEnded()) {
         const names = members.map(({ id }) => id).join(",");
         cluster.fail(
           "L9 leadership changes at most once an election timeout",
@@ -146,6 +147,9 @@ export class Liveness {
       }
       if (roles.term >= highestTerm) changedMs = world.nowMs;
       ({ term } = roles);
+      const leader = roles.resolve("active controller") as SimBroker;
+      const { incarnation } = leader.node;
+      leaderEnded = () => !members.includes(leader) && leader.node.incarnation !== incarnation;
     }
   }
 

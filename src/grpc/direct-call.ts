@@ -7,7 +7,7 @@
  */
 import type { Buffer } from "node:buffer";
 import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
-import { connect as connectSocket } from "node:net";
+import { connect as connectSocket, type Socket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
 import { formatAddress, type HostPort } from "./listener.ts";
@@ -24,6 +24,8 @@ export interface ReadOptions<In> {
 }
 
 export interface ConnectOptions<In> extends ReadOptions<In> {
+  /** A connection that is being made. Default: a new one without TLS. */
+  readonly socket?: Socket | undefined;
   readonly path: string;
   readonly windowBytes: number;
   /** The server's `grpc.keepalive_time_ms`. */
@@ -47,7 +49,7 @@ export interface Call {
 /** Starts a call on a connection of its own, which closes with the call. */
 export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call {
   const { path, windowBytes, onEnd } = options;
-  const socket = connectSocket({ host: to.host, port: to.port, noDelay: true });
+  const socket = options.socket ?? connectSocket({ host: to.host, port: to.port, noDelay: true });
   const session = connect("http://peer", {
     createConnection: () => socket,
     settings: { initialWindowSize: windowBytes },

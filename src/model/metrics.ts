@@ -163,6 +163,14 @@ export const COUNTERS = {
     help: "Client connections closed by the broker, by reason.",
     labels: ["listener", "reason"],
   },
+  ottla_tls_handshake_failures_total: {
+    help: "Connections refused in the TLS handshake: plaintext, timeout, overload, certificate or protocol.",
+    labels: ["listener", "reason"],
+  },
+  ottla_tls_reload_failures_total: {
+    help: "Changes of the TLS files that could not be loaded.",
+    labels: ["listener"],
+  },
   ottla_storage_errors_total: { help: "Storage errors that took a replica offline.", labels: [] },
   ottla_storage_write_stall_seconds_total: {
     help: "Write time in excess of 100 ms per write, caused by a slow disk or LevelDB compaction.",
@@ -175,6 +183,14 @@ export const COUNTERS = {
 } as const satisfies Record<string, MetricRow>;
 
 export const GAUGES = {
+  ottla_tls_certificate_expiry_timestamp_seconds: {
+    help: "When the certificate in use or one of its issuers expires, in Unix time.",
+    labels: ["listener"],
+  },
+  ottla_tls_reload_failing: {
+    help: "1 while the TLS files cannot be loaded, so that earlier ones stay in use.",
+    labels: ["listener"],
+  },
   kafka_brokers: {
     help: "Registered, unfenced brokers, as seen by this broker.",
     labels: [],

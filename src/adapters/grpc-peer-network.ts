@@ -16,7 +16,8 @@ import {
 import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
+import { certificateOfCall, closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
+import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -29,7 +30,9 @@ import type {
   PeerNetwork,
   PeerStream,
 } from "../ports/peer-network.ts";
+import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
+import type { PeerTls } from "./tls/peer-tls.ts";
 
 /** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -75,6 +78,8 @@ const SERVER_OPTIONS = {
 interface Connection {
   readonly client: Client;
   streamsCount: number;
+  /** Of the client's latest connection. */
+  certificate?: VerifiedCertificate | undefined;
 }
 
 /** gRPC's types require a `Buffer`, but grpc-js uses only the members of `OutgoingMessage`. */
@@ -86,10 +91,16 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #connections = new Map<string, Connection>();
   readonly #replicationCalls = new Set<Call>();
   #closed = false;
+  #tls: PeerTls | undefined;
 
   constructor(logger: Logger, meter: Pick<Meter, "count">) {
     this.#logger = logger;
     this.#meter = meter;
+  }
+
+  /** Must be called before `open` and `listen`. */
+  secure(tls: PeerTls): void {
+    this.#tls = tls;
   }
 
   open<Channel extends PeerChannel>(
@@ -124,10 +135,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
           closed: new Promise((resolve) => call.once("close", resolve)),
         };
         const stream = new GrpcPeerStream(served, down.encode as MessageCodec<unknown>["encode"]);
+        const receive = this.#receiver(stream, channel, certificateOfCall(call));
         readServedCall<unknown>(call, {
           maxMessageBytes: MESSAGE_BYTES_MAX,
           decode: up.decode,
-          onMessage: (message) => stream.received(message),
+          onMessage: receive,
         });
         streams.add(stream);
         call.on("end", () => stream.ended("the peer ended the stream"));
@@ -141,7 +153,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
       };
       server.register(path, accept, serialize, up.decode, "bidi");
     }
-    const port = await listenOn(server, address);
+    const port = await listenOn(server, address, this.#tls?.acceptor);
     this.#logger.debug("listening for peers", { host: address.host, port });
     return {
       address: { host: address.host, port },
@@ -177,7 +189,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
       closed: new Promise((resolve) => call.once("status", () => resolve())),
     };
     const stream = new GrpcPeerStream<never>(opened, up.encode);
-    call.on("data", (message: unknown) => stream.received(message));
+    let receive: ((message: unknown) => void) | undefined;
+    call.on("data", (message: unknown) => {
+      receive ??= this.#receiver(stream, channel, connection.certificate);
+      receive(message);
+    });
     call.on("error", ({ code, details }: ServiceError) =>
       stream.ended(`${status[code] ?? code}: ${details}`),
     );
@@ -185,10 +201,28 @@ export class GrpcPeerNetwork implements PeerNetwork {
     return stream;
   }
 
+  /** Ends the stream of a peer that claims an id other than the one in its certificate. */
+  #receiver(
+    stream: Pick<GrpcPeerStream<never>, "received" | "ended">,
+    channel: PeerChannel,
+    certificate: VerifiedCertificate | undefined,
+  ): (message: unknown) => void {
+    const proven = this.#tls?.brokerIdsOf(certificate) ?? [];
+    if (proven.length === 0) return (message) => stream.received(message);
+    return (message) => {
+      const claimed = senderOf(channel, message);
+      if (claimed === undefined || proven.includes(claimed)) return stream.received(message);
+      const reason = "a broker claims an id that is not in its certificate";
+      this.#logger.warn(reason, { channel, claimed, proven, subject: certificate?.subject });
+      stream.ended(reason);
+    };
+  }
+
   /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
   #openReplication(to: PeerAddress): GrpcPeerStream<never> {
     const { path, up, down } = PEER_CODECS.replication;
     const call = connectCall(to, {
+      socket: this.#tls?.sends ? this.#tls.connect(to) : undefined,
       path,
       windowBytes: WINDOW_BYTES,
       pingPeriodMs: PING_PERIOD_MS,
@@ -250,8 +284,17 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const key = `${address}/${index}`;
     let connection = this.#connections.get(key);
     if (connection === undefined) {
-      const client = new Client(address, credentials.createInsecure(), CLIENT_OPTIONS);
-      connection = { client, streamsCount: 0 };
+      const onConnected = (socket: object): void => {
+        created.certificate = certificateOf(socket);
+      };
+      const security = this.#tls?.sends
+        ? this.#tls.channelCredentials(to, onConnected)
+        : credentials.createInsecure();
+      const created: Connection = {
+        client: new Client(address, security, CLIENT_OPTIONS),
+        streamsCount: 0,
+      };
+      connection = created;
       this.#connections.set(key, connection);
     }
     return connection;

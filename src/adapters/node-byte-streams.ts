@@ -1,57 +1,55 @@
-/** Byte streams over TCP. */
+/** Byte streams over TCP, with or without TLS. */
 import { channel } from "node:diagnostics_channel";
-import {
-  createServer,
-  type OnReadOpts,
-  type Server,
-  Socket,
-  type SocketConstructorOpts,
-} from "node:net";
-import { OttlaError } from "../model/errors.ts";
+import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
+import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../ports/byte-streams.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerAddress } from "../ports/peer-network.ts";
+import { listenTcp, plainAddress } from "./tcp-listener.ts";
+import type { TlsAcceptor } from "./tls/acceptor.ts";
 
-/** TCP keepalive detects a peer that has vanished, even on an idle connection. */
-const KEEP_ALIVE_MS = 60_000;
 /** All sockets read into this buffer, unless the receiver has its own. Each read is copied out. */
 const SHARED_BUFFER = new Uint8Array(64 * 1024);
 
 export class NodeByteStreams implements ByteStreams {
   readonly #logger: Logger;
   readonly #backlogCount: number;
+  readonly #acceptors: ReadonlyMap<string, TlsAcceptor> | undefined;
 
   /**
    * `backlogCount` is how many connections the kernel queues until the event loop accepts them. The
-   * kernel may allow fewer (`net.core.somaxconn`).
+   * kernel may allow fewer (`net.core.somaxconn`). `acceptors` has the listeners with TLS, by name.
    */
-  constructor(logger: Logger, options: { readonly backlogCount: number }) {
+  constructor(
+    logger: Logger,
+    options: {
+      readonly backlogCount: number;
+      readonly acceptors?: ReadonlyMap<string, TlsAcceptor>;
+    },
+  ) {
     this.#logger = logger;
     this.#backlogCount = options.backlogCount;
+    this.#acceptors = options.acceptors;
   }
 
   async listen(
-    { host, port }: PeerAddress,
+    { host, port, name = "" }: PeerAddress & { readonly name?: string },
     onStream: (stream: ByteStream) => void,
   ): Promise<ByteListener> {
-    const server = createServer({
-      pauseOnConnect: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: KEEP_ALIVE_MS,
-    });
-    server.on("connection", (socket) => onStream(new SocketStream(socket)));
-    await listen(server, { host, port }, this.#backlogCount);
-    server.on("error", (error) => this.#logger.warn("a listener failed", { host, port, error }));
-    const address = server.address();
-    const chosen = address !== null && typeof address === "object" ? address.port : port;
-    return { address: { host, port: chosen }, close: () => close(server) };
+    const onSocket = (socket: Socket): void => onStream(new SocketStream(socket));
+    const backlogCount = this.#backlogCount;
+    const listener = await (this.#acceptors
+      ?.get(name)
+      ?.listen({ host, port }, onSocket, backlogCount) ??
+      listenTcp({ host, port }, onSocket, { logger: this.#logger, backlogCount }));
+    return { address: { host, port: listener.port }, close: async () => listener.close() };
   }
 }
 
 export class SocketStream implements ByteStream {
   readonly remoteHost: string;
   readonly remotePort: number;
+  readonly certificate: VerifiedCertificate | undefined;
   onData: (chunk: Uint8Array) => void = () => undefined;
   nextBuffer: () => Uint8Array | undefined = () => undefined;
   onDrain: () => void = () => undefined;
@@ -68,6 +66,7 @@ export class SocketStream implements ByteStream {
   constructor(accepted: Socket) {
     this.remoteHost = plainAddress(accepted.remoteAddress ?? "");
     this.remotePort = accepted.remotePort ?? 0;
+    this.certificate = certificateOf(accepted);
     const moved = withReadBuffers(accepted, {
       buffer: () => (this.#early === undefined && this.nextBuffer()) || SHARED_BUFFER,
       callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
@@ -156,6 +155,8 @@ export class SocketStream implements ByteStream {
  * Node: if they are missing, this returns undefined and leaves `accepted` as it is.
  */
 function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket | undefined {
+  // The handle of a TLS socket belongs to that socket.
+  if ("encrypted" in accepted) return undefined;
   const owner = accepted as HandleOwner;
   const handle = owner._handle;
   if (typeof handle?.useUserBuffer !== "function") return undefined;
@@ -170,52 +171,4 @@ function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket | undefin
 
 interface HandleOwner extends Socket {
   _handle?: { readonly useUserBuffer?: unknown } | null;
-}
-
-/** A dual-stack socket reports IPv4 addresses in IPv4-mapped IPv6 form. */
-function plainAddress(address: string): string {
-  return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
-}
-
-async function listen(server: Server, address: PeerAddress, backlog: number): Promise<void> {
-  if (address.host !== "") return bind(server, address, backlog);
-  try {
-    await bind(server, { host: "::", port: address.port }, backlog);
-  } catch (thrown) {
-    // Fall back to IPv4 on a machine without IPv6.
-    if (thrown instanceof OttlaError && thrown.code === "PORT_IN_USE") throw thrown;
-    await bind(server, { host: "0.0.0.0", port: address.port }, backlog);
-  }
-}
-
-function bind(server: Server, { host, port }: PeerAddress, backlog: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onError = (error: NodeJS.ErrnoException): void => {
-      const inUse = error.code === "EADDRINUSE";
-      const where = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-      reject(
-        new OttlaError(
-          inUse ? "PORT_IN_USE" : "INVALID_CONFIG",
-          inUse
-            ? `listeners: ${where} is in use by another process`
-            : `listeners: cannot listen on ${where}: ${error.message}`,
-          { cause: error, field: "listeners" },
-        ),
-      );
-    };
-    server.once("error", onError);
-    server.listen({ port, host, backlog }, () => {
-      server.off("error", onError);
-      resolve();
-    });
-  });
-}
-
-function close(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    // The port is free at once. The close callback would also wait for open connections, which the
-    // listener manages.
-    server.close();
-    resolve();
-  });
 }

@@ -1,12 +1,25 @@
 /** Binds and closes a gRPC server. Used for both the client listener and the internal listener. */
 import { lookup } from "node:dns/promises";
+import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
+import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import { OttlaError } from "../model/errors.ts";
 
 export interface HostPort {
   readonly host: string;
   readonly port: number;
 }
+
+/** Opens a port and hands over each connection after its TLS handshake. */
+export interface Acceptor {
+  listen(
+    address: HostPort,
+    onAccepted: (socket: Socket) => void,
+  ): Promise<{ readonly port: number; close(): void }>;
+}
+
+/** The ports that grpc-js does not own. */
+const acceptorPorts = new WeakMap<Server, { close(): void }>();
 
 /** How long streams may take to end before their connections are destroyed. */
 const CLOSE_GRACE_MS = 1_000;
@@ -15,7 +28,20 @@ const CLOSE_GRACE_MS = 1_000;
  * Binds `server`; returns the port, which is the one chosen if 0 was asked for. "" listens on every
  * interface. Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's.
  */
-export async function listenOn(server: Server, { host, port }: HostPort): Promise<number> {
+export async function listenOn(
+  server: Server,
+  { host, port }: HostPort,
+  tls?: Acceptor,
+): Promise<number> {
+  if (tls !== undefined) {
+    // The TLS of grpc-js cannot reload its files without refusing connections.
+    const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+    const listener = await tls.listen({ host, port }, (socket) =>
+      injector.injectConnection(socket),
+    );
+    acceptorPorts.set(server, listener);
+    return listener.port;
+  }
   if (host !== "") return bind(server, { host: await resolved(host), port });
   try {
     return await bind(server, { host: "::", port });
@@ -67,6 +93,7 @@ interface Below {
 
 /** Settles when the port is free and no connection is left; what still runs is cut off. */
 export function closeServer(server: Server): Promise<void> {
+  acceptorPorts.get(server)?.close();
   return new Promise((resolve) => {
     const cut = setTimeout(() => {
       // Without channelz, `forceShutdown` finds no connections, and a health watcher would block
@@ -80,6 +107,23 @@ export function closeServer(server: Server): Promise<void> {
       resolve();
     });
   });
+}
+
+/** The internals of grpc-js that lead from a call, through any interceptors, to its socket. */
+interface CallLayer {
+  readonly call?: CallLayer;
+  readonly nextCall?: CallLayer;
+  readonly stream?: { readonly session?: { readonly socket?: object } };
+}
+
+/**
+ * What the client proved in its TLS handshake. `call` is the call of a handler or of an interceptor.
+ * Ask when the call begins: a closed connection has no certificate.
+ */
+export function certificateOfCall(call: object): VerifiedCertificate | undefined {
+  let layer: CallLayer | undefined = call;
+  while (layer !== undefined && layer.stream === undefined) layer = layer.call ?? layer.nextCall;
+  return certificateOf(layer?.stream?.session?.socket);
 }
 
 export function formatAddress({ host, port }: HostPort): string {

@@ -2,12 +2,15 @@
  * Client connections as the Kafka listener sees them: ordered, bidirectional byte streams that end
  * once. Implemented by TCP and by the simulator's network.
  */
+import type { VerifiedCertificate } from "../model/certificate.ts";
 import type { PeerAddress } from "./peer-network.ts";
 
 export interface ByteStream {
   /** The client's IP address, never a host name. */
   readonly remoteHost: string;
   readonly remotePort: number;
+  /** Set if the client has proved its identity in a TLS handshake. */
+  readonly certificate?: VerifiedCertificate | undefined;
   /** Bytes written that the network has not taken yet. */
   readonly queuedBytes: number;
   /**
@@ -47,7 +50,10 @@ export interface ByteListener {
 export interface ByteStreams {
   /**
    * An empty host listens on every interface. Rejects with PORT_IN_USE, or with INVALID_CONFIG if
-   * the address does not belong to this machine.
+   * the address does not belong to this machine. The name of the listener selects its TLS settings.
    */
-  listen(address: PeerAddress, onStream: (stream: ByteStream) => void): Promise<ByteListener>;
+  listen(
+    address: PeerAddress & { readonly name?: string },
+    onStream: (stream: ByteStream) => void,
+  ): Promise<ByteListener>;
 }

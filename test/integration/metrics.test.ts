@@ -11,6 +11,10 @@ const TOPIC = "orders";
 /** What a cluster without troubles has no sample of, and why. */
 const QUIET: Readonly<Record<string, string>> = {
   ottla_consumergroup_series_dropped: "only where there are too many groups",
+  ottla_tls_certificate_expiry_timestamp_seconds: "only with TLS; see tls.test.ts",
+  ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
+  ottla_tls_reload_failing: "only with TLS; see tls.test.ts",
+  ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
   ottla_storage_recoveries_total: "only after an unclean stop, by what was found",
 };
 

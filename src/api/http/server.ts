@@ -3,7 +3,8 @@
  * APIs that `http.apis` names. No code of an API is loaded before its first request.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
+import type { TlsAcceptor } from "../../adapters/tls/acceptor.ts";
 import type { BrokerHealth } from "../../broker/broker-api.ts";
 import type { Listener } from "../../config/broker-config.ts";
 import { OttlaError } from "../../model/errors.ts";
@@ -38,6 +39,8 @@ export interface HttpServerOptions {
   readonly broker: { health(): BrokerHealth; caughtUp(): BrokerHealth };
   readonly ports: Ports & { readonly meter: MetricsSource };
   readonly listener: Pick<Listener, "host" | "port">;
+  /** Set for HTTPS. */
+  readonly tls?: TlsAcceptor | undefined;
   /** Default: none. */
   readonly apis?: ApiContext | undefined;
 }
@@ -78,6 +81,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   // A client that asks before it sends a body is told to continue only once the body is wanted.
   server.on("checkContinue", (request, response) => server.emit("request", request, response));
   boundConnections(server, (context?.limits ?? HTTP_LIMITS).connectionsCount);
+  if (options.tls !== undefined) serveTls(server, options.tls);
   await listen(server, listener);
   server.on("error", (error) => ports.logger.warn("the HTTP listener failed", { error }));
   return {
@@ -85,9 +89,21 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     close: async () => {
       // A failure to load the APIs was logged with the request that needed them.
       (await apis?.catch(() => undefined))?.endStreams();
+      options.tls?.closePending();
       await close(server);
     },
   };
+}
+
+/** Puts the handshake between the server's port and everything that handles its connections. */
+function serveTls(server: Server, tls: TlsAcceptor): void {
+  const handlers = server.listeners("connection") as ((socket: Socket) => void)[];
+  server.removeAllListeners("connection");
+  server.on("connection", (raw: Socket) =>
+    tls.accept(raw, (socket) => {
+      for (const handler of handlers) handler.call(server, socket);
+    }),
+  );
 }
 
 /**

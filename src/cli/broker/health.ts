@@ -1,11 +1,12 @@
 /** `ottla health`: a container health check that needs no `curl` in the image. */
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { Command } from "commander";
-import type { Listener, ListenerProtocol } from "../../config/broker-config.ts";
+import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import { tlsSettingsOf } from "../../config/security/tls-config.ts";
 import { version } from "../../main/version.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { integer } from "../arguments.ts";
@@ -38,7 +39,8 @@ export function registerHealth(program: Command): void {
 Reads the broker's configuration from the same options and environment as ottla broker. Prints ok
 (exit code 0) or the reason for the failure (exit code 4). The check uses the broker's HTTP
 listener. Without one, as in a configuration written for Kafka's image, it uses the Kafka listener,
-which responds once the broker has become ready.
+which responds once the broker has become ready. With TLS it does not verify the broker's
+certificate, and presents that certificate if the listener demands one.
 
 Examples:
   $ ottla health --config broker.properties
@@ -46,22 +48,34 @@ Examples:
     )
     .action(async (options: Options) => {
       const { config } = await brokerConfig(options);
-      const speaking = (wanted: ListenerProtocol): Listener | undefined =>
-        config.listeners.find(({ protocol }) => protocol === wanted);
-      const http = speaking("HTTP");
-      const kafka = speaking("PLAINTEXT");
+      const http = config.listeners.find(({ protocol }) => protocol === "HTTP");
+      const kafka = config.listeners.find(({ protocol }) => protocol === "PLAINTEXT");
       const print = (status: string): Promise<void> =>
         options.output === "json" ? writeJson({ status }) : writeLine(status);
       if (http !== undefined) {
         const path = options.live ? "/health/live" : "/health/ready";
-        await print(await ask(`http://${addressOf(http)}${path}`, options.timeoutMs));
+        const url = `${http.tls ? "https" : "http"}://${addressOf(http)}${path}`;
+        await print(await ask(url, await connectTo(config, http), options.timeoutMs));
       } else if (kafka !== undefined) {
-        await print(await askAsKafkaClient(kafka, options));
+        await print(await askAsKafkaClient(kafka, await connectTo(config, kafka), options));
       } else {
         const message = "listeners has no HTTP or Kafka listener";
         throw new OttlaError("INVALID_CONFIG", message, { field: "listeners" });
       }
     });
+}
+
+/** The check sends no secret, and a certificate seldom names the local address, so any is accepted. */
+async function connectTo(config: BrokerConfig, listener: Listener): Promise<() => Socket> {
+  const address = { host: hostOf(listener), port: listener.port };
+  const settings = tlsSettingsOf(config, listener);
+  if (settings === undefined) return () => connect(address);
+  const tls = await import("node:tls");
+  const options = { ...address, rejectUnauthorized: false };
+  if (settings.clientAuth !== "required") return () => tls.connect(options);
+  const { buildContext, readTlsFiles } = await import("../../adapters/tls/context.ts");
+  const { secureContext } = buildContext(settings, await readTlsFiles(settings));
+  return () => tls.connect({ ...options, secureContext });
 }
 
 function hostOf({ host }: Listener): string {
@@ -74,12 +88,19 @@ function addressOf(listener: Listener): string {
 }
 
 /** Returns the broker's status. Rejects with BROKER_NOT_AVAILABLE if it is not "ok". */
-async function ask(url: string, timeoutMs: number): Promise<string> {
+async function ask(
+  url: string,
+  createConnection: () => Socket,
+  timeoutMs: number,
+): Promise<string> {
   let code: number | undefined;
   let said: string;
   try {
     // `fetch` is not used because it refuses ports that browsers block, such as 6000 and 10080.
-    const request = get(url, { signal: AbortSignal.timeout(timeoutMs) });
+    const request = get(url.replace(/^https/, "http"), {
+      createConnection,
+      signal: AbortSignal.timeout(timeoutMs),
+    });
     const [response] = (await once(request, "response")) as [IncomingMessage];
     request.on("error", () => undefined);
     code = response.statusCode;
@@ -94,10 +115,11 @@ async function ask(url: string, timeoutMs: number): Promise<string> {
 /** A broker accepts connections as soon as it starts, but responds only once it is ready. */
 async function askAsKafkaClient(
   listener: Listener,
+  createConnection: () => Socket,
   { live, timeoutMs }: Pick<Options, "live" | "timeoutMs">,
 ): Promise<string> {
   const { encodeRequest } = await import("../../kafka-wire/messages.ts");
-  const socket = connect({ host: hostOf(listener), port: listener.port });
+  const socket = createConnection();
   try {
     addAbortSignal(AbortSignal.timeout(timeoutMs), socket);
     await once(socket, "connect");

@@ -1,0 +1,190 @@
+/** Turns a listener's TLS settings into checked options for Node. */
+import { constants, createHash, type X509Certificate } from "node:crypto";
+import { readFile, stat } from "node:fs/promises";
+import {
+  createSecureContext,
+  getCiphers,
+  type SecureContext,
+  type SecureContextOptions,
+} from "node:tls";
+import type { Source, StoreSettings, TlsSettings } from "../../config/security/tls-config.ts";
+import { OttlaError } from "../../model/errors.ts";
+import { chainOf, isIssuedBy, readStore, type StoreContent } from "./key-stores.ts";
+import { subjectOf, urisOf } from "./names.ts";
+
+const FILE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The content of every source of the settings at one time. */
+export interface TlsFiles {
+  readonly contents: ReadonlyMap<Source, Buffer>;
+  readonly digest: string;
+}
+
+export interface TlsContext {
+  readonly options: SecureContextOptions;
+  readonly secureContext: SecureContext;
+  readonly subject: string;
+  readonly uris: readonly string[];
+  readonly trusted: readonly X509Certificate[];
+  /** When all certificates of the broker's own chain are valid. */
+  readonly validFromMs: number;
+  readonly validToMs: number;
+}
+
+/** Rejects with INVALID_CONFIG. */
+export async function readTlsFiles(settings: TlsSettings): Promise<TlsFiles> {
+  const { keyStore, trustStore, keyPassword } = settings;
+  const passwords = [keyStore.password, trustStore.password, keyPassword];
+  const contents = new Map<Source, Buffer>();
+  const hash = createHash("sha256");
+  for (const source of [...keyStore.sources, ...trustStore.sources, ...passwords]) {
+    if (source === undefined) continue;
+    const content = "text" in source ? Buffer.from(source.text) : await read(source);
+    contents.set(source, content);
+    hash.update(`${content.length}:`).update(content);
+  }
+  return { contents, digest: hash.digest("hex") };
+}
+
+async function read(source: Source & { readonly file: string }): Promise<Buffer> {
+  try {
+    const stats = await stat(source.file);
+    if (stats.isFile() && stats.size <= FILE_BYTES_MAX) return await readFile(source.file);
+  } catch (thrown) {
+    throw invalid(source, `cannot be read (${(thrown as NodeJS.ErrnoException).code})`);
+  }
+  throw invalid(source, `is not a file of at most ${FILE_BYTES_MAX} bytes`);
+}
+
+/** Throws INVALID_CONFIG. */
+export function buildContext(settings: TlsSettings, files: TlsFiles): TlsContext {
+  const own = storeOf(settings.keyStore, settings, files, "keys");
+  const { trusted } = storeOf(settings.trustStore, settings, files, "trust");
+  const [trustSource] = settings.trustStore.sources;
+  if (trustSource !== undefined && trusted.length === 0) {
+    throw invalid(trustSource, "has no certificate");
+  }
+  const keySource = settings.keyStore.sources.at(-1) as Source;
+  if (own.keys.length === 0) throw invalid(keySource, "has no private key");
+  const [pair] = own.keys.flatMap((key) =>
+    own.certificates.filter((each) => each.checkPrivateKey(key)).map((leaf) => ({ key, leaf })),
+  );
+  if (pair === undefined) throw invalid(keySource, "has a key that matches no certificate");
+  const chain = chainOf(pair.leaf, own.certificates);
+  const dated = chainOf(pair.leaf, [...trusted, ...own.certificates].sort(byLatestExpiry));
+  const options = {
+    key: pair.key.export({ format: "pem", type: "pkcs8" }),
+    cert: chain.join(""),
+    // Without this option, Node would trust every public authority.
+    ca: trusted.map(String),
+    // As in Java, a trusted certificate need not be a root.
+    allowPartialTrustChain: true,
+    minVersion: settings.minVersion,
+    maxVersion: settings.maxVersion,
+    ...(settings.cipherSuites.length > 0 && {
+      ciphers: settings.cipherSuites.map(cipherOf).join(":"),
+    }),
+    // A resumed session would skip the check of a certificate that has expired since.
+    secureOptions: constants.SSL_OP_NO_TICKET,
+  };
+  let secureContext: SecureContext;
+  try {
+    secureContext = createSecureContext(options);
+  } catch (thrown) {
+    throw invalid(keySource, `cannot be used for TLS: ${(thrown as Error).message}`);
+  }
+  return {
+    options,
+    secureContext,
+    subject: subjectOf(pair.leaf.raw),
+    uris: urisOf(pair.leaf.raw),
+    trusted,
+    validFromMs: Date.parse(pair.leaf.validFrom),
+    validToMs: Math.min(...dated.map(({ validTo }) => Date.parse(validTo))),
+  };
+}
+
+function byLatestExpiry(left: X509Certificate, right: X509Certificate): number {
+  return Date.parse(right.validTo) - Date.parse(left.validTo);
+}
+
+/** Throws INVALID_CONFIG. */
+export function checkDates(settings: TlsSettings, context: TlsContext, nowMs: number): void {
+  const source = settings.keyStore.sources[0] as Source;
+  const date = (ms: number): string => new Date(ms).toISOString();
+  if (nowMs > context.validToMs) {
+    throw invalid(
+      source,
+      `has a certificate or an issuer that expired at ${date(context.validToMs)}`,
+    );
+  }
+  if (nowMs < context.validFromMs) {
+    throw invalid(
+      source,
+      `has a certificate that is not valid before ${date(context.validFromMs)}`,
+    );
+  }
+}
+
+/** Whether a chain that was verified at its handshake still leads to a trusted certificate. */
+export function isStillTrusted(
+  chain: readonly X509Certificate[],
+  { trusted }: TlsContext,
+): boolean {
+  const [leaf] = chain;
+  if (leaf === undefined) return false;
+  return chainOf(leaf, chain).some((each) =>
+    trusted.some((anchor) => anchor.raw.equals(each.raw) || isIssuedBy(each, anchor)),
+  );
+}
+
+function storeOf(
+  { sources, password }: StoreSettings,
+  { keyPassword }: TlsSettings,
+  { contents }: TlsFiles,
+  wanted: "keys" | "trust",
+): StoreContent {
+  const textOf = (source: Source | undefined): string | undefined =>
+    source &&
+    contents
+      .get(source)
+      ?.toString()
+      .replace(/[\r\n]+$/, "");
+  const passwords = {
+    store: textOf(password),
+    key: wanted === "keys" ? textOf(keyPassword) : undefined,
+  };
+  const parts = sources.map((source) => {
+    try {
+      return readStore(contents.get(source) as Buffer, passwords, wanted);
+    } catch (thrown) {
+      throw invalid(source, (thrown as Error).message);
+    }
+  });
+  return {
+    keys: parts.flatMap(({ keys }) => keys),
+    certificates: parts.flatMap(({ certificates }) => certificates),
+    trusted: parts.flatMap(({ trusted }) => trusted),
+  };
+}
+
+/** Java uses the standard names of cipher suites. OpenSSL has its own for those of TLS 1.2. */
+function cipherOf(suite: string): string {
+  const name = !suite.includes("_WITH_")
+    ? suite
+    : suite
+        .replace(/^TLS_(?:RSA_WITH_)?|WITH_|CBC_|(?<=POLY1305)_SHA256/g, "")
+        .replace("AES_", "AES")
+        .replaceAll("_", "-");
+  if (getCiphers().includes(name.toLowerCase())) return name.toUpperCase();
+  const field = "ssl.cipher.suites";
+  const message = `${field} has ${JSON.stringify(suite)}; expected cipher suites that Node supports, such as TLS_AES_256_GCM_SHA384`;
+  throw new OttlaError("INVALID_CONFIG", message, { field });
+}
+
+function invalid(source: Source, problem: string): OttlaError {
+  // A key that is pasted in place of a path must not reach the log.
+  const isPath = "file" in source && !source.file.includes("-----");
+  const what = isPath ? `${source.key}: ${source.file}` : source.key;
+  return new OttlaError("INVALID_CONFIG", `${what} ${problem}`, { field: source.key });
+}

@@ -32,6 +32,7 @@ import { segmentName } from "../segments/keys.ts";
 import { Serial } from "../serial.ts";
 import { storageError } from "../storage-error.ts";
 import { decodeChecked, encodeChecked } from "./checked-value.ts";
+import { CheckpointIndex } from "./checkpoint-index.ts";
 
 /** `0` follows `/` in byte order, so it ends the range of keys with one prefix. */
 const AFTER_SLASH = "0";
@@ -158,13 +159,15 @@ export class ReplicaStates {
   #whenWritten: (() => void)[] = [];
   #scheduled: Promise<void> | undefined;
   #failure: OttlaError | undefined;
+  /** Undefined if the disk may differ from it. Checkpoints are then read from disk. */
+  #checkpoints: CheckpointIndex | undefined;
 
   private constructor(options: ReplicaStatesOptions, store: KeyValueStore) {
     this.#options = options;
     this.#store = store;
   }
 
-  /** Opens and reads everything but the checkpoints and aborts. Rejects as `KeyValueStores.open`. */
+  /** Opens and reads everything but the aborts. Rejects as `KeyValueStores.open`. */
   static async open(options: ReplicaStatesOptions): Promise<ReplicaStates> {
     const store = await options.pending.watch(
       options.stores.open(options.path, {
@@ -179,6 +182,8 @@ export class ReplicaStates {
       await store.close().catch(() => undefined);
       throw storageError(error, options.path);
     }
+    // An unreadable checkpoint must fail only its own replica, when that reads it.
+    states.#checkpoints = await states.#scanCheckpoints().catch(() => undefined);
     return states;
   }
 
@@ -225,7 +230,10 @@ export class ReplicaStates {
     this.#unsavedHighWatermarks.delete(replica);
     await remove();
     for (const key of keys) this.#queued.push({ type: "delete", key: utf8(key) });
-    this.#whenWritten.push(() => this.#states.delete(replica));
+    this.#whenWritten.push(() => {
+      this.#states.delete(replica);
+      this.#checkpoints?.forget(replica);
+    });
     await this.#schedule();
   }
 
@@ -250,6 +258,7 @@ export class ReplicaStates {
 
   /** Ascending. */
   async checkpointOffsets(replica: string): Promise<Offset[]> {
+    if (this.#checkpoints !== undefined) return [...this.#checkpoints.offsetsOf(replica)];
     const prefix = `c/${replica}/`;
     const offsets: Offset[] = [];
     await this.#visit(prefix, (key) => {
@@ -260,8 +269,9 @@ export class ReplicaStates {
 
   /** Undefined if it is missing or damaged. */
   async checkpoint(replica: string, offset: Offset): Promise<Checkpoint | undefined> {
-    const key = utf8(`c/${replica}/${segmentName(offset)}`);
-    const value = await this.#watched(this.#store.get(key));
+    const value =
+      this.#checkpoints?.takeValue(replica, offset) ??
+      (await this.#watched(this.#store.get(utf8(`c/${replica}/${segmentName(offset)}`))));
     if (value === undefined) return undefined;
     return decodeChecked(value, this.#options.crc32c) as Checkpoint | undefined;
   }
@@ -305,6 +315,7 @@ export class ReplicaStates {
   }
 
   async close(): Promise<void> {
+    this.#checkpoints = undefined;
     await this.#serial.run(() => this.#watched(this.#store.close()));
   }
 
@@ -353,6 +364,7 @@ export class ReplicaStates {
     try {
       await this.#watched(this.#store.write(operations, { sync: true }));
     } catch (error) {
+      this.#checkpoints = undefined;
       this.#failure = storageError(error, this.#options.path);
       throw this.#failure;
     }
@@ -434,10 +446,14 @@ export class ReplicaStates {
       case "drop-cleaned":
         state.cleanedOffset = undefined;
         break;
+      case "checkpoint":
+        this.#checkpoints?.add(change.replica, change.checkpoint.offset);
+        break;
+      case "drop-checkpoint":
+        this.#checkpoints?.drop(change.replica, change.offset);
+        break;
       case "abort":
       case "drop-abort":
-      case "checkpoint":
-      case "drop-checkpoint":
         break;
     }
   }
@@ -466,6 +482,15 @@ export class ReplicaStates {
         state.segments.set(segment.baseOffset, segment);
       }
     });
+  }
+
+  async #scanCheckpoints(): Promise<CheckpointIndex> {
+    const index = new CheckpointIndex();
+    await this.#visit("c/", (key, value) => {
+      const [, replica, offset] = key.split("/") as [string, string, string];
+      index.found(replica, Number(offset), value);
+    });
+    return index;
   }
 
   async #visit(prefix: string, visit: (key: string, value: Uint8Array) => void): Promise<void> {

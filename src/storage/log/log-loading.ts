@@ -212,8 +212,7 @@ class LogLoader {
       this.#head.cut === null ? this.#head.journalId : undefined,
     );
     await this.#syncDirectory();
-    await this.#finishSwap();
-    await this.#listSegments();
+    await this.#findSegments(await this.#finishSwap());
     const [first] = this.#bases;
     if (this.#state.head === undefined && first !== undefined) {
       this.#head = { ...this.#head, logStartOffset: first };
@@ -240,16 +239,18 @@ class LogLoader {
     if (swap !== undefined || head?.cleanEnd === null) await ports.files.syncDirectory(path);
   }
 
-  async #finishSwap(): Promise<void> {
+  /** Returns the names in the replica's directory. */
+  async #finishSwap(): Promise<readonly string[]> {
     const { directory, key, path, ports } = this.#context;
     const { swap } = this.#state;
-    await recoverSwap(ports.files, path, swap);
+    const names = await recoverSwap(ports.files, path, swap);
     if (swap !== undefined) await directory.states.commit([{ type: "drop-swap", replica: key }]);
+    return names;
   }
 
-  async #listSegments(): Promise<void> {
+  async #findSegments(names: readonly string[]): Promise<void> {
     const { files } = this.#context.ports;
-    for (const name of await files.list(this.#context.path)) {
+    for (const name of names) {
       const base = segmentBase(name);
       if (base !== undefined) this.#bases.push(base);
       else if (name.endsWith(DELETED_SUFFIX)) await files.remove(`${this.#context.path}/${name}`);

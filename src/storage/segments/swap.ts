@@ -45,14 +45,20 @@ export async function carryOutSwap(
   return renamed;
 }
 
-/** After a crash, completes a committed swap and removes an uncommitted one. */
+/**
+ * After a crash, completes a committed swap and removes an uncommitted one. Returns the names that
+ * remain in the directory.
+ */
 export async function recoverSwap(
   files: Files,
   replicaPath: string,
   swap: SegmentSwap | undefined,
-): Promise<void> {
+): Promise<readonly string[]> {
   if (swap !== undefined) await carryOutSwap(files, replicaPath, swap);
+  const kept: string[] = [];
   for (const name of await files.list(replicaPath)) {
     if (name.endsWith(CLEANED_SUFFIX)) await files.remove(`${replicaPath}/${name}`);
+    else kept.push(name);
   }
+  return kept;
 }

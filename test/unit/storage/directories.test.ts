@@ -209,7 +209,7 @@ test("a replica whose log could not be loaded is deleted with what that has left
     expect(disk.list("/data/logs")).toEqual([]);
     memory.restart();
   }
-  expect(failuresCount).toBeGreaterThan(3);
+  expect(failuresCount).toBeGreaterThanOrEqual(3);
 });
 
 test("the replicas of a directory whose states failed come back together", async () => {

@@ -6,5 +6,5 @@ cluster.id | string | ~ | non-empty | read-only | yes | Id of the broker's clust
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
-log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. Used from metadata.version 3 on.
+log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If it is not set, the limit grows to 24 KiB for each replica in the directory, up to 256 MiB. Used from metadata.version 3 on.
 `;

@@ -85,12 +85,14 @@ export class Journal {
   /** Resolves when the latest round has ended, even if it failed. */
   #lastRound: Promise<void> = Promise.resolve();
   #unendedRoundsCount = 0;
+  #maxBytes: number;
   #sizeBytes = 0;
   #memoryBytes = 0;
 
   private constructor(ports: Ports, options: JournalOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#maxBytes = options.maxBytes;
     this.#fileBytes = Math.min(FILE_BYTES_MAX, Math.ceil(options.maxBytes / FILES_COUNT));
   }
 
@@ -133,7 +135,12 @@ export class Journal {
 
   /** Whether the journal takes batches. While it does not, logs write to their segments. */
   get hasSpace(): boolean {
-    return this.#load() < this.#options.maxBytes;
+    return this.#load() < this.#maxBytes;
+  }
+
+  /** Replaces the limit that the journal was opened with. The size of its files stays the same. */
+  resize(maxBytes: number): void {
+    this.#maxBytes = maxBytes;
   }
 
   /** The age of the oldest file with a batch that is not in its segment yet, or 0. */
@@ -225,7 +232,7 @@ export class Journal {
       this.#endFile();
     }
     for (const use of [...this.#files]) {
-      if (!isOld(use) && 2 * this.#load() <= this.#options.maxBytes) return;
+      if (!isOld(use) && 2 * this.#load() <= this.#maxBytes) return;
       for (const replica of [...use.counts.keys()]) if (use.counts.has(replica)) yield replica;
     }
   }

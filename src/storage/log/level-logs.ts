@@ -22,6 +22,7 @@ import {
 import { DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
 import { Quarantine } from "../directory/quarantine.ts";
 import { DELETED_SUFFIX, directoryName, parseDirectoryName } from "../directory/replica-names.ts";
+import { defaultJournalBytes } from "../journal/default-size.ts";
 import { assertNothingLeftBehind } from "../journal/moved-replica.ts";
 import { continuation } from "../journal/replay.ts";
 import type {
@@ -57,7 +58,6 @@ const LEAVING_JOURNAL_AT_ONCE_COUNT = 2;
 /** How long a graceful shutdown drains the journals. The next start reads what is left. */
 const DRAIN_MS = 1_000;
 const DRAINING_AT_ONCE_COUNT = 8;
-const DEFAULT_JOURNAL_MAX_BYTES = 64 * 1024 * 1024;
 /** A replica counts as damaged after this many consecutive storage errors during verification. */
 const FAILED_VERIFICATIONS_COUNT = 3;
 
@@ -67,7 +67,7 @@ export interface LevelLogsOptions {
   readonly logDirs: readonly string[];
   /** Appends are refused with DISK_FULL below this much free space. Default 256 MiB. */
   readonly freeSpaceReserveBytes?: number;
-  /** `log.journal.max.bytes`, for each directory. 0 turns the journal off. Default 64 MiB. */
+  /** `log.journal.max.bytes`, for each directory. 0 turns the journal off. Default: `defaultJournalBytes`. */
   readonly journalMaxBytes?: number | undefined;
   /** Called on each use, because the settings may change. Default: Kafka's defaults. */
   readonly cleanerConfig?: () => LogCleanerConfig;
@@ -109,6 +109,8 @@ export class LevelLogs implements Logs {
   readonly #slots = new Map<string, ReplicaSlot>();
   /** How many of `#slots` each directory holds. */
   readonly #slotsCounts = new Map<DataDirectory, number>();
+  /** No limit is configured, so each journal's limit follows its directory's replicas. */
+  readonly #resizesJournals: boolean;
   readonly #cleaner: LogCleaner;
   readonly #quarantine: Quarantine;
   readonly #lost = new Map<string, TopicPartition>();
@@ -125,8 +127,9 @@ export class LevelLogs implements Logs {
     directories: readonly DataDirectory[],
     pending: PendingOperations,
     cleanShutdownEpoch: BrokerEpoch,
-    cleanerConfig: () => LogCleanerConfig,
+    options: LevelLogsOptions,
   ) {
+    this.#resizesJournals = options.journalMaxBytes === undefined;
     this.#ports = ports;
     this.#directories = directories;
     this.#pending = pending;
@@ -134,7 +137,7 @@ export class LevelLogs implements Logs {
     this.#pool = new StorePool(ports, pending);
     this.#quarantine = new Quarantine(ports);
     this.#cleaner = new LogCleaner(ports, {
-      config: cleanerConfig,
+      config: options.cleanerConfig ?? (() => DEFAULT_LOG_CLEANER_CONFIG),
       logs: () => this.#cleanerLogs(),
     });
     this.#shared = {
@@ -158,7 +161,7 @@ export class LevelLogs implements Logs {
     try {
       for (const path of options.logDirs) {
         const reserveBytes = options.freeSpaceReserveBytes ?? FREE_SPACE_RESERVE_BYTES;
-        const { brokerId, journalMaxBytes = DEFAULT_JOURNAL_MAX_BYTES } = options;
+        const { brokerId, journalMaxBytes = defaultJournalBytes(0) } = options;
         directories.push(
           await DataDirectory.open(ports, {
             path,
@@ -174,13 +177,7 @@ export class LevelLogs implements Logs {
       for (const directory of directories) epochs.push(await directory.states.takeCleanShutdown());
       const [first] = epochs;
       const epoch = first !== undefined && epochs.every((one) => one === first) ? first : -1;
-      const logs = new LevelLogs(
-        ports,
-        directories,
-        pending,
-        epoch,
-        options.cleanerConfig ?? (() => DEFAULT_LOG_CLEANER_CONFIG),
-      );
+      const logs = new LevelLogs(ports, directories, pending, epoch, options);
       await logs.#listReplicas();
       ports.meter.onCollect((set) => logs.#collect(set));
       logs.#tickTimer = ports.timers.every(TICK_MS, () => logs.#tick());
@@ -445,14 +442,20 @@ export class LevelLogs implements Logs {
       deletionStarted: false,
     };
     this.#slots.set(key, slot);
-    this.#slotsCounts.set(directory, this.#slotsCountOf(directory) + 1);
+    this.#countSlots(directory, 1);
     return slot;
   }
 
   #removeSlot(slot: ReplicaSlot): void {
     if (this.#slots.get(slot.key) !== slot) return;
     this.#slots.delete(slot.key);
-    this.#slotsCounts.set(slot.directory, this.#slotsCountOf(slot.directory) - 1);
+    this.#countSlots(slot.directory, -1);
+  }
+
+  #countSlots(directory: DataDirectory, change: 1 | -1): void {
+    const count = this.#slotsCountOf(directory) + change;
+    this.#slotsCounts.set(directory, count);
+    if (this.#resizesJournals) directory.journal.resize(defaultJournalBytes(count));
   }
 
   #slotsCountOf(directory: DataDirectory): number {

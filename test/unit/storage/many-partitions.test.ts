@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { JOURNAL_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import { defaultJournalBytes } from "../../../src/storage/journal/default-size.ts";
+import { Journal } from "../../../src/storage/journal/journal.ts";
 import { LevelLogs } from "../../../src/storage/log/level-logs.ts";
 import type { ReplicaName } from "../../../src/storage/log-api.ts";
 import { PendingOperations } from "../../../src/storage/pending-operations.ts";
@@ -103,4 +105,28 @@ test("new replicas go to the directory that deletions have emptied", async () =>
     await logs.open(replica(partition), TOPIC_CONFIG);
     expect(logs.directoryOf(replica(partition))).toBe(emptied);
   }
+});
+
+test("the default journal grows with the replicas, from 64 to 256 MiB", () => {
+  const mebibytes = [0, 2_000, 4_096, 50_000].map((count) => defaultJournalBytes(count) / 2 ** 20);
+  expect(mebibytes).toEqual([64, 64, 96, 256]);
+});
+
+test("a journal follows its directory's replicas, unless its limit is set", async () => {
+  const resize = vi.spyOn(Journal.prototype, "resize");
+  const limited = await start(["/limited"], defaultJournalBytes(0));
+  await limited.open(replica(0), TOPIC_CONFIG);
+  expect(resize).not.toHaveBeenCalled();
+
+  const logs = await start(["/data"]);
+  await Promise.all(upTo(2_800).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  expect(resize).toHaveBeenLastCalledWith(2_800 * 24 * 1024);
+  await logs.delete(replica(0));
+  expect(resize).toHaveBeenLastCalledWith(2_799 * 24 * 1024);
+
+  const journal = resize.mock.contexts.at(-1) as Journal;
+  expect(journal.hasSpace).toBe(true);
+  journal.resize(0);
+  expect(journal.hasSpace).toBe(false);
+  resize.mockRestore();
 });

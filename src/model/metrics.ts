@@ -171,6 +171,10 @@ export const COUNTERS = {
     help: "Changes of the TLS files that could not be loaded.",
     labels: ["listener"],
   },
+  ottla_logins_total: {
+    help: "Logins by outcome: succeeded, failed, or unavailable (the client should retry).",
+    labels: ["listener", "outcome"],
+  },
   ottla_storage_errors_total: { help: "Storage errors that took a replica offline.", labels: [] },
   ottla_storage_write_stall_seconds_total: {
     help: "Write time in excess of 100 ms per write, caused by a slow disk or LevelDB compaction.",

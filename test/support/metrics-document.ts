@@ -80,6 +80,7 @@ const SECTIONS: readonly Section[] = [
       "ottla_registry_",
       "ottla_request_",
       "ottla_connections_",
+      "ottla_logins_",
       "ottla_tls_",
       "kafka_server_socket",
       "kafka_server_kafkarequest",

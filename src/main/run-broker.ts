@@ -8,6 +8,7 @@ import { NodeByteStreams } from "../adapters/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/package-root.ts";
 import { registerProcessMetrics } from "../adapters/process-metrics.ts";
+import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
 import type { ApiContext } from "../api/http/exchange.ts";
 import { HTTP_LIMITS } from "../api/http/limits.ts";
@@ -24,6 +25,7 @@ import type { BrokerMessage } from "./broker-process.ts";
 import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
+import { loadTls } from "./listener-tls.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
 import { checkMachine } from "./preflight.ts";
 import { onStopSignals } from "./stop-signals.ts";
@@ -101,6 +103,7 @@ class RunningBroker {
 
   static async start(ports: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
+    const acceptors = await loadTls(config, ports);
     const gateway = new GatewayHost(ports, config);
     const broker = await Broker.start({ ...ports, network: gateway.network }, config);
     gateway.attach(broker);
@@ -108,11 +111,12 @@ class RunningBroker {
     try {
       const sources = { properties: config.properties };
       const backlogCount = configNumber("broker", "socket.listen.backlog.size", sources);
-      const streams = new NodeByteStreams(ports.logger, { backlogCount });
+      const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors });
       leaveFilesToLogs(ports, config);
       const kafka = new KafkaServer({ broker, ports, streams, config });
       for (const listener of config.listeners) {
-        const server = await openListener({ broker, ports, config, listener, kafka, gateway });
+        const tls = acceptors.get(listener.name);
+        const server = await openListener({ tls, broker, ports, config, listener, kafka, gateway });
         if (server !== undefined) opened.push(server);
       }
       return new RunningBroker(broker, [...opened, gateway]);
@@ -190,6 +194,7 @@ interface ListenerParts {
   readonly ports: NodePorts;
   readonly config: BrokerConfig;
   readonly listener: Listener;
+  readonly tls: TlsAcceptor | undefined;
   readonly kafka: KafkaServer;
   readonly gateway: GatewayHost;
 }

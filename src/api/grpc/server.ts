@@ -14,7 +14,7 @@ import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
 import { ottla } from "../../gen/ottla.js";
-import { closeServer, listenOn } from "../../grpc/listener.ts";
+import { type Acceptor, closeServer, listenOn } from "../../grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../grpc/messages.ts";
 import { boundRequests, readOneAhead } from "../../grpc/request-memory.ts";
 import { OttlaError } from "../../model/errors.ts";
@@ -62,6 +62,8 @@ export interface GrpcServerOptions {
   /** Its clients are sent to the other brokers' listeners of the same name. */
   readonly listener: Omit<Listener, "protocol">;
   readonly config: Pick<BrokerConfig, "requestTimeoutMs" | "fetchMaxBytes">;
+  /** Set for a listener with TLS. */
+  readonly tls?: Acceptor | undefined;
   /** Without it, the service Records is not served. */
   readonly gateway?: { load(): Promise<Gateway> };
 }
@@ -77,7 +79,7 @@ export interface GrpcServer {
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { broker, listener, ports } = options;
   const services = new GrpcServices(options);
-  const port = await listenOn(services.server, listener);
+  const port = await listenOn(services.server, listener, options.tls);
   const diagnostics = addDiagnostics(services.server, broker, ports);
   ports.logger.info("clients may connect", { listener: listener.name, host: listener.host, port });
   const checks = ports.timers.every(BACKPRESSURE_CHECK_MS, () => services.checkBackpressure());

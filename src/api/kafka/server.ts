@@ -82,7 +82,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
   /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
   async listen(listener: Omit<Listener, "protocol">): Promise<KafkaListener> {
     const { name, host, port } = listener;
-    const bound = await this.#streams.listen({ host, port }, (stream) => {
+    const bound = await this.#streams.listen({ host, port, name }, (stream) => {
       this.#accept(stream, name);
     });
     this.#listeners.add(name);

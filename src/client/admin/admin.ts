@@ -33,6 +33,18 @@ import {
 } from "./group-listing.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import type {
+  AclBinding,
+  AclExplanation,
+  AclFilter,
+  AclQuestion,
+  ClientQuota,
+  NewAcl,
+  QuotaAlteration,
+  QuotaFilter,
+  UserDescription,
+} from "./security-admin.ts";
+import * as security from "./security-admin.ts";
+import type {
   ListTransactionsOptions,
   PartitionProducers,
   PartitionTransaction,
@@ -378,6 +390,108 @@ export class Admin implements AsyncDisposable {
     return await this.#run(parse.callOptions(options), (call) =>
       describeLogDirs(this.#cluster, id, call),
     );
+  }
+
+  /** Creating an ACL that exists succeeds. Rejects with SECURITY_DISABLED without an authorizer. */
+  async createAcls(acls: readonly NewAcl[], options: CallOptions = {}): Promise<void> {
+    const request = { acls: security.newAcls(acls, "acls") };
+    const { results } = await this.#change("CreateAcls", request, parse.callOptions(options));
+    security.throwFirstResult(results, "acls");
+  }
+
+  /** Returns the ACLs that match the filter. Default: all of them. */
+  async describeAcls(
+    filter: AclFilter = {},
+    options: CallOptions = {},
+  ): Promise<readonly AclBinding[]> {
+    const request = { filter: security.aclFilter(filter, "filter") };
+    const { acls } = await this.#read("DescribeAcls", request, parse.callOptions(options));
+    return acls.map(security.describedAcl);
+  }
+
+  /** Deletes the ACLs that match any filter, and returns them. The filter `{}` matches all ACLs. */
+  async deleteAcls(
+    filters: readonly AclFilter[],
+    options: CallOptions = {},
+  ): Promise<readonly AclBinding[]> {
+    const request = { filters: security.aclFilters(filters, "filters") };
+    const { results } = await this.#change("DeleteAcls", request, parse.callOptions(options));
+    security.throwFirstResult(results, "filters");
+    const deleted = results.flatMap((result) => result.deleted.map(security.describedAcl));
+    return [...new Map(deleted.map((acl) => [JSON.stringify(acl), acl])).values()];
+  }
+
+  /** Says whether a principal may do something, and which rule decides it. */
+  async explainAcl(question: AclQuestion, options: CallOptions = {}): Promise<AclExplanation> {
+    const request = security.aclQuestion(question, "question");
+    return security.explanation(
+      await this.#read("ExplainAcl", request, parse.callOptions(options)),
+    );
+  }
+
+  /**
+   * Creates a user for PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and Basic logins. The password travels to
+   * the broker, so use TLS. Rejects with DUPLICATE_RESOURCE if the user exists.
+   */
+  async createUser(name: string, password: string, options: CallOptions = {}): Promise<void> {
+    await this.#setPassword(name, password, true, options);
+  }
+
+  /** Changes a password, which ends the user's sessions. Rejects with RESOURCE_NOT_FOUND. */
+  async alterUser(name: string, password: string, options: CallOptions = {}): Promise<void> {
+    await this.#setPassword(name, password, false, options);
+  }
+
+  async #setPassword(
+    name: string,
+    password: string,
+    create: boolean,
+    options: CallOptions,
+  ): Promise<void> {
+    const request = {
+      name: string(name, "name"),
+      password: security.password(password, "password"),
+      create,
+    };
+    await this.#change("SetUserPassword", request, parse.callOptions(options));
+  }
+
+  /** Deletes the users' credentials. Their ACLs and quotas stay. Rejects with RESOURCE_NOT_FOUND. */
+  async deleteUsers(names: readonly string[], options: CallOptions = {}): Promise<void> {
+    const request = { names: parse.names(names, "names") };
+    const { results } = await this.#change("DeleteUsers", request, parse.callOptions(options));
+    security.throwFirstResult(results, "names");
+  }
+
+  /** Returns the users in the cluster's metadata, sorted by name. */
+  async listUsers(options: CallOptions = {}): Promise<readonly UserDescription[]> {
+    const { users } = await this.#read("ListUsers", {}, parse.callOptions(options));
+    return users.map(security.describedUser);
+  }
+
+  /** Sets or removes quotas. Each broker enforces a quota on its own traffic. */
+  async alterClientQuotas(
+    alterations: readonly QuotaAlteration[],
+    options: ChangeOptions = {},
+  ): Promise<void> {
+    const changes = security.quotaChanges(alterations, "alterations");
+    const { validateOnly = false, ...call } = parse.changeOptions(options);
+    const { results } = await this.#change("AlterClientQuotas", { changes, validateOnly }, call);
+    security.throwFirstResult(results, "alterations");
+  }
+
+  /** Returns the quotas that match the filter. Default: all of them. */
+  async describeClientQuotas(
+    filter: QuotaFilter = {},
+    options: CallOptions = {},
+  ): Promise<readonly ClientQuota[]> {
+    const request = security.quotaFilter(filter, "filter");
+    const { quotas } = await this.#read(
+      "DescribeClientQuotas",
+      request,
+      parse.callOptions(options),
+    );
+    return quotas.map(security.describedQuota);
   }
 
   async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {

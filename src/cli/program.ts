@@ -18,6 +18,7 @@ import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
 import { registerSchema } from "./schema/schema.ts";
+import { registerSecurity } from "./security/security.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
 import { registerTransaction } from "./transaction/transaction.ts";
@@ -74,6 +75,7 @@ Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some reco
   registerDev(program);
   registerBroker(program);
   registerHealth(program);
+  registerSecurity(program);
   registerTopic(program);
   registerPartition(program);
   registerProduce(program);

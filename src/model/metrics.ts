@@ -143,6 +143,10 @@ export const COUNTERS = {
     help: "Leader changes in the metadata quorum seen by this broker.",
     labels: [],
   },
+  ottla_authorization_denials_total: {
+    help: "Checks that the ACLs denied, or would deny with authorizer.mode=audit.",
+    labels: ["resource_type", "outcome"],
+  },
   ottla_registry_requests_total: {
     help: "Requests to the schema registry, by operation.",
     labels: ["operation"],

@@ -76,6 +76,7 @@ const SECTIONS: readonly Section[] = [
       "One event loop handles all requests, so there are no queue times between threads. Its idle ratio is exported under both of Kafka's idle metrics.",
     holds: begins(
       "kafka_network_",
+      "ottla_authorization_",
       "ottla_http_",
       "ottla_registry_",
       "ottla_request_",

@@ -64,8 +64,8 @@ export interface BrokerConfig {
   readonly fetchMaxBytes: number;
   /** `replica.selector.class` is RackAwareReplicaSelector. */
   readonly rackAwareReads: boolean;
-  /** `log.journal.max.bytes`; 0 turns the journal off. */
-  readonly journalMaxBytes: number;
+  /** `log.journal.max.bytes`; 0 turns the journal off. If undefined, it grows with the replicas. */
+  readonly journalMaxBytes: number | undefined;
   readonly metadataMaxRecordBytesBetweenSnapshots: number;
   /** `max.connections.per.ip.overrides` by IP address; absent until its host names are resolved. */
   readonly connectionsPerIpOverrides?: ReadonlyMap<string, number>;

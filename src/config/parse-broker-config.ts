@@ -104,7 +104,9 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
       ? number("controlled.shutdown.max.ms")
       : 0,
     retentionCheckIntervalMs: number("log.retention.check.interval.ms"),
-    journalMaxBytes: number("log.journal.max.bytes"),
+    journalMaxBytes: properties.has("log.journal.max.bytes")
+      ? number("log.journal.max.bytes")
+      : undefined,
     producerIdExpirationMs: number("producer.id.expiration.ms"),
     requestTimeoutMs: atLeast("request.timeout.ms", number, 1),
     fetchMaxBytes: number("fetch.max.bytes"),

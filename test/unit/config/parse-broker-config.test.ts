@@ -180,3 +180,8 @@ describe("parseBrokerConfig", () => {
     ]);
   });
 });
+
+it("leaves the journal's limit open unless it is set, even to the default", () => {
+  const limits = [{}, { "log.journal.max.bytes": "67108864" }, { "log.journal.max.bytes": "0" }];
+  expect(limits.map((one) => parse(one).journalMaxBytes)).toEqual([undefined, 67_108_864, 0]);
+});

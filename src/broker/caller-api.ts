@@ -1,12 +1,28 @@
 /**
  * The only way from a listener into the broker. Every request of every protocol passes through a
- * `CallerApi`, so a rule about callers belongs here and not in a listener.
+ * `CallerApi`, so a rule about callers belongs in `guard/rules` and not in a listener.
  */
-import type { ControllerRequests } from "../metadata/commands.ts";
-import type { MetadataImage } from "../metadata/image.ts";
-import type { BrokerId } from "../model/ids.ts";
+import type { ControllerRequests, ItemError } from "../metadata/commands.ts";
+import type { BrokerRegistration, MetadataImage } from "../metadata/image.ts";
+import { OttlaError } from "../model/errors.ts";
+import type { BrokerId, TopicId } from "../model/ids.ts";
+import {
+  type AclBinding,
+  type AclFilter,
+  type AclOperation,
+  findAcls,
+  type ResourceType,
+} from "../security/acl/binding.ts";
+import type { AclRequester } from "../security/acl/decide.ts";
+import { type ClientQuota, findQuotas, type QuotaFilter } from "../security/quota/entity.ts";
+import { describeUsers, type UserDescription } from "../security/scram-credential.ts";
 import type { AdminRequestName, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
+import { type Audit, NO_AUDIT } from "./guard/audit.ts";
+import type { Authorizer } from "./guard/authorizer.ts";
+import { type Decision, ruleOf } from "./guard/decisions.ts";
+import type { Rights } from "./guard/rights.ts";
+import { audited, type Change, type Operations } from "./guard/rules/rule.ts";
 
 /** What a listener holds. Only the broker's health can be read without a caller. */
 export interface BrokerAccess {
@@ -15,27 +31,150 @@ export interface BrokerAccess {
   health(): BrokerHealth;
 }
 
-type Operations = Omit<ListenerApi, "brokerId" | "health">;
+/** What a broker with an authorizer or an audit log adds for a caller. */
+export interface CallerGuard {
+  readonly operations: Operations;
+  readonly rights: Rights;
+  readonly audit: Audit;
+  readonly authorizer: Authorizer | undefined;
+}
+
+export interface AclQuestion extends AclRequester {
+  readonly operation: AclOperation;
+  readonly resourceType: ResourceType;
+  readonly resourceName: string;
+}
+
+export interface AclExplanation extends Decision {
+  /** The deciding rule in words. */
+  readonly rule: string;
+}
+
 type Args<Name extends keyof Operations> = Parameters<Operations[Name]>;
 type Result<Name extends keyof Operations> = ReturnType<Operations[Name]>;
+
+const ACL_CHANGES: ReadonlySet<string> = new Set(["create-acls", "delete-acls"]);
+
+function securityDisabled(): OttlaError {
+  return new OttlaError("SECURITY_DISABLED", "the broker has no authorizer, so it has no ACLs");
+}
 
 /** The broker's operations for one caller. The parts of `ListenerApi` document them. */
 export class CallerApi implements Operations {
   readonly caller: Caller;
-  readonly #broker: ListenerApi;
+  readonly #broker: Operations;
+  readonly #unguarded: ListenerApi;
+  readonly #guard: CallerGuard | undefined;
 
-  constructor(broker: ListenerApi, caller: Caller) {
-    this.#broker = broker;
+  constructor(broker: ListenerApi, caller: Caller, guard?: CallerGuard) {
+    this.#broker = guard?.operations ?? broker;
+    this.#unguarded = broker;
+    this.#guard = guard;
     this.caller = caller;
   }
 
   get brokerId(): BrokerId {
-    return this.#broker.brokerId;
+    return this.#unguarded.brokerId;
   }
 
   /**
-   * The caller's view of the metadata; every caller sees all of it. Listeners cache responses by the
-   * identity of this object, so callers with different views must get different objects.
+   * Checks a right for a request that a listener answers without an operation, such as from the
+   * image. A denial is audited under the name `request`. The cluster needs no `name`.
+   */
+  refusal(
+    request: string,
+    operation: AclOperation,
+    type: ResourceType,
+    name?: string,
+  ): ItemError | undefined {
+    return this.#guard?.rights.refusal(request, operation, type, name);
+  }
+
+  /** Like `refusal`, but throws it. */
+  require(request: string, operation: AclOperation, type: ResourceType, name?: string): void {
+    this.#guard?.rights.require(request, operation, type, name);
+  }
+
+  /** For filtering a list. Nothing is audited. */
+  allows(operation: AclOperation, type: ResourceType, name?: string): boolean {
+    return this.#guard?.rights.allows(operation, type, name) ?? true;
+  }
+
+  /** Whether the ACLs grant the right. Unlike `allows`, it can be false in audit mode. */
+  holds(operation: AclOperation, type: ResourceType, name?: string): boolean {
+    return this.#guard?.rights.holds(operation, type, name) ?? true;
+  }
+
+  /** Audits a change that is no operation of the broker, such as one of the schema registry. */
+  audited<Result>(description: Change<Result>, change: Promise<Result>): Promise<Result> {
+    return audited(
+      { audit: this.#guard?.audit ?? NO_AUDIT, caller: this.caller },
+      description,
+      change,
+    );
+  }
+
+  /**
+   * Decides as `authorizer.mode=enforce` does. A question about another principal needs Describe on
+   * the cluster.
+   */
+  explainAcl(question: AclQuestion): AclExplanation {
+    const { operation, principal, resourceName, resourceType } = question;
+    if (principal !== this.caller.principal) this.require("ExplainAcl", "describe", "cluster");
+    const authorizer = this.#guard?.authorizer;
+    if (authorizer?.metadata.isCurrent() === false) {
+      throw new OttlaError(
+        "BROKER_NOT_AVAILABLE",
+        `broker ${this.brokerId} has not loaded the ACLs yet`,
+      );
+    }
+    const decision = authorizer
+      ?.decisionsOf(question)
+      .of(operation, resourceType, resourceName) ?? {
+      allowed: true,
+      reason: "no-authorizer",
+    };
+    return { ...decision, rule: ruleOf(decision) };
+  }
+
+  describeAcls(filter: AclFilter): readonly AclBinding[] {
+    this.require("DescribeAcls", "describe", "cluster");
+    if (this.#guard?.authorizer === undefined) throw securityDisabled();
+    return findAcls(this.image().acls, filter);
+  }
+
+  describeUsers(): readonly UserDescription[] {
+    this.require("DescribeUserScramCredentials", "describe", "cluster");
+    return describeUsers(this.image().scramCredentials);
+  }
+
+  describeClientQuotas(filter: QuotaFilter): readonly ClientQuota[] {
+    this.require("DescribeClientQuotas", "describe-configs", "cluster");
+    return findQuotas(this.image().clientQuotas, filter);
+  }
+
+  /**
+   * Resolves an id for an operation, which then refuses a hidden topic with Kafka's error. The name
+   * must not be shown to the caller: use `image` for that.
+   */
+  topicName(id: TopicId): string | undefined {
+    return this.#unguarded.image().topics.get(id)?.name;
+  }
+
+  /** The registered brokers. Without Describe on the cluster, each has only the caller's listener. */
+  describeBrokers(): readonly BrokerRegistration[] {
+    const brokers = [...this.image().brokers.values()];
+    if (this.allows("describe", "cluster")) return brokers;
+    const { listenerName } = this.caller;
+    return brokers.map((broker) => ({
+      ...broker,
+      endpoints: broker.endpoints.filter(({ name }) => name === listenerName),
+    }));
+  }
+
+  /**
+   * The caller's view of the metadata: the topics that it may describe. Listeners cache responses by
+   * the identity of this object, so callers with different views get different objects.
    */
   image(): MetadataImage {
     return this.#broker.image();
@@ -106,6 +245,9 @@ export class CallerApi implements Operations {
     request: ControllerRequests[Name]["request"],
     timeoutMs: number,
   ): Promise<ControllerRequests[Name]["reply"]> {
+    if (ACL_CHANGES.has(name) && this.#guard?.authorizer === undefined) {
+      return Promise.reject(securityDisabled());
+    }
     return this.#broker.controller(name, request, timeoutMs);
   }
 

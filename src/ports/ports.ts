@@ -24,6 +24,8 @@ export interface Ports {
   readonly patterns: Patterns;
   readonly network: PeerNetwork;
   readonly logger: Logger;
+  /** Takes the audit lines. Default: `logger`. */
+  readonly auditLogger?: Pick<Logger, "info"> | undefined;
   readonly meter: Meter;
   /**
    * Reports an unrecoverable condition, such as an unwritable metadata log or a newer registration

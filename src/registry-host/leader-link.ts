@@ -1,5 +1,5 @@
 /** Calls to the leader of `_schemas`, as JSON over the gateway channel. */
-import type { Caller } from "../broker/caller.ts";
+import { type Caller, internalCaller } from "../broker/caller.ts";
 import type { BrokerAccess } from "../broker/caller-api.ts";
 import { type PageRequest, SCHEMAS_TOPIC } from "../broker/schema-log.ts";
 import { GatewayConnection } from "../gateway/connection.ts";
@@ -34,7 +34,8 @@ export async function callLeader(
   { caller, timeoutMs, topic }: { caller: Caller; timeoutMs: number; topic: TopicImage },
   call: LeaderCall,
 ): Promise<unknown> {
-  const api = broker.as(caller);
+  // The caller needs no right on the topic, so its view may not have the leader.
+  const api = broker.as(internalCaller(interBrokerListenerName, caller.clientId));
   const leader = topic.partitions[0]?.leader ?? -1;
   if (leader === api.brokerId) return await serve(caller, call);
   const { endpoints = [] } = api.image().brokers.get(leader) ?? {};

@@ -12,7 +12,6 @@ import { checkMode, decide } from "../registry/decisions.ts";
 import { RegistryError } from "../registry/errors.ts";
 import { REGISTRY_LIMITS } from "../registry/limits.ts";
 import {
-  first,
   isUnknownName,
   requireVersion,
   resolveAlias,
@@ -35,6 +34,7 @@ import {
 } from "./leader-link.ts";
 import { hash, LogFollower } from "./log-follower.ts";
 import { asRegistryError, SchemaChecks } from "./schema-checks.ts";
+import { type Operation, SubjectRights } from "./subject-rights.ts";
 import { Writer } from "./writer.ts";
 
 export interface RegistryOptions {
@@ -44,7 +44,7 @@ export interface RegistryOptions {
   readonly interBrokerListenerName: string;
 }
 
-export type Operation = "read" | "write" | "delete" | "describe_configs" | "alter_configs";
+export type { Operation };
 
 /** Who asks for what. */
 export interface Access {
@@ -56,6 +56,8 @@ export interface Access {
 
 /** The registry for one request. Its methods reject with a `RegistryError`. */
 export interface RegistrySession {
+  /** `current` and `known` have every subject, so a route filters what it takes from them. */
+  readonly rights: SubjectRights;
   /** From memory. Only a miss asks the leader. `subject` selects the context. */
   byId(id: number, subject?: string): Promise<Version>;
   byGuid(guid: string): Promise<Version>;
@@ -99,19 +101,25 @@ export class Registry {
   }
 
   /** Every request enters here, so a rule about callers belongs here and not in a route. */
-  open({ caller, operation }: Access): RegistrySession {
+  open({ caller, operation, subject: named }: Access): RegistrySession {
     this.#options.ports.meter.count("ottla_registry_requests_total", { operation }, 1);
+    const rights = new SubjectRights(this.#options.broker.as(caller));
+    if (named !== undefined) rights.require(operation, qualify(named));
+    else if (operation !== "read") rights.require(operation, null);
     return {
-      byId: (id, subject) => this.#byId(id, subject),
-      byGuid: (guid) => this.#find(guid, (state) => state.withGuid(guid.toLowerCase())),
+      rights,
+      byId: (id, subject) => this.#byId(rights, id, subject),
+      byGuid: (guid) => this.#find(rights, guid, (state) => state.withGuid(guid.toLowerCase())),
       version: async (subject, version, withDeleted) => {
         const state = await this.#current();
-        return requireVersion(state, resolveAlias(state, qualify(subject)), version, withDeleted);
+        const resolved = resolveAlias(state, qualify(subject));
+        rights.require("read", resolved);
+        return requireVersion(state, resolved, version, withDeleted);
       },
       source: (version) => sourceOf(this.#follower.state, version),
       current: () => this.#current(),
       known: () => this.#follower.state,
-      change: (change) => this.#change(caller, change),
+      change: (change) => rights.change(change, () => this.#change(caller, change)),
     };
   }
 
@@ -141,21 +149,25 @@ export class Registry {
     });
   }
 
-  async #byId(id: number, subject = ""): Promise<Version> {
+  async #byId(rights: SubjectRights, id: number, subject = ""): Promise<Version> {
     // An unknown subject may just have been registered in a context where the id has another meaning.
     if (isUnknownName(this.#follower.state, subject)) {
       await this.#follower.catchUp().catch(() => undefined);
     }
-    return await this.#find(id, (state) => usesOfId(state, id, subject));
+    return await this.#find(rights, id, (state) => usesOfId(state, id, subject));
   }
 
   async #find(
+    rights: SubjectRights,
     name: number | string,
     uses: (state: RegistryState) => ReadonlySet<Version>,
   ): Promise<Version> {
-    const found = first(uses(this.#follower.state)) ?? first(uses(await this.#current()));
-    if (found === undefined) throw schemaNotFound(name);
-    return found;
+    const known = uses(this.#follower.state);
+    // A subject that the caller may read may have just registered a schema that others already have.
+    const isKnown = [...known].some(({ subject }) => rights.reads(subject));
+    const found = isKnown ? known : uses(await this.#current());
+    if (found.size === 0) throw schemaNotFound(name);
+    return rights.readable(name, found);
   }
 
   async #current(): Promise<RegistryState> {

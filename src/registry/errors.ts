@@ -2,6 +2,7 @@
 import { OttlaError } from "../model/errors.ts";
 
 export const REGISTRY_CODES = {
+  forbidden: 40301,
   subjectNotFound: 40401,
   versionNotFound: 40402,
   schemaNotFound: 40403,
@@ -35,7 +36,8 @@ export class RegistryError extends OttlaError {
 
   constructor(problem: RegistryProblem, message: string) {
     const registryCode = REGISTRY_CODES[problem];
-    super(registryCode < 50_000 ? "INVALID_REQUEST" : "LEADER_NOT_AVAILABLE", message);
+    const code = registryCode < 50_000 ? "INVALID_REQUEST" : "LEADER_NOT_AVAILABLE";
+    super(problem === "forbidden" ? "SUBJECT_AUTHORIZATION_FAILED" : code, message);
     this.problem = problem;
     this.registryCode = registryCode;
   }

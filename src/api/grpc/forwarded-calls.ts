@@ -118,10 +118,15 @@ export class ForwardedCalls {
     const { method: name, timeoutMs: leftMs } = open;
     if (name === "Ping") return bytes;
     if (name === "Registry" && registry) return await registry(broker.caller, bytes);
-    if (name === "Traffic")
+    if (name === "Traffic") {
+      broker.require(name, "describe", "cluster");
       return Buffer.from(JSON.stringify(this.#options.broker.trafficTotals()));
+    }
     if (name === "ProbeReplicas") {
       const probe = JSON.parse(asBuffer(bytes).toString()) as ReplicaProbe;
+      const topic = broker.topicName(probe.topicId);
+      if (topic === undefined) return Buffer.from("[]");
+      broker.require(name, "describe", "topic", topic);
       return Buffer.from(JSON.stringify(this.#options.broker.probeReplicas(probe)));
     }
     const method = UNARY_METHODS.get(name);

@@ -40,6 +40,8 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
   // The gateway's clients close only when the broker shuts down.
   CLOSED: 503,
   DISK_FULL: 507,
+  CLUSTER_AUTHORIZATION_FAILED: 403,
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 403,
 };
 
 export function statusOf(error: OttlaError): number {

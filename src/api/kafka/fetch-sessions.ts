@@ -2,6 +2,7 @@
  * Fetch sessions (KIP-227). The broker remembers a consumer's partitions, so that requests and
  * responses carry only those that changed.
  */
+import { ANONYMOUS } from "../../broker/caller.ts";
 import { ZERO_UUID } from "../../kafka-wire/reader.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -29,6 +30,7 @@ export interface SessionPartition {
 
 export interface FetchSession {
   readonly id: number;
+  readonly principal: string;
   /** The epoch that the next request must carry. */
   epoch: number;
   /** Whether topics are named by id. */
@@ -72,7 +74,11 @@ export class FetchSessions {
   /**
    * Returns undefined if the cache is full of active sessions. The client then sends full requests.
    */
-  create(targets: readonly FetchTarget[], byId: boolean): FetchSession | undefined {
+  create(
+    targets: readonly FetchTarget[],
+    byId: boolean,
+    principal = ANONYMOUS,
+  ): FetchSession | undefined {
     const nowMs = this.#ports.clock.monotonicMs();
     while (
       this.#sessions.size >= this.#slotsCount ||
@@ -86,7 +92,7 @@ export class FetchSessions {
     while (id === 0 || this.#sessions.has(id)) id = this.#ports.random.below(EPOCH_END);
     const partitions = new Map<string, SessionPartition>();
     for (const target of targets) partitions.set(keyOf(target), fresh(target));
-    const session = { id, epoch: 1, byId, partitions, usedMs: nowMs };
+    const session = { id, principal, epoch: 1, byId, partitions, usedMs: nowMs };
     this.#sessions.set(id, session);
     this.#partitionsCount += partitions.size;
     return session;

@@ -51,6 +51,8 @@ export interface FetchStreamControl {
   stop(handle: number): void;
   /** More bytes may be sent. */
   credit(bytes: number): void;
+  /** Ends every partition for whose topic `refusalOf` returns an error. */
+  revoke(refusalOf: (topic: string) => ItemError | undefined): void;
   close(): void;
 }
 

@@ -133,6 +133,15 @@ export class StreamingFetch implements FetchStreamControl {
     if (this.#ready.size > 0) this.#wake.schedule();
   }
 
+  revoke(refusalOf: (topic: string) => ItemError | undefined): void {
+    for (const [handle, { start }] of [...this.#cursors]) {
+      const error = refusalOf(start.topic);
+      if (error === undefined) continue;
+      this.stop(handle);
+      this.#refuse(handle, start.topic, error, undefined);
+    }
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

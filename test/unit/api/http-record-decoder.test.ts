@@ -14,7 +14,7 @@ function setUp(catchUp: () => Promise<unknown> = async () => {}) {
   };
   const ports = { clock: { monotonicMs: () => time.nowMs }, timers: { after } };
   const current = vi.fn(() => catchUp().then(() => state));
-  const session = { current, known: () => state, source: vi.fn() };
+  const session = { current, known: () => state, source: vi.fn(), rights: { reads: () => true } };
   const open = vi.fn(async () => ({ session, worker: { decode: vi.fn() } }));
   return { decoder: new RecordDecoder("t", ports as unknown as Ports, open), current, open, time };
 }

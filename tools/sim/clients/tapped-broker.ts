@@ -202,6 +202,7 @@ function tappedSession(
     },
     // What is on its way for a stopped handle is not sent any more; the number is never used again.
     stop: (handle) => session.stop(handle),
+    revoke: (refusalOf) => session.revoke(refusalOf),
     credit: (bytes) => session.credit(bytes),
     close: () => session.close(),
   };

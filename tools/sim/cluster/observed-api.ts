@@ -130,6 +130,7 @@ function observedSession(
       session.start(one);
     },
     stop: (handle) => session.stop(handle),
+    revoke: (refusalOf) => session.revoke(refusalOf),
     credit: (bytes) => session.credit(bytes),
     close: () => session.close(),
   };

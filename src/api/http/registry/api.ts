@@ -41,7 +41,8 @@ export async function serve(exchange: Exchange): Promise<void> {
   const session = registry.open({
     caller,
     operation: route.operation,
-    subject: subject || undefined,
+    // In the query, a subject only selects the context in which an id is looked up.
+    subject: inPath === undefined ? undefined : subject,
   });
   let result: unknown;
   try {

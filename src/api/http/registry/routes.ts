@@ -182,10 +182,15 @@ function visible({ exchange }: Call): (version: Pick<Version, "deleted">) => boo
   return ({ deleted }) => withDeleted || !deleted;
 }
 
+function readable({ session }: Call): (version: Pick<Version, "subject">) => boolean {
+  return ({ subject }) => session.rights.reads(subject);
+}
+
 async function usesOf(call: Call): Promise<Version[]> {
   const state = await call.session.current();
   const { id } = await byId(call);
   return [...usesOfId(state, id, call.subject)]
+    .filter(readable(call))
     .filter(visible(call))
     .sort((left, right) =>
       left.subject === right.subject
@@ -199,7 +204,9 @@ async function usesOf(call: Call): Promise<Version[]> {
 async function idsOfGuid({ name, session }: Call): Promise<unknown> {
   const state = await session.current();
   const uses = [...state.withGuid((await session.byGuid(name)).guid)];
-  const ids = uses.map(({ id, subject }) => ({ context: contextOf(subject), id }));
+  const ids = uses
+    .filter(({ subject }) => session.rights.reads(subject))
+    .map(({ id, subject }) => ({ context: contextOf(subject), id }));
   return [...new Map(ids.map((each) => [`${each.id}${each.context}`, each])).values()];
 }
 
@@ -211,7 +218,9 @@ function prefixOf({ context, exchange }: Call): string {
 async function listSubjects(call: Call): Promise<unknown> {
   const state = await call.session.current();
   const isVisible = visible(call);
-  const subjects = subjectsWith(state, prefixOf(call));
+  const subjects = subjectsWith(state, prefixOf(call)).filter((subject) =>
+    call.session.rights.lists(subject),
+  );
   return paged(
     call.exchange,
     subjects.filter((subject) => isVisible({ deleted: latestOf(state, subject) === undefined })),
@@ -222,7 +231,7 @@ async function listSchemas(call: Call): Promise<unknown> {
   const state = await call.session.current();
   const [isVisible, start] = [visible(call), flag(call.exchange, "latestOnly") ? -1 : 0];
   const versions = subjectsWith(state, prefixOf(call)).flatMap((subject) =>
-    state.versionsOf(subject).filter(isVisible).slice(start),
+    state.versionsOf(subject).filter(readable(call)).filter(isVisible).slice(start),
   );
   const entities = [];
   for (const version of paged(call.exchange, versions).slice(0, LISTED_SCHEMAS_COUNT))
@@ -233,9 +242,12 @@ async function listSchemas(call: Call): Promise<unknown> {
 /** Confluent's limit on one page of `GET /schemas`. */
 const LISTED_SCHEMAS_COUNT = 1_000;
 
-async function resolved({ session, subject }: Call) {
+/** An alias grants nothing: the caller needs the right on its target too. */
+async function resolved({ session, subject: named }: Call, operation: Operation = "read") {
   const state = await session.current();
-  return { state, subject: resolveAlias(state, subject) };
+  const subject = resolveAlias(state, named);
+  if (subject !== named) session.rights.require(operation, subject);
+  return { state, subject };
 }
 
 async function versionsOf(call: Call): Promise<Version[]> {
@@ -251,7 +263,10 @@ function versionOf({ exchange, name, session, subject }: Call): Promise<Version>
 async function referrers(call: Call): Promise<unknown> {
   const { state, subject } = await resolved(call);
   const version = requireVersion(state, subject, versionName(call.name), true);
-  const ids = [...state.referrersOf(version)].filter(visible(call)).map(({ id }) => id);
+  const ids = [...state.referrersOf(version)]
+    .filter(readable(call))
+    .filter(visible(call))
+    .map(({ id }) => id);
   return paged(
     call.exchange,
     [...new Set(ids)].sort((left, right) => left - right),
@@ -270,7 +285,7 @@ async function latestWithMetadata(call: Call): Promise<unknown> {
 
 async function register(call: Call): Promise<unknown> {
   const sent = await readSubmission(call.exchange, call.subject);
-  const { subject } = await resolved(call);
+  const { subject } = await resolved(call, "write");
   const change = { kind: "register", submission: { ...sent, subject } } as const;
   return await entityOf(call, (await call.session.change(change)) as Version);
 }
@@ -279,6 +294,7 @@ async function lookUp(call: Call): Promise<unknown> {
   const { checks } = call.registry;
   const sent = await readSubmission(call.exchange, call.subject);
   const { state, subject } = await resolved(call);
+  call.session.rights.requireReferences(subject, sent);
   requireSubject(state, subject, flag(call.exchange, "deleted"));
   const candidate = await checks.prepare(state, { ...sent, subject, id: undefined });
   const same = [
@@ -300,6 +316,7 @@ async function checkCompatibility(call: Call): Promise<unknown> {
   const name = call.name === "" ? undefined : versionName(call.name);
   const sent = await readSubmission(call.exchange, call.subject);
   const { state, subject } = await resolved(call);
+  call.session.rights.requireReferences(subject, sent);
   // Any schema may be the first of a subject.
   const isFirst = name === "latest" && latestOf(state, subject) === undefined;
   const named = name === undefined || isFirst ? undefined : [requireVersion(state, subject, name)];

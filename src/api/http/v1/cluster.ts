@@ -81,10 +81,13 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
   const { broker, caller, context } = exchange;
   const trafficOf = async ({ id }: BrokerRegistration) =>
     [id, await gateway.traffic(caller, id, PATIENCE_MS)] as const;
+  const seesAll = broker.allows("describe", "cluster");
   const [quorum, totals] = await Promise.all([
-    quorumOf(exchange),
-    Promise.all(broker.liveBrokers().map(trafficOf)),
+    seesAll ? quorumOf(exchange) : null,
+    seesAll ? Promise.all(broker.liveBrokers().map(trafficOf)) : [],
   ]);
+  const knownController = broker.controllerId() < 0 ? null : broker.controllerId();
+  const controllerId = seesAll ? (quorum?.leaderId ?? null) : knownController;
   const image = broker.image();
   if (image.clusterId === undefined) {
     const message = `broker ${broker.brokerId} has no cluster metadata yet: ${context.broker.health().reason}`;
@@ -95,28 +98,31 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
   const brokers = [...image.brokers.values()].sort((left, right) => left.id - right.id);
   const counted = tally(topics);
   const minIsrOf = (topic: string) => configuredMinIsr(image, topic);
-  const state = { hasController: quorum !== null, brokers, topics, minIsrOf };
+  const state = { hasController: controllerId !== null, brokers, topics, minIsrOf };
   return {
     clusterId: image.clusterId,
     answeredBy: broker.brokerId,
     timeMs: context.ports.clock.wallMs(),
-    controllerId: quorum?.leaderId ?? null,
+    controllerId,
     metadataVersion: image.metadataVersion,
-    brokers: brokers.map((each) => {
-      const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
-      return {
-        id: each.id,
-        rack: each.rack ?? "",
-        state: stateOf(each),
-        brokerEpoch: each.epoch,
-        endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),
-        metadataVersions: { min: each.features[0], max: each.features[1] },
-        leaders,
-        replicas,
-        inSyncReplicas: inSync,
-        traffic: traffic.get(each.id) ?? null,
-      };
-    }),
+    brokers: broker
+      .describeBrokers()
+      .toSorted((left, right) => left.id - right.id)
+      .map((each) => {
+        const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
+        return {
+          id: each.id,
+          rack: each.rack ?? "",
+          state: stateOf(each),
+          brokerEpoch: each.epoch,
+          endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),
+          metadataVersions: { min: each.features[0], max: each.features[1] },
+          leaders,
+          replicas,
+          inSyncReplicas: inSync,
+          traffic: traffic.get(each.id) ?? null,
+        };
+      }),
     quorum,
     counts: {
       topics: topics.filter(({ name }) => !isInternalTopic(name, image.metadataVersion)).length,

@@ -3,7 +3,6 @@ import type { RawRecord } from "../../../client/index.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { usesOfId } from "../../../registry/queries.ts";
-import type { RegistryState } from "../../../registry/state.ts";
 import type { Version } from "../../../registry/types.ts";
 import type { RegistrySession } from "../../../registry-host/registry.ts";
 import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../schema/framing.ts";
@@ -23,7 +22,7 @@ export interface DecodedPart {
 export type DecodedRecord = Partial<Record<Part, DecodedPart>>;
 
 export interface SchemaAccess {
-  readonly session: Pick<RegistrySession, "current" | "known" | "source">;
+  readonly session: Pick<RegistrySession, "current" | "known" | "rights" | "source">;
   readonly worker: Pick<SchemaWorker, "decode">;
 }
 
@@ -120,7 +119,7 @@ export class RecordDecoder {
   async #catchUp({ session }: SchemaAccess, samples: readonly Item[]): Promise<void> {
     const { clock, timers } = this.#ports;
     const unknown = samples
-      .filter((item) => this.#find(session.known(), item)?.subject !== this.#ownSubject(item.part))
+      .filter((item) => this.#find(session, item)?.subject !== this.#ownSubject(item.part))
       .map(({ framed }) => nameOf(framed));
     const { names, untilMs } = this.#misses;
     const isRecent = clock.monotonicMs() < untilMs;
@@ -143,11 +142,12 @@ export class RecordDecoder {
   }
 
   /** Of the subjects that share a schema, the topic's own is preferred. */
-  #find(state: RegistryState, { framed, part }: Item): Version | undefined {
+  #find(session: SchemaAccess["session"], { framed, part }: Item): Version | undefined {
+    const state = session.known();
     const own = this.#ownSubject(part);
     const uses = [
       ...("id" in framed ? usesOfId(state, framed.id, own) : state.withGuid(framed.guid)),
-    ];
+    ].filter(({ subject }) => session.rights.reads(subject));
     return (
       uses.find(({ subject }) => subject === own) ?? uses.find(({ deleted }) => !deleted) ?? uses[0]
     );
@@ -159,7 +159,7 @@ export class RecordDecoder {
     budget: { characters: number },
   ): Promise<void> {
     const sample = items[0] as Item;
-    const found = this.#find(session.known(), sample);
+    const found = this.#find(session, sample);
     const schema = schemaOf(sample.framed, found);
     const failRest = (error: string, isTransient: boolean): void => {
       const failure = { schema: { ...schema, error }, isTransient };

@@ -26,9 +26,13 @@ export const SUBJECT_ROUTES: readonly Route[] = [
     query: SubjectsQuery,
     response: SubjectPage,
     handle: async ({ exchange, query }) => {
-      const state = await (await openRegistry(exchange)).session.current();
+      const { session } = await openRegistry(exchange);
+      const state = await session.current();
       const found = subjectsWith(state, ":*:").filter(
-        (name) => matches(name, query.search) && latestOf(state, name, query.deleted) !== undefined,
+        (name) =>
+          session.rights.lists(name) &&
+          matches(name, query.search) &&
+          latestOf(state, name, query.deleted) !== undefined,
       );
       const [names, page] = pageOf(found, query);
       const subjects = names.map((name) => summaryOf(state, name));
@@ -43,8 +47,10 @@ export const SUBJECT_ROUTES: readonly Route[] = [
     summary: "List a subject's versions, including soft-deleted ones",
     response: Subject,
     handle: async ({ exchange, params: { subject } }) => {
-      const state = await (await openRegistry(exchange, subject)).session.current();
+      const { session } = await openRegistry(exchange, subject);
+      const state = await session.current();
       const name = resolveAlias(state, qualify(subject));
+      session.rights.require("read", name);
       try {
         return { ...summaryOf(state, name), versions: state.versionsOf(name).map(versionOf) };
       } catch (thrown) {

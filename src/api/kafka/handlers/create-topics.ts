@@ -9,6 +9,7 @@ import type { BrokerId } from "../../../model/ids.ts";
 import { NONE } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import type { RequestContext } from "../handler.ts";
+import { errorNumber } from "../wire-errors.ts";
 import {
   duplicatesOf,
   errorFields,
@@ -114,11 +115,16 @@ function created(
 ): TopicCreated {
   const error = refused ?? result?.error ?? null;
   if (error !== null || result === undefined) return notCreated(topic.name, error);
+  const topicId = result.topicId === "" ? ZERO_UUID : result.topicId;
+  if (!broker.allows("describe-configs", "topic", topic.name)) {
+    const topicConfigErrorCode = errorNumber("TOPIC_AUTHORIZATION_FAILED");
+    return { ...notCreated(topic.name, null), topicId, topicConfigErrorCode };
+  }
   const overrides = new Map(Object.entries(topic.configs));
   const [described] = broker.describeConfigs([{ resource: "topic", name: topic.name, overrides }]);
   return {
     name: topic.name,
-    topicId: result.topicId === "" ? ZERO_UUID : result.topicId,
+    topicId,
     errorCode: 0,
     errorMessage: null,
     numPartitions: result.partitionsCount,

@@ -2,7 +2,7 @@
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { CLUSTER_OPERATIONS, NOT_ASKED } from "./shared/authorized-operations.ts";
+import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 import { controllerOf } from "./shared/cluster-view.ts";
 
 const BROKERS_ENDPOINT = 1;
@@ -29,7 +29,7 @@ export const describeCluster: Handler<"DescribeCluster"> = (request, { broker })
     clusterId,
     controllerId: controllerOf(broker.controllerId(), live),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-      ? CLUSTER_OPERATIONS
+      ? authorizedOperations(broker, "cluster")
       : NOT_ASKED,
     brokers: shown.map(({ nodeId, ...node }) => ({
       brokerId: nodeId,

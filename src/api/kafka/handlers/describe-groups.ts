@@ -7,7 +7,7 @@ import { LIMITS } from "../../../model/limits.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { inTurns, withFewRepeats } from "./shared/admin-requests.ts";
-import { GROUP_OPERATIONS, NOT_ASKED } from "./shared/authorized-operations.ts";
+import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 
 /** KIP-1043: from this version an unknown group is an error instead of a Dead group. */
 const UNKNOWN_IS_ERROR = 6;
@@ -19,10 +19,13 @@ export async function describeGroups(
   { broker, ports, version }: RequestContext,
 ): Promise<ResponseInputs["DescribeGroups"]> {
   const asked = withFewRepeats(groups, (groupId) => groupId);
-  const authorizedOperations = includeAuthorizedOperations ? GROUP_OPERATIONS : NOT_ASKED;
+  const operationsOf = ({ error, groupId }: DescribedGroup): number =>
+    includeAuthorizedOperations && error?.code !== "GROUP_AUTHORIZATION_FAILED"
+      ? authorizedOperations(broker, "group", groupId)
+      : NOT_ASKED;
   const tell = (group: DescribedGroup): Described => ({
     ...describe(group, version),
-    authorizedOperations,
+    authorizedOperations: operationsOf(group),
   });
   const now = asked.slice(0, LIMITS.kafkaDescribedGroupsCount);
   const described = await inTurns(ports, now, async (piece) =>

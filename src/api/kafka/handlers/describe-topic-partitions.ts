@@ -1,4 +1,6 @@
 /** DescribeTopicPartitions (KIP-966). */
+
+import type { CallerApi } from "../../../broker/caller-api.ts";
 import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { PartitionImage, TopicImage } from "../../../metadata/image.ts";
@@ -8,7 +10,7 @@ import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { TURN_COUNT } from "./shared/admin-requests.ts";
-import { TOPIC_OPERATIONS } from "./shared/authorized-operations.ts";
+import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 import { NULL_NAMES, TopicView, unknownOrBad } from "./shared/cluster-view.ts";
 
 type DescribedTopic = ResponseInputs["DescribeTopicPartitions"]["topics"][number];
@@ -43,8 +45,14 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
   let unknownCount = 0;
   for (const name of names) {
     const topic = topicByName(image, name);
-    if (topic === undefined) {
-      topics.push(unknownTopic(name));
+    const refusal =
+      request.topics.length === 0
+        ? undefined
+        : broker.refusal("DescribeTopicPartitions", "describe", "topic", name);
+    if (topic === undefined || refusal !== undefined) {
+      topics.push(
+        refusal ? missing(name, errorNumber(refusal), NOT_ASKED) : unknownTopic(name, broker),
+      );
       if (++unknownCount % TURN_COUNT === 0) await ports.timers.yield();
       continue;
     }
@@ -52,7 +60,8 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
     if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } };
     const page = topic.partitions.slice(from, from + remaining);
     const isInternal = isInternalTopic(name, image.metadataVersion);
-    topics.push({ ...described(topic, page, from, view), isInternal });
+    const topicAuthorizedOperations = authorizedOperations(broker, "topic", name);
+    topics.push({ ...described(topic, page, from, view), isInternal, topicAuthorizedOperations });
     remaining -= page.length;
     if (from + page.length < topic.partitions.length) {
       const nextCursor = { topicName: name, partitionIndex: from + page.length };
@@ -62,9 +71,19 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
   return { topics, nextCursor: null };
 };
 
-function unknownTopic(name: string): DescribedTopic {
-  const errorCode = errorNumber(unknownOrBad(name));
-  const topicAuthorizedOperations = TOPIC_OPERATIONS;
+function unknownTopic(name: string, broker: CallerApi): DescribedTopic {
+  return missing(
+    name,
+    errorNumber(unknownOrBad(name)),
+    authorizedOperations(broker, "topic", name),
+  );
+}
+
+function missing(
+  name: string,
+  errorCode: number,
+  topicAuthorizedOperations: number,
+): DescribedTopic {
   return { errorCode, name, topicId: ZERO_UUID, partitions: [], topicAuthorizedOperations };
 }
 
@@ -79,7 +98,6 @@ function described(
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
     partitions: page.map((image, index) => ({
       ...view.partition(image, from + index),
       eligibleLeaderReplicas: image.elr,

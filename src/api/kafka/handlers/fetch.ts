@@ -65,7 +65,7 @@ export const fetch: Handler<"Fetch"> = async (request, context) => {
   }
   const created =
     opened.create && targets.length > 0
-      ? server.fetchSessions.create(targets, version >= TOPIC_IDS)
+      ? server.fetchSessions.create(targets, version >= TOPIC_IDS, context.broker.caller.principal)
       : undefined;
   if (created !== undefined) changesOf(created, served);
   const responses = respond(served, request, version);
@@ -95,16 +95,18 @@ function targetsOf({ topics }: Request): FetchTarget[] {
 function openSession(
   request: Request,
   named: readonly FetchTarget[],
-  { server: { fetchSessions }, version }: RequestContext,
+  { broker, server: { fetchSessions }, version }: RequestContext,
 ):
   | { readonly refusal: ErrorCode }
   | { readonly session: FetchSession | undefined; readonly create: boolean } {
   const { sessionId, sessionEpoch } = request;
+  const found = fetchSessions.find(sessionId);
+  // Another principal can neither continue a session nor close it.
+  const session = found?.principal === broker.caller.principal ? found : undefined;
   if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
-    if (sessionId !== 0) fetchSessions.remove(sessionId);
+    if (session !== undefined) fetchSessions.remove(sessionId);
     return { session: undefined, create: sessionEpoch === INITIAL_EPOCH };
   }
-  const session = fetchSessions.find(sessionId);
   if (session === undefined) return { refusal: "FETCH_SESSION_ID_NOT_FOUND" };
   if (session.epoch !== sessionEpoch) return { refusal: "INVALID_FETCH_SESSION_EPOCH" };
   if (session.byId !== version >= TOPIC_IDS) return { refusal: "FETCH_SESSION_TOPIC_ID_ERROR" };
@@ -128,9 +130,8 @@ async function read(
   context: RequestContext,
 ): Promise<readonly Served[]> {
   const { broker, server, version } = context;
-  const { topics } = broker.image();
   const names = targets.map(({ topic, topicId }) =>
-    version >= TOPIC_IDS ? topics.get(topicId)?.name : topic,
+    version >= TOPIC_IDS ? broker.topicName(topicId) : topic,
   );
   const ones: PartitionFetch[] = [];
   targets.forEach((target, index) => {

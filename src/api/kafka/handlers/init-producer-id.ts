@@ -23,6 +23,8 @@ export const initProducerId: Handler<"InitProducerId"> = async (request, { broke
     return { errorCode: 0, ...(await broker.initProducerId()) };
   } catch (thrown) {
     if (!(thrown instanceof OttlaError)) throw thrown;
+    if (thrown.code === "CLUSTER_AUTHORIZATION_FAILED")
+      return { errorCode: errorNumber(thrown), producerEpoch: NONE };
     // Every failure to allocate ids is temporary, and gets the error that Kafka sends. Other errors
     // are fatal to Java's producer, in older versions even REQUEST_TIMED_OUT.
     return { errorCode: errorNumber("COORDINATOR_LOAD_IN_PROGRESS"), producerEpoch: NONE };

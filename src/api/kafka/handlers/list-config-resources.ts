@@ -12,6 +12,8 @@ export function listConfigResources(
   { resourceTypes }: Requests["ListConfigResources"],
   { broker, version }: RequestContext,
 ): ResponseInputs["ListConfigResources"] {
+  const refusal = broker.refusal("ListConfigResources", "describe-configs", "cluster");
+  if (refusal !== undefined) return { errorCode: errorNumber(refusal), configResources: [] };
   if (version < ANY_RESOURCE) return { errorCode: 0, configResources: [] };
   const types = resourceTypes.length === 0 ? LISTED : [...new Set(resourceTypes)];
   if (types.some((type) => !LISTED.includes(type))) {

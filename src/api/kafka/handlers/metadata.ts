@@ -1,4 +1,5 @@
 /** Metadata: the brokers, and the partitions of the requested topics. */
+import type { CallerApi } from "../../../broker/caller-api.ts";
 import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { MetadataImage } from "../../../metadata/image.ts";
@@ -7,7 +8,7 @@ import { ERRORS } from "../../../model/errors.ts";
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
 import { inTurns } from "./shared/admin-requests.ts";
-import { CLUSTER_OPERATIONS, NOT_ASKED, TOPIC_OPERATIONS } from "./shared/authorized-operations.ts";
+import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 import type { Found, MetadataTopic } from "./shared/cluster-view.ts";
 import { controllerOf, TopicView, unknownOrBad } from "./shared/cluster-view.ts";
 
@@ -41,22 +42,39 @@ export const metadata: Handler<"Metadata"> = async (request, context) => {
     clusterId: image.clusterId ?? null,
     controllerId: controllerOf(broker.controllerId(), nodes),
     clusterAuthorizedOperations: includeClusterAuthorizedOperations
-      ? CLUSTER_OPERATIONS
+      ? authorizedOperations(broker, "cluster")
       : NOT_ASKED,
     errorCode: 0,
   };
   const withOperations = includeTopicAuthorizedOperations;
   if (asked !== undefined) {
     const topics = distinctTopics(found.map((one) => view.found(one, image)));
-    return { ...around, topics: withOperations ? topics.map(withAuthorizedOperations) : topics };
+    return {
+      ...around,
+      topics: withOperations ? withAuthorizedOperations(topics, broker) : topics,
+    };
   }
   const state = [broker.caller.principal, version, around, [...justLost], withOperations];
-  const answer = allTopicsResponse(around, { image, view, withOperations });
+  const answer = allTopicsResponse(around, {
+    image,
+    view,
+    operationsOf: withOperations ? broker : undefined,
+  });
   return cachedResponse(image, JSON.stringify(state), answer);
 };
 
-function withAuthorizedOperations(topic: MetadataTopic): MetadataTopic {
-  return { ...topic, topicAuthorizedOperations: TOPIC_OPERATIONS };
+function withAuthorizedOperations(
+  topics: readonly MetadataTopic[],
+  broker: CallerApi,
+): MetadataTopic[] {
+  const refused = ERRORS.TOPIC_AUTHORIZATION_FAILED.kafka;
+  return topics.map((topic) => ({
+    ...topic,
+    topicAuthorizedOperations:
+      topic.errorCode === refused
+        ? NOT_ASKED
+        : authorizedOperations(broker, "topic", topic.name ?? ""),
+  }));
 }
 
 /**
@@ -68,7 +86,7 @@ function allTopicsResponse(
   given: {
     readonly image: MetadataImage;
     readonly view: TopicView;
-    readonly withOperations: boolean;
+    readonly operationsOf: CallerApi | undefined;
   },
 ): ResponseInputs["Metadata"] {
   return {
@@ -77,7 +95,7 @@ function allTopicsResponse(
       const topics = [...given.image.topics.values()].map((topic) =>
         given.view.topic(topic, given.image),
       );
-      return given.withOperations ? topics.map(withAuthorizedOperations) : topics;
+      return given.operationsOf ? withAuthorizedOperations(topics, given.operationsOf) : topics;
     },
   };
 }
@@ -136,6 +154,10 @@ async function find(
   let next = 0;
   return asked.map((one): Found => {
     if (!isNamed(one)) {
+      const known = broker.topicName(one.topicId);
+      const refusal =
+        known === undefined ? undefined : broker.refusal("Metadata", "describe", "topic", known);
+      if (refusal !== undefined) return { error: refusal.code, name: null, id: one.topicId };
       const topic = broker.image().topics.get(one.topicId);
       if (topic !== undefined) return { topic };
       return { error: "UNKNOWN_TOPIC_ID", name: null, id: one.topicId };

@@ -14,7 +14,9 @@ export async function offsetDelete(
   { broker }: RequestContext,
 ): Promise<ResponseInputs["OffsetDelete"]> {
   const image = broker.image();
+  // A topic that the caller may not read goes to the broker, which refuses it whether or not it exists.
   const known = (name: string, index: number): boolean =>
+    !broker.allows("read", "topic", name) ||
     topicByName(image, name)?.partitions[index] !== undefined;
   const asked = topics.flatMap((topic) =>
     topic.partitions

@@ -69,6 +69,8 @@ export function listPartitionReassignments(
   { topics: asked }: Requests["ListPartitionReassignments"],
   { broker }: RequestContext,
 ): ResponseInputs["ListPartitionReassignments"] {
+  const refusal = broker.refusal("ListPartitionReassignments", "describe", "cluster");
+  if (refusal !== undefined) return { ...errorFields(refusal), topics: [] };
   const image = broker.image();
   const wanted = asked === null ? undefined : indexesByTopic(asked);
   const topics: ResponseInputs["ListPartitionReassignments"]["topics"][number][] = [];

@@ -93,7 +93,7 @@ function timeoutFor(
 }
 
 function nameOf({ broker }: RequestContext, { topicId }: Topic): string | undefined {
-  return broker.image().topics.get(topicId)?.name;
+  return broker.topicName(topicId);
 }
 
 /** Errors that depend on the Kafka request, and that the broker would miss or name differently. */
@@ -165,7 +165,9 @@ function partitionResponse(
     recordErrors: (result.recordErrors ?? [])
       .slice(0, maxRecordErrors)
       .map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message })),
-    errorMessage: error.message,
+    // A client that knows only the id of a hidden topic must not learn its name.
+    errorMessage:
+      version >= TOPIC_IDS && error.code === "TOPIC_AUTHORIZATION_FAILED" ? null : error.message,
     ...(leader === undefined
       ? {}
       : { currentLeader: { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch } }),

@@ -1,44 +1,40 @@
-/**
- * KIP-430: the operations that the caller may perform, as a bit set (AclOperation.java). Without an
- * authorizer, these are all operations of the resource type.
- */
-const READ = 3;
-const WRITE = 4;
-const CREATE = 5;
-const DELETE = 6;
-const ALTER = 7;
-const DESCRIBE = 8;
-const CLUSTER_ACTION = 9;
-const DESCRIBE_CONFIGS = 10;
-const ALTER_CONFIGS = 11;
-const IDEMPOTENT_WRITE = 12;
+/** KIP-430: the operations that the caller may perform on a resource, as a bit set. */
+import type { CallerApi } from "../../../../broker/caller-api.ts";
+
+/** The numbers of AclOperation.java. */
+const BITS = {
+  read: 3,
+  write: 4,
+  create: 5,
+  delete: 6,
+  alter: 7,
+  describe: 8,
+  "cluster-action": 9,
+  "describe-configs": 10,
+  "alter-configs": 11,
+  "idempotent-write": 12,
+} as const;
+
+const CONFIGS = ["describe-configs", "alter-configs"] as const;
+const OPERATIONS = {
+  group: ["read", "delete", "describe", ...CONFIGS],
+  topic: ["read", "write", "create", "delete", "alter", "describe", ...CONFIGS],
+  cluster: ["create", "alter", "describe", "cluster-action", "idempotent-write", ...CONFIGS],
+} as const;
 
 /** The client did not ask. */
 export const NOT_ASKED = -0x8000_0000;
 
-export const GROUP_OPERATIONS = bits(READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS);
-export const TOPIC_OPERATIONS = bits(
-  READ,
-  WRITE,
-  CREATE,
-  DELETE,
-  ALTER,
-  DESCRIBE,
-  DESCRIBE_CONFIGS,
-  ALTER_CONFIGS,
-);
-export const CLUSTER_OPERATIONS = bits(
-  CREATE,
-  ALTER,
-  DESCRIBE,
-  CLUSTER_ACTION,
-  DESCRIBE_CONFIGS,
-  ALTER_CONFIGS,
-  IDEMPOTENT_WRITE,
-);
-
-function bits(...operations: readonly number[]): number {
+/** As in Kafka, a caller that may not describe the cluster learns none of its rights on it. */
+export function authorizedOperations(
+  broker: CallerApi,
+  type: keyof typeof OPERATIONS,
+  name?: string,
+): number {
+  if (type === "cluster" && !broker.allows("describe", type)) return 0;
   let set = 0;
-  for (const operation of operations) set |= 1 << operation;
+  for (const operation of OPERATIONS[type]) {
+    if (broker.allows(operation, type, name)) set |= 1 << BITS[operation];
+  }
   return set;
 }

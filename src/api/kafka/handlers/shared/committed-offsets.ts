@@ -18,7 +18,7 @@ export function nameOf(
   topic: NamedTopic,
   { version, broker }: Pick<RequestContext, "version" | "broker">,
 ): string | undefined {
-  return version < TOPIC_IDS ? topic.name : broker.image().topics.get(topic.topicId)?.name;
+  return version < TOPIC_IDS ? topic.name : broker.topicName(topic.topicId);
 }
 
 export const UNKNOWN_ID = errorNumber({ code: "UNKNOWN_TOPIC_ID" });

@@ -1,0 +1,38 @@
+/** One rule for every operation of the broker. An operation without a rule does not compile. */
+import { CLUSTER_RULES } from "./cluster.ts";
+import { GROUP_RULES } from "./groups.ts";
+import { RECORD_RULES } from "./records.ts";
+import type { Call, Operations, Rules } from "./rule.ts";
+import { TOPIC_RULES } from "./topics.ts";
+import { TRANSACTION_RULES } from "./transactions.ts";
+
+export const RULES: Rules = {
+  ...CLUSTER_RULES,
+  ...TOPIC_RULES,
+  ...RECORD_RULES,
+  ...GROUP_RULES,
+  ...TRANSACTION_RULES,
+};
+
+/** The methods are on the prototype, because an instance is made for every request. */
+class Guarded {
+  readonly call: Call;
+
+  constructor(call: Call) {
+    this.call = call;
+  }
+}
+
+for (const [name, rule] of Object.entries(RULES)) {
+  const apply = rule as (call: Call, ...args: unknown[]) => unknown;
+  Object.defineProperty(Guarded.prototype, name, {
+    value(this: Guarded, ...args: unknown[]): unknown {
+      return apply(this.call, ...args);
+    },
+  });
+}
+
+/** The broker's operations, each behind its rule. */
+export function guarded(call: Call): Operations {
+  return new Guarded(call) as unknown as Operations;
+}

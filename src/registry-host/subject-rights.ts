@@ -1,0 +1,81 @@
+/** One caller's rights in the schema registry. */
+import type { CallerApi } from "../broker/caller-api.ts";
+import { ERRORS } from "../model/errors.ts";
+import { RegistryError } from "../registry/errors.ts";
+import { qualify, splitSubject } from "../registry/subjects.ts";
+import type { Change, Content, Scope, Version } from "../registry/types.ts";
+
+export type Operation = "read" | "write" | "delete" | "describe_configs" | "alter_configs";
+
+const ACL_OPERATIONS = {
+  read: "read",
+  write: "write",
+  delete: "delete",
+  describe_configs: "describe-configs",
+  alter_configs: "alter-configs",
+} as const;
+const REQUEST = "SchemaRegistry";
+
+export class SubjectRights {
+  readonly #broker: CallerApi;
+
+  constructor(broker: CallerApi) {
+    this.#broker = broker;
+  }
+
+  /** The settings of the whole registry, and those of a context, belong to the cluster. */
+  require(operation: Operation, scope: Scope): void {
+    const right = ACL_OPERATIONS[operation];
+    const isWide = scope === null || splitSubject(scope).name === "";
+    const refusal =
+      isWide && operation.endsWith("_configs")
+        ? this.#broker.refusal(REQUEST, right, "cluster")
+        : this.#broker.refusal(REQUEST, right, "subject", scope ?? "");
+    if (refusal === undefined) return;
+    const problem = ERRORS[refusal.code].retriable ? "noLeader" : "forbidden";
+    throw new RegistryError(problem, refusal.message);
+  }
+
+  /** A schema can reveal the ones that it refers to, so the caller must be able to read them. */
+  requireReferences(subject: string, { references }: Pick<Content, "references">): void {
+    const { context } = splitSubject(subject);
+    for (const each of references) this.require("read", qualify(each.subject, context));
+  }
+
+  lists(subject: string): boolean {
+    return this.#broker.allows("describe", "subject", subject);
+  }
+
+  reads(subject: string): boolean {
+    return this.#broker.allows("read", "subject", subject);
+  }
+
+  /** A schema may be read through any of its subjects. The refusal names none of them. */
+  readable(name: number | string, uses: Iterable<Version>): Version {
+    const all = [...uses];
+    const found = all.find(({ subject }) => this.#broker.holds("read", "subject", subject));
+    if (found !== undefined) return found;
+    const first = all[0] as Version;
+    const refusal = this.#broker.refusal(REQUEST, "read", "subject", first.subject);
+    if (refusal === undefined) return first;
+    if (ERRORS[refusal.code].retriable) throw new RegistryError("noLeader", refusal.message);
+    const message = `${this.#broker.caller.principal} may read no subject that has schema ${name}`;
+    throw new RegistryError("forbidden", message);
+  }
+
+  /** Checks the change itself, whose subject may be the target of an alias, and audits it. */
+  async change(change: Change, make: () => Promise<unknown>): Promise<unknown> {
+    const [operation, scope] = rightFor(change);
+    this.require(operation, scope);
+    if (change.kind === "register")
+      this.requireReferences(change.submission.subject, change.submission);
+    const resources = [`${change.kind} ${scope === null ? "registry" : `subject ${scope}`}`];
+    return await this.#broker.audited({ request: REQUEST, resources }, make());
+  }
+}
+
+function rightFor(change: Change): readonly [Operation, Scope] {
+  if (change.kind === "register") return ["write", change.submission.subject];
+  if (change.kind === "adopt") return ["alter_configs", null];
+  return "scope" in change ? ["alter_configs", change.scope] : ["delete", change.subject];
+}

@@ -40,7 +40,7 @@ import { probeReplicas } from "./admin/replica-probe.ts";
 import { upgradeCluster } from "./admin/upgrade-cluster.ts";
 import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
-import { type BrokerAccess, CallerApi } from "./caller-api.ts";
+import type { BrokerAccess, CallerApi } from "./caller-api.ts";
 import { CaughtUp } from "./caught-up.ts";
 import { DelayedFetch } from "./fetch/delayed-fetch.ts";
 import type {
@@ -64,6 +64,8 @@ import {
   type ReplicaSelector,
 } from "./fetch/replica-selector.ts";
 import { StreamingFetch } from "./fetch/streaming-fetch.ts";
+import type { Audit } from "./guard/audit.ts";
+import { Guard, guardSettingsOf } from "./guard/guard.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { MetadataBarrier } from "./metadata-barrier.ts";
 import { registerBrokerMetrics } from "./metrics/broker-metrics.ts";
@@ -84,6 +86,8 @@ export interface ShutdownOptions {
 export class Broker implements ListenerApi, BrokerAccess {
   readonly brokerId: BrokerId;
   readonly schemaLog: SchemaLog;
+  readonly audit: Audit;
+  readonly #guard: Guard;
   readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
   readonly #partitions: Partitions;
@@ -111,6 +115,8 @@ export class Broker implements ListenerApi, BrokerAccess {
     const image = (): MetadataImage => loader.image;
     const groups = groupsConfig(config.properties);
     const isCurrent = (): boolean => lifecycle.hasCurrentMetadata;
+    this.#guard = new Guard(ports, { broker: this, isCurrent, ...guardSettingsOf(config) });
+    this.audit = this.#guard.audit;
     const barrier = metadataBarrier(ports, lifecycle);
     this.#barrier = barrier;
     this.#partitions = new Partitions({ self, image, replicas, isCurrent, barrier });
@@ -183,6 +189,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       if (leader !== undefined) lifecycle.onLeaderStarted(leader);
     }
     loader.subscribe((delta) => {
+      this.#guard.onMetadata();
       this.#topics.onMetadata();
       this.#groups.onMetadata(delta);
       this.#transactions.onMetadata();
@@ -211,7 +218,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   as(caller: Caller): CallerApi {
-    return new CallerApi(this, caller);
+    return this.#guard.as(caller);
   }
 
   /** Where the internal listener is bound. */
@@ -225,6 +232,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
     await stopped;
     this.#stopped = true;
+    this.#guard.close();
     this.#groups.close();
     this.#transactions.close();
     this.#partitionTransactions.links.close();

@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import { auditFile } from "../adapters/audit-file.ts";
 import { NodeByteStreams } from "../adapters/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/package-root.ts";
@@ -17,6 +18,7 @@ import { KafkaServer } from "../api/kafka/server.ts";
 import { Broker } from "../broker/broker.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
+import { auditSettingsOf } from "../config/security/access-config.ts";
 import { configNumber } from "../config/values.ts";
 import { toOttlaError } from "../model/errors.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
@@ -105,7 +107,9 @@ class RunningBroker {
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
     const acceptors = await loadTls(config, ports);
     const gateway = new GatewayHost(ports, config);
-    const broker = await Broker.start({ ...ports, network: gateway.network }, config);
+    const file = auditSettingsOf(config)?.file;
+    const auditLogger = file === undefined ? undefined : auditFile(file, ports.logger);
+    const broker = await Broker.start({ ...ports, auditLogger, network: gateway.network }, config);
     gateway.attach(broker);
     const opened: OpenListener[] = [];
     try {

@@ -7,6 +7,7 @@ import { GrpcPeerNetwork } from "./grpc-peer-network.ts";
 import { levelStores } from "./level-stores.ts";
 import { createNativeCodecs } from "./native-codecs.ts";
 import { nodeFiles } from "./node-files.ts";
+import { NODE_HASHES } from "./node-hashes.ts";
 import { PinoLogger, type PinoLoggerOptions } from "./pino-logger.ts";
 import { PrometheusMeter } from "./prometheus-meter.ts";
 import { re2Patterns } from "./re2-patterns.ts";
@@ -49,6 +50,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,
+    hashes: NODE_HASHES,
     patterns: re2Patterns,
     network: new GrpcPeerNetwork(logger, meter),
     logger,

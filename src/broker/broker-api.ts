@@ -115,4 +115,8 @@ export type AdminRequestName =
   | "alter-configs"
   | "reassign-partitions"
   | "elect-leaders"
-  | "unregister-broker";
+  | "unregister-broker"
+  | "create-acls"
+  | "delete-acls"
+  | "alter-user-scram-credentials"
+  | "alter-client-quotas";

@@ -147,6 +147,10 @@ export const COUNTERS = {
     help: "Checks that the ACLs denied, or would deny with authorizer.mode=audit.",
     labels: ["resource_type", "outcome"],
   },
+  ottla_quota_exceeded_total: {
+    help: "Produced batches and fetch responses that left a client above its quota.",
+    labels: ["quota"],
+  },
   ottla_registry_requests_total: {
     help: "Requests to the schema registry, by operation.",
     labels: ["operation"],

@@ -4,6 +4,7 @@ import type { Codecs } from "./codecs.ts";
 import type { Files } from "./files.ts";
 import type { KeyValueStores } from "./key-value-store.ts";
 import type { Logger } from "./logger.ts";
+import type { Hashes } from "./login-crypto.ts";
 import type { Meter } from "./meter.ts";
 import type { Patterns } from "./patterns.ts";
 import type { PeerNetwork } from "./peer-network.ts";
@@ -21,6 +22,7 @@ export interface Ports {
   readonly files: Files;
   readonly codecs: Codecs;
   readonly cleaners: BatchCleaners;
+  readonly hashes: Hashes;
   readonly patterns: Patterns;
   readonly network: PeerNetwork;
   readonly logger: Logger;

@@ -2,6 +2,7 @@
  * A machine for tests of hosts: disk that outlives incarnations, network with latency, virtual time.
  * A crash ends an incarnation's ports: what it waits for never settles, its timers never fire.
  */
+import { NODE_HASHES } from "../../src/adapters/node-hashes.ts";
 import { re2Patterns } from "../../src/adapters/re2-patterns.ts";
 import { compareBytes } from "../../src/base/bytes.ts";
 import { Prng } from "../../src/base/prng.ts";
@@ -312,6 +313,7 @@ export function startIncarnation(options: {
       compress: async (_, bytes) => bytes,
       decompress: async (_, bytes) => bytes,
     },
+    hashes: NODE_HASHES,
     patterns: re2Patterns,
     cleaners: {
       open: () => {

@@ -11,7 +11,7 @@ function layer(kind: "pure" | "types" | "host" | "edge", modules: string, outsid
   return { kind, modules: words(modules), outside: words(outside) };
 }
 
-const COMMON = "base model config";
+const COMMON = "base model config security";
 const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction`;
 const DATA = `${PURE} ports scheduling storage`;
 const BROKER = `${DATA} quorum replication controller coordinator broker`;
@@ -25,6 +25,7 @@ const LAYERS = {
   base: layer("pure", ""),
   model: layer("pure", "base"),
   config: layer("pure", "base model"),
+  security: layer("pure", "base model"),
   record: layer("pure", COMMON),
   raft: layer("pure", COMMON),
   metadata: layer("pure", COMMON),

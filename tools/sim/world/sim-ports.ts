@@ -1,4 +1,5 @@
 /** All ports of one life of a process on a simulated machine. */
+import { NODE_HASHES } from "../../../src/adapters/node-hashes.ts";
 import { re2Patterns } from "../../../src/adapters/re2-patterns.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
 import { SimBatchCleaners } from "./sim-batch-cleaners.ts";
@@ -33,6 +34,7 @@ export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
     files: new SimFiles(incarnation),
     codecs: new SimCodecs(incarnation),
     cleaners: new SimBatchCleaners(incarnation),
+    hashes: NODE_HASHES,
     patterns: re2Patterns,
     network: network.port(incarnation),
     logger: new SimLogger(incarnation),

@@ -3,6 +3,9 @@
 import { Command, CommanderError, Help, InvalidArgumentError, type Option } from "commander";
 import { EXIT } from "../main/exit-codes.ts";
 import { version } from "../main/version.ts";
+import { registerAcl } from "./access/acl.ts";
+import { registerQuota } from "./access/quota.ts";
+import { registerUser } from "./access/user.ts";
 import { registerBroker } from "./broker/broker.ts";
 import { registerHealth } from "./broker/health.ts";
 import { registerLog } from "./broker/log.ts";
@@ -29,6 +32,7 @@ const SHARED_OPTIONS: ReadonlySet<string> = new Set([
   "registryUrl",
   "profile",
   "output",
+  "json",
   ...CREDENTIAL_OPTIONS,
   "help",
 ]);
@@ -85,6 +89,9 @@ Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some reco
   registerSchema(program);
   registerCluster(program);
   registerConfig(program);
+  registerUser(program);
+  registerAcl(program);
+  registerQuota(program);
   registerLog(program);
   registerProfile(program);
   registerCompletion(program);

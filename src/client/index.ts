@@ -45,6 +45,21 @@ export type {
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
 export type {
+  AclBinding,
+  AclExplanation,
+  AclFilter,
+  AclOperation,
+  AclQuestion,
+  AclResourceType,
+  ClientQuota,
+  NewAcl,
+  QuotaAlteration,
+  QuotaEntity,
+  QuotaFilter,
+  QuotaKey,
+  UserDescription,
+} from "./admin/security-admin.ts";
+export type {
   ListTransactionsOptions,
   PartitionProducers,
   PartitionTransaction,

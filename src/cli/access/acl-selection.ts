@@ -1,0 +1,215 @@
+/** Turns the options of `ottla acl` into ACLs and filters. */
+import { type Command, InvalidArgumentError, Option } from "commander";
+import {
+  ACL_OPERATIONS,
+  type AclBinding,
+  type AclFilter,
+  type AclOperation,
+  aclKey,
+  CLUSTER_RESOURCE_NAME,
+  type ResourceType,
+  WILDCARD,
+} from "../../security/acl/binding.ts";
+import { collect } from "../arguments.ts";
+import { UsageError } from "../output.ts";
+
+export interface AclSelection {
+  readonly user?: readonly string[];
+  readonly topic?: readonly string[];
+  readonly group?: readonly string[];
+  readonly transactionalId?: readonly string[];
+  readonly subject?: readonly string[];
+  readonly cluster?: true;
+  readonly operation?: readonly AclOperation[];
+  readonly producer?: true;
+  readonly consumer?: true;
+  readonly host?: string;
+  readonly prefixed?: true;
+  readonly deny?: true;
+}
+
+type Resource = Pick<AclBinding, "resourceType" | "resourceName">;
+type Rights = Readonly<Partial<Record<ResourceType, readonly AclOperation[]>>>;
+
+/** As in kafka-acls. */
+const PRODUCER: Rights = {
+  topic: ["write", "describe", "create"],
+  "transactional-id": ["write", "describe"],
+};
+const CONSUMER: Rights = { topic: ["read", "describe"], group: ["read"] };
+/** The operations besides `all` that some request checks. */
+const MEANINGFUL: Rights = {
+  topic: [
+    "read",
+    "write",
+    "create",
+    "delete",
+    "alter",
+    "describe",
+    "describe-configs",
+    "alter-configs",
+  ],
+  group: ["read", "delete", "describe", "describe-configs", "alter-configs"],
+  "transactional-id": ["write", "describe", "two-phase-commit"],
+  subject: ["read", "write", "delete", "describe", "describe-configs", "alter-configs"],
+  cluster: [
+    "create",
+    "delete",
+    "alter",
+    "describe",
+    "cluster-action",
+    "describe-configs",
+    "alter-configs",
+    "idempotent-write",
+  ],
+};
+
+export function withSelection(command: Command): Command {
+  const role = (flag: string, text: string) => new Option(flag, text).conflicts("operation");
+  return command
+    .option("--user <name>", "a user, a principal such as User:alice, or *; repeatable", collect)
+    .option("-t, --topic <name>", "a topic, or *; repeatable", collect)
+    .option("-g, --group <id>", "a group, or *; repeatable", collect)
+    .option("--transactional-id <id>", "a transactional id, or *; repeatable", collect)
+    .option("--subject <name>", "a subject of the schema registry, or *; repeatable", collect)
+    .option("--cluster", "the cluster")
+    .option("--operation <name,...>", "read, write, describe, all, ...; repeatable", operations)
+    .addOption(role("--producer", "the operations that a producer needs"))
+    .addOption(role("--consumer", "the operations that a consumer needs"))
+    .option("--host <ip>", "the client's IP address");
+}
+
+/** Accepts Kafka's spellings too, such as DescribeConfigs and DESCRIBE_CONFIGS. */
+export function operationNamed(text: string): AclOperation | undefined {
+  const letters = (name: string): string => name.trim().toLowerCase().replace(/[-_]/g, "");
+  return ACL_OPERATIONS.find((each) => letters(each) === letters(text));
+}
+
+function operations(text: string, earlier: readonly AclOperation[] = []): AclOperation[] {
+  const named = text.split(",").map((each) => {
+    const operation = operationNamed(each);
+    if (operation !== undefined) return operation;
+    throw new InvalidArgumentError(`The operations are ${ACL_OPERATIONS.join(", ")}.`);
+  });
+  return [...earlier, ...named];
+}
+
+function principalOf(name: string): string {
+  // An empty name, as from an unset shell variable, must not select anything.
+  if (name === "") throw new UsageError("--user is empty");
+  return name.startsWith("User:") ? name : `User:${name}`;
+}
+
+function resourcesOf(options: AclSelection): Resource[] {
+  const names = [
+    ["topic", options.topic],
+    ["group", options.group],
+    ["transactional-id", options.transactionalId],
+    ["subject", options.subject],
+    ["cluster", options.cluster && [CLUSTER_RESOURCE_NAME]],
+  ] as const;
+  return names.flatMap(([resourceType, given = []]) =>
+    given.map((resourceName) => {
+      if (resourceName === "") throw new UsageError(`--${resourceType} is empty`);
+      return { resourceType, resourceName };
+    }),
+  );
+}
+
+/** The operations that the options name for a type of resource, if they name any. */
+function operationsOn(
+  type: ResourceType,
+  options: AclSelection,
+): readonly AclOperation[] | undefined {
+  if (!options.producer && !options.consumer) return options.operation;
+  const needed = [options.producer && PRODUCER, options.consumer && CONSUMER].flatMap(
+    (rights) => rights?.[type] ?? [],
+  );
+  if (needed.length > 0) return needed;
+  const role = options.producer ? "--producer" : "--consumer";
+  throw new UsageError(`${role} gives no rights on a ${type}; use --operation for it`);
+}
+
+function checkRoles({ consumer, group, producer, topic }: AclSelection): void {
+  if (producer && topic === undefined) throw new UsageError("--producer needs --topic");
+  if (consumer && (topic === undefined || group === undefined)) {
+    throw new UsageError("--consumer needs --topic and --group");
+  }
+}
+
+/** Every combination of user, resource and operation. */
+export function bindingsOf(options: AclSelection): AclBinding[] {
+  checkRoles(options);
+  const { host = WILDCARD, user = [] } = options;
+  const resources = resourcesOf(options);
+  if (user.length === 0) throw new UsageError("specify whose rights: --user NAME");
+  if (resources.length === 0) {
+    throw new UsageError(
+      "specify a resource: --topic, --group, --transactional-id, --subject or --cluster",
+    );
+  }
+  const permission = options.deny ? "deny" : "allow";
+  const bindings = resources.flatMap((resource) => {
+    const { resourceName, resourceType: type } = resource;
+    const named = operationsOn(type, options);
+    if (named === undefined) throw new UsageError("give --operation, --producer or --consumer");
+    const allowed = ["all", ...(MEANINGFUL[type] ?? [])];
+    const odd = named.find((each) => !allowed.includes(each));
+    if (odd !== undefined) {
+      throw new UsageError(`a ${type} has no operation ${odd}; it has ${allowed.join(", ")}`);
+    }
+    // A deny with such a name would look like protection and match nothing.
+    const isWildcard = resourceName === WILDCARD && !options.prefixed;
+    if (type === "topic" && resourceName.includes(WILDCARD) && !isWildcard) {
+      throw new UsageError(
+        `topic ${resourceName} cannot match; * stands alone, and --prefixed takes the start of a name without *`,
+      );
+    }
+    const patternType = options.prefixed && type !== "cluster" ? "prefixed" : "literal";
+    return user
+      .map(principalOf)
+      .flatMap((principal) =>
+        named.map(
+          (operation): AclBinding => ({
+            ...resource,
+            patternType,
+            principal,
+            host,
+            operation,
+            permission,
+          }),
+        ),
+      );
+  });
+  return distinctAcls(bindings);
+}
+
+/** What the options leave out matches everything. */
+export function filtersOf(
+  options: AclSelection,
+  patternType: AclFilter["patternType"],
+): AclFilter[] {
+  checkRoles(options);
+  const resources = resourcesOf(options);
+  const selected: readonly Partial<Resource>[] = resources.length === 0 ? [{}] : resources;
+  return selected.flatMap((resource) => {
+    const { resourceType: type } = resource;
+    const named = type === undefined ? options.operation : operationsOn(type, options);
+    return (options.user?.map(principalOf) ?? [undefined]).flatMap((principal) =>
+      (named ?? [undefined]).map(
+        (operation): AclFilter => ({
+          ...resource,
+          patternType: options.prefixed && type !== "cluster" ? "prefixed" : type && patternType,
+          principal,
+          operation,
+          host: options.host,
+          permission: options.deny && "deny",
+        }),
+      ),
+    );
+  });
+}
+
+export function distinctAcls(acls: readonly AclBinding[]): AclBinding[] {
+  return [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()];
+}

@@ -1,0 +1,182 @@
+/** `ottla acl ...`: who may do what. */
+import { createReadStream } from "node:fs";
+import type { Command } from "commander";
+import type { Admin } from "../../client/index.ts";
+import { ruleOf } from "../../inspect/acl-rule.ts";
+import { EXIT } from "../../main/exit-codes.ts";
+import type { AclBinding, AclFilter } from "../../security/acl/binding.ts";
+import { type OutputOptions, withAdmin } from "../common.ts";
+import { count, formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
+import { textLinesOf } from "../records/line-reader.ts";
+import {
+  type AclSelection,
+  bindingsOf,
+  distinctAcls,
+  filtersOf,
+  withSelection,
+} from "./acl-selection.ts";
+import { AclSuggestions, addCommand } from "./acl-suggestions.ts";
+import { type AccessOptions, accessCommand, offlineCommand, reportAll } from "./command.ts";
+
+interface Options extends AccessOptions, AclSelection {
+  readonly dryRun?: true;
+}
+
+const PREFIXED = ["--prefixed", "the names are prefixes"] as const;
+
+export function registerAcl(program: Command): void {
+  const acl = program.command("acl").description("manage access control lists (ACLs)");
+  const command = (name: string, description: string, ...examples: string[]): Command =>
+    withSelection(accessCommand(acl, name, description, ...examples));
+  command(
+    "add",
+    "allow or deny operations",
+    "add --user alice --producer --topic orders",
+    "add --user bob --consumer --topic shop. --group shop. --prefixed",
+    "add --user '*' --deny --operation delete --topic orders",
+  )
+    .option(...PREFIXED)
+    .option("--deny", "deny instead of allow; a deny wins over every allow")
+    .option("--dry-run", "print the ACLs without adding them")
+    .action(add);
+  command(
+    "list",
+    "list ACLs; a resource selects all that apply to it",
+    "list",
+    "list --topic orders",
+  )
+    .option(...PREFIXED)
+    .option("--deny", "only denies")
+    .action(list);
+  command(
+    "remove",
+    "remove the ACLs that match",
+    "remove --user alice --producer --topic orders",
+    "remove --user alice --dry-run",
+  )
+    .option(...PREFIXED)
+    .option("--deny", "remove denies instead of allows")
+    .option("--dry-run", "print the ACLs without removing them")
+    .action(remove);
+  command(
+    "explain",
+    "name the rule that allows or denies; the exit code is 3 if any is denied",
+    "explain --user alice --operation read --topic orders",
+    "explain --user bob --consumer --topic orders --group billing --host 10.0.0.7",
+  ).action(explain);
+  offlineCommand(
+    acl,
+    "suggest",
+    "print the commands that would allow what an audit log shows as denied",
+    "suggest audit-*.log > acls.sh",
+  )
+    .argument("[files...]", "audit logs or broker logs; default: standard input")
+    .action(suggest);
+}
+
+function printAcls(acls: readonly AclBinding[], options: OutputOptions): Promise<void> {
+  const rows = acls.map((acl) => [
+    acl.principal,
+    styledIf(acl.permission === "deny", "bad", acl.permission),
+    acl.operation,
+    acl.resourceType,
+    acl.resourceName,
+    acl.patternType,
+    acl.host,
+  ]);
+  const head = ["Principal", "Permission", "Operation", "Type", "Name", "Pattern", "Host"];
+  return reportAll(options, acls, () => formatTable(head, rows));
+}
+
+async function matching(admin: Admin, filters: readonly AclFilter[]): Promise<AclBinding[]> {
+  return distinctAcls((await Promise.all(filters.map((each) => admin.describeAcls(each)))).flat());
+}
+
+async function add(options: Options): Promise<void> {
+  const acls = bindingsOf(options);
+  if (!options.dryRun) await withAdmin(options, (admin) => admin.createAcls(acls));
+  await printAcls(acls, options);
+  note(`${count(acls.length, "ACL")} ${options.dryRun ? "would be added" : "added"}`);
+}
+
+async function list(options: Options): Promise<void> {
+  const filters = filtersOf(options, "match");
+  await printAcls(await withAdmin(options, (admin) => matching(admin, filters)), options);
+}
+
+async function remove(options: Options): Promise<void> {
+  // Removing a deny gives rights, so it must be asked for.
+  const permission = options.deny ? "deny" : "allow";
+  const filters = filtersOf(options, "literal").map((each): AclFilter => ({ ...each, permission }));
+  if (filters.some(({ principal, resourceType }) => (principal ?? resourceType) === undefined)) {
+    throw new UsageError("specify which ACLs: --user, or a resource such as --topic");
+  }
+  const acls = await withAdmin(options, (admin) =>
+    options.dryRun ? matching(admin, filters) : admin.deleteAcls(filters),
+  );
+  if (acls.length === 0) {
+    note("warning: no ACL matches; denies need --deny, and prefixes need --prefixed");
+    return;
+  }
+  await printAcls(acls, options);
+  note(`${count(acls.length, "ACL")} ${options.dryRun ? "would be removed" : "removed"}`);
+}
+
+async function explain(options: Options): Promise<void> {
+  const questions = bindingsOf(options).map(
+    ({ operation, principal, resourceName, resourceType }) => ({
+      principal,
+      host: options.host,
+      operation,
+      resourceType,
+      resourceName,
+    }),
+  );
+  const answers = await withAdmin(options, (admin) =>
+    Promise.all(
+      questions.map(async (question) => {
+        const explanation = await admin.explainAcl(question);
+        return { ...question, ...explanation, rule: ruleOf(explanation) };
+      }),
+    ),
+  );
+  const rows = answers.map(({ allowed, ...each }) => [
+    each.principal,
+    each.operation,
+    `${each.resourceType} ${each.resourceName}`,
+    { text: allowed ? "allowed" : "denied", style: allowed ? "good" : "bad" } as const,
+    each.rule,
+  ]);
+  const head = ["Principal", "Operation", "Resource", "Result", "Rule"];
+  await reportAll(options, answers, () => formatTable(head, rows));
+  if (answers.some(({ allowed }) => !allowed)) process.exitCode = EXIT.REFUSED;
+}
+
+async function suggest(files: readonly string[], { output }: OutputOptions): Promise<void> {
+  const suggestions = new AclSuggestions();
+  for (const file of files.length === 0 ? ["-"] : files) {
+    try {
+      for await (const lines of textLinesOf(
+        file === "-" ? process.stdin : createReadStream(file),
+      )) {
+        for (const line of lines) suggestions.add(Buffer.from(line).toString());
+      }
+    } catch (thrown) {
+      throw new UsageError(`${file} cannot be read: ${(thrown as Error).message}`);
+    }
+  }
+  const acls = suggestions.acls();
+  for (const acl of acls) await (output === "json" ? writeJson(acl) : writeLine(addCommand(acl)));
+  const { isIncomplete, skippedCount } = suggestions;
+  if (skippedCount > 0) {
+    note(
+      `warning: ${count(skippedCount, "denial")} skipped: a deny ACL decided, or a name is not safe to use`,
+    );
+  }
+  if (isIncomplete) note("warning: a broker left out denials, because there were too many");
+  note(
+    acls.length === 0
+      ? "the log has no denial that an ACL could allow"
+      : `${count(acls.length, "ACL")} suggested; review them, because the log also has unwanted attempts`,
+  );
+}

@@ -2,15 +2,14 @@
 
 import {
   type ChannelOptions,
-  type Metadata,
   Server,
   type ServerDuplexStream,
   type ServerUnaryCall,
   type sendUnaryData,
 } from "@grpc/grpc-js";
 import { AnswerMemory } from "../../broker/answer-memory.ts";
-import { anonymousCaller } from "../../broker/caller.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
+import { type Authenticator, loginOf } from "../../broker/login/authenticator.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -22,12 +21,12 @@ import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { ADMIN_METHODS, type AdminMethod } from "./admin.ts";
 import { BidiStream } from "./bidi-stream.ts";
-import { clientIdOf } from "./client-id.ts";
 import { decoder, type MALFORMED } from "./decoder.ts";
 import { addDiagnostics, type Diagnostics } from "./diagnostics.ts";
 import { serveFetch } from "./fetch-stream.ts";
 import { serveGroups } from "./group-stream.ts";
 import { GROUP_METHODS } from "./groups.ts";
+import { Callers, type ServedCall } from "./login.ts";
 import { serveProduce } from "./produce-stream.ts";
 import { LazyRecords } from "./records/lazy.ts";
 import { serviceError, statusOf } from "./status.ts";
@@ -64,6 +63,8 @@ export interface GrpcServerOptions {
   readonly config: Pick<BrokerConfig, "requestTimeoutMs" | "fetchMaxBytes">;
   /** Set for a listener with TLS. */
   readonly tls?: Acceptor | undefined;
+  /** Needed for a listener with TLS or a login. */
+  readonly authenticator?: Authenticator | undefined;
   /** Without it, the service Records is not served. */
   readonly gateway?: { load(): Promise<Gateway> };
 }
@@ -95,19 +96,25 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 class GrpcServices {
   readonly server: Server;
   readonly #options: GrpcServerOptions;
+  readonly #callers: Callers;
   readonly #streams = new Set<BidiStream<never>>();
   readonly #records: LazyRecords | undefined;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
-    const { config, ports } = options;
+    const { authenticator, config, gateway, listener, ports } = options;
+    const login = loginOf(authenticator, listener);
+    this.#callers = new Callers({ listenerName: listener.name, logger: ports.logger, login });
     const bound = boundRequests(LIMITS.grpcRequestsBytes, () =>
       ports.logger.warn(
         "disconnected a client because incomplete requests exceed the memory limit",
       ),
     );
     const memory = new AnswerMemory(ports.clock, () => this.#unreadBytes());
-    this.server = new Server({ ...SERVER_OPTIONS, interceptors: [bound] });
+    this.server = new Server({
+      ...SERVER_OPTIONS,
+      interceptors: [bound, ...this.#callers.interceptors],
+    });
     this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker) =>
       serveProduce({ broker, ports, stream }),
     );
@@ -126,12 +133,11 @@ class GrpcServices {
         this.#unary(service, name, method as AdminMethod<object, object>);
       }
     }
-    const { gateway, listener } = options;
     this.#records =
       gateway &&
       new LazyRecords(this.server, {
         gateway,
-        listenerName: listener.name,
+        callerOf: (call) => this.#callers.of(call),
         memory,
         open: (call) => this.#open(call),
       });
@@ -154,16 +160,21 @@ class GrpcServices {
     await Promise.all([closeServer(this.server), this.#records?.close()]);
   }
 
-  #brokerFor(call: { getPeer(): string; readonly metadata: Metadata }): CallerApi {
-    const { broker, listener } = this.#options;
-    return broker.as(anonymousCaller(listener.name, call.getPeer(), clientIdOf(call.metadata)));
+  #brokerFor(call: ServedCall): CallerApi {
+    return this.#options.broker.as(this.#callers.of(call));
   }
 
   #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {
     readOneAhead(call);
     const stream = new BidiStream<Request>(call, this.#options.ports);
     this.#streams.add(stream);
-    call.on("close", () => this.#streams.delete(stream));
+    const unwatch = this.#callers
+      .of(call)
+      .session?.onEnd(({ code, message }) => stream.fail(new OttlaError(code, message)));
+    call.on("close", () => {
+      this.#streams.delete(stream);
+      unwatch?.();
+    });
     return stream;
   }
 
@@ -185,6 +196,12 @@ class GrpcServices {
     ): void => {
       const { config, ports } = this.#options;
       const context = { broker: this.#brokerFor(call), config, ports };
+      // The client may have held its message back since it logged in.
+      const ended = context.broker.caller.session?.ended;
+      if (ended !== undefined) {
+        callback(serviceError(statusOf(new OttlaError(ended.code, ended.message), ports.logger)));
+        return;
+      }
       const leftMs = Number(call.getDeadline()) - ports.clock.wallMs();
       answerUnary(context, { name, method, request: call.request, leftMs })
         .then((response) => encoded(method.response, response))

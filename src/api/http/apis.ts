@@ -20,6 +20,8 @@ interface Mount {
   /** Where to begin, for the message of a 404. */
   readonly entry: string;
   readonly load: () => Promise<{ serve(exchange: Exchange): Promise<void> }>;
+  /** Served without a login. The console's files show the login form. */
+  readonly isPublic?: true;
   /** For an API that has its own form of errors. */
   readonly refusal?: (error: OttlaError) => Refusal;
 }
@@ -43,6 +45,7 @@ const MOUNTS: readonly Mount[] = [
     apis: ["console"],
     paths: /^\/(?:$|console(?:\/|$))/,
     entry: "/console/",
+    isPublic: true,
     load: () => import("./console-files.ts"),
   },
   {
@@ -151,7 +154,14 @@ export class Apis {
     }
     const loaded = this.#loaded.get(mount) ?? mount.load();
     this.#loaded.set(mount, loaded);
-    await (await loaded).serve(exchange);
+    const { login } = this.#context;
+    if (login !== undefined && !mount.isPublic) exchange.caller = await login.callerOf(request);
+    const unwatch = exchange.caller.session?.onEnd(() => endWithSession(exchange));
+    try {
+      await (await loaded).serve(exchange);
+    } finally {
+      unwatch?.();
+    }
   }
 
   async #refuse(exchange: Exchange, thrown: unknown): Promise<void> {
@@ -173,10 +183,16 @@ export class Apis {
     }
     const mount = this.#mountOf(exchange);
     const { body, mediaType, status } = (mount?.refusal ?? refusalOf)(error);
+    if (status === 401) this.#context.login?.challenge(request, response);
     if (status === 429 || status === 503) response.setHeader("retry-after", "1");
     // Sending fails only if the client has gone.
     await exchange
       .send(status, { "content-type": mediaType }, `${JSON.stringify(body)}\n`)
       .catch(() => undefined);
   }
+}
+
+/** Ends an event stream, or an upload that is still in progress. The client's retry gets a 401. */
+function endWithSession({ isStream, request }: Exchange): void {
+  if (isStream || !request.complete) request.socket.destroy();
 }

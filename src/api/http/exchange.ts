@@ -11,12 +11,15 @@ import type { Ports } from "../../ports/ports.ts";
 import type { Registry } from "../../registry-host/registry.ts";
 import { HttpError } from "./errors.ts";
 import type { HttpLimits } from "./limits.ts";
+import type { HttpLogin } from "./login.ts";
 
 /** What the APIs of one listener work with. */
 export interface ApiContext {
   readonly names: readonly HttpApi[];
   readonly listenerName: string;
   readonly broker: BrokerAccess;
+  /** Undefined if all clients are anonymous. */
+  readonly login?: HttpLogin | undefined;
   readonly ports: Ports;
   readonly config: BrokerConfig;
   readonly limits: HttpLimits;
@@ -46,7 +49,8 @@ export class Exchange {
   /** As it was sent, with its percent escapes. */
   readonly path: string;
   readonly query: URLSearchParams;
-  readonly caller: Caller;
+  /** Anonymous until the request has logged in. */
+  caller: Caller;
   /** The label of the metrics. Clients must not be able to choose it. */
   route = "other";
   isStream = false;
@@ -70,7 +74,7 @@ export class Exchange {
     this.path = mark < 0 ? url : url.slice(0, mark);
     this.query = new URLSearchParams(mark < 0 ? "" : url.slice(mark));
     const address = request.socket.remoteAddress ?? "";
-    this.caller = anonymousCaller(context.listenerName, address, "ottla-http");
+    this.caller = anonymousCaller(context.listenerName, address, "ottla-http", "http");
   }
 
   get method(): string {

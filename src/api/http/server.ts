@@ -14,6 +14,7 @@ import type { Apis } from "./apis.ts";
 import { boundConnections } from "./connections.ts";
 import type { ApiContext } from "./exchange.ts";
 import { HTTP_LIMITS } from "./limits.ts";
+import type { HttpLogin } from "./login.ts";
 
 const HEADERS_TIMEOUT_MS = 5_000;
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
@@ -41,6 +42,8 @@ export interface HttpServerOptions {
   readonly listener: Pick<Listener, "host" | "port">;
   /** Set for HTTPS. */
   readonly tls?: TlsAcceptor | undefined;
+  /** Undefined if all clients are anonymous. */
+  readonly login?: HttpLogin | undefined;
   /** Default: none. */
   readonly apis?: ApiContext | undefined;
 }
@@ -53,12 +56,13 @@ export interface HttpServer {
 
 /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const { apis: context, broker, listener, ports } = options;
+  const { broker, listener, login, ports } = options;
+  const context = options.apis && { ...options.apis, login };
   let apis: Promise<Apis> | undefined;
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     if (context === undefined || PROBE_PATH.test(request.url ?? "")) {
       cutOffWhenSlow(response, ports);
-      return await answer(request, response, { broker, ports });
+      return await answer(request, response, { broker, login, ports });
     }
     apis ??= import("./apis.ts").then((module) => new module.Apis(context));
     await (await apis).serve(request, response);
@@ -118,7 +122,7 @@ function cutOffWhenSlow(response: ServerResponse, { timers }: Pick<Ports, "timer
 async function answer(
   request: IncomingMessage,
   response: ServerResponse,
-  { broker, ports }: Pick<HttpServerOptions, "broker" | "ports">,
+  { broker, login, ports }: Pick<HttpServerOptions, "broker" | "login" | "ports">,
 ): Promise<void> {
   // No probe takes a body, so it is discarded.
   request.resume();
@@ -129,9 +133,12 @@ async function answer(
   }
   const [path] = (request.url ?? "").split("?");
   switch (path) {
-    case "/metrics":
-      send(response, 200, await ports.meter.scrape(), ports.meter.contentType);
+    case "/metrics": {
+      const refusal = await login?.checkScrape(request, response);
+      if (refusal !== undefined) send(response, refusal.status, `${refusal.message}\n`);
+      else send(response, 200, await ports.meter.scrape(), ports.meter.contentType);
       return;
+    }
     case "/health/live":
       sendHealth(response, "live", broker.health());
       return;

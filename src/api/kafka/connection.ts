@@ -13,11 +13,12 @@
  * client that produces with acks=0 or leaves its group does not wait for a response. Its other
  * requests are dropped, and no longer delay the ones behind them.
  */
+import { ANONYMOUS } from "../../broker/caller.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { type FrameRefusal, FrameSplitter } from "./frames.ts";
+import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
 /** The outcome of a request. */
 export type Answer =
@@ -84,6 +85,8 @@ export class Connection {
   readonly listenerName: string;
   /** The client's name and version from ApiVersions, for the log. */
   clientSoftware = "";
+  /** From the client's SASL login, or else from its certificate. */
+  principal: string = ANONYMOUS;
   readonly #ports: Ports;
   readonly #host: ConnectionHost;
   readonly #server: RequestServer;
@@ -149,6 +152,11 @@ export class Connection {
     if (this.#closed) callback();
     this.#closers.add(callback);
     return () => this.#closers.delete(callback);
+  }
+
+  /** Undefined lifts the limits, once the client has logged in. */
+  limitFrames(limits: LoginFrames | undefined): void {
+    this.#splitter.login = limits;
   }
 
   /** Called when request memory is available again, or the server begins to serve. */
@@ -222,6 +230,7 @@ export class Connection {
       tls: "the client speaks TLS on a plaintext listener",
       http: "the client speaks HTTP, not the Kafka protocol",
       "too-large": "a request is larger than socket.request.max.bytes",
+      "too-large-for-login": "a request is too large for a client that has not logged in",
       "too-small": "a request is shorter than a request header",
     };
     this.abort(reasons[refusal]);

@@ -18,7 +18,14 @@ const ALLOCATE_AT = { share: 1 / 32, missingBytes: 2 * 1024 * 1024 } as const;
 const ALLOCATED_LEAST_BYTES = 128 * 1024;
 
 /** Why the stream is malformed. Nothing after that point can be read. */
-export type FrameRefusal = "tls" | "http" | "too-large" | "too-small";
+export type FrameRefusal = "tls" | "http" | "too-large" | "too-large-for-login" | "too-small";
+
+/** Limits for a client that has not logged in. */
+export interface LoginFrames {
+  readonly mostBytes: number;
+  /** Frames are SASL messages without a request header, so they may be shorter than one. */
+  readonly raw: boolean;
+}
 
 export interface TakenFrames {
   readonly frames: readonly Uint8Array[];
@@ -26,6 +33,7 @@ export interface TakenFrames {
 }
 
 export class FrameSplitter {
+  login: LoginFrames | undefined;
   readonly #limitBytes: number;
   /** The received chunks of the incomplete frame, including its length prefix. */
   #parts: Uint8Array[] = [];
@@ -131,6 +139,8 @@ export class FrameSplitter {
     if (this.#first && looksLikeTls(bytes)) return "tls";
     if (this.#first && looksLikeHttp(bytes)) return "http";
     if (size > this.#limitBytes) return "too-large";
+    if (this.login !== undefined && size > this.login.mostBytes) return "too-large-for-login";
+    if (this.login?.raw === true && size >= 0) return undefined;
     return size < FRAME_LEAST_BYTES ? "too-small" : undefined;
   }
 }

@@ -1,7 +1,7 @@
 /** Turns a request frame into a response: decodes it, calls the handler and encodes the result. */
 
 import { readInt16 } from "../../base/bytes.ts";
-import { anonymousCaller } from "../../broker/caller.ts";
+import { ANONYMOUS, anonymousCaller } from "../../broker/caller.ts";
 import type { BrokerAccess } from "../../broker/caller-api.ts";
 import { APIS, type ApiName } from "../../kafka-wire/api-keys.ts";
 import {
@@ -97,8 +97,9 @@ export class KafkaRequests implements RequestServer {
       const { throttleTimeMs = 0 } = body as { readonly throttleTimeMs?: number };
       return { chunks, throttleMs: throttleTimeMs };
     };
-    const { listenerName, stream } = connection;
-    const caller = anonymousCaller(listenerName, stream.remoteHost, clientId ?? "");
+    const { listenerName, principal = ANONYMOUS, stream } = connection;
+    const anonymous = anonymousCaller(listenerName, stream.remoteHost, clientId ?? "");
+    const caller = principal === ANONYMOUS ? anonymous : { ...anonymous, principal };
     try {
       const served = handler(request.value, {
         broker: this.#broker.as(caller),

@@ -1,10 +1,13 @@
 /**
- * The Kafka protocol server. One instance serves all PLAINTEXT listeners, because its limits apply
+ * The Kafka protocol server. One instance serves all Kafka listeners, because its limits apply
  * to the whole broker.
  */
 
 import { AnswerMemory } from "../../broker/answer-memory.ts";
+import { anonymousCaller } from "../../broker/caller.ts";
 import type { BrokerAccess } from "../../broker/caller-api.ts";
+import { type Authenticator, loginOf } from "../../broker/login/authenticator.ts";
+import type { ListenerLogin } from "../../broker/login/listener-login.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
 import { API_NAMES, APIS } from "../../kafka-wire/api-keys.ts";
 import { LIMITS } from "../../model/limits.ts";
@@ -16,12 +19,15 @@ import { FetchSessions } from "./fetch-sessions.ts";
 import type { ServerState } from "./handler.ts";
 import { HANDLERS } from "./handlers/all.ts";
 import { KafkaRequests } from "./requests.ts";
+import { SaslGate } from "./sasl-gate.ts";
 import { type KafkaServerConfig, kafkaServerConfig } from "./server-config.ts";
 
 export interface KafkaServerOptions {
   readonly broker: BrokerAccess;
   readonly ports: Ports;
   readonly streams: ByteStreams;
+  /** Needed for listeners with TLS or SASL. */
+  readonly authenticator?: Authenticator | undefined;
   readonly config: Pick<BrokerConfig, "properties" | "fetchMaxBytes">;
 }
 
@@ -56,6 +62,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
   readonly #ports: Ports;
   readonly #broker: BrokerAccess;
   readonly #streams: ByteStreams;
+  readonly #authenticator: Authenticator | undefined;
   readonly #requests: KafkaRequests;
   readonly #connections = new Set<Connection>();
   readonly #perIp = new Map<string, number>();
@@ -69,10 +76,11 @@ export class KafkaServer implements ConnectionHost, ServerState {
   #waiting: Timer | undefined;
 
   /** Throws INVALID_CONFIG. */
-  constructor({ broker, ports, streams, config }: KafkaServerOptions) {
+  constructor({ authenticator, broker, ports, streams, config }: KafkaServerOptions) {
     this.#ports = ports;
     this.#broker = broker;
     this.#streams = streams;
+    this.#authenticator = authenticator;
     this.config = kafkaServerConfig(config);
     this.fetchSessions = new FetchSessions(ports, this.config.fetchSessionsCount);
     this.answerMemory = new AnswerMemory(ports.clock, () => this.#unreadBytes());
@@ -82,8 +90,9 @@ export class KafkaServer implements ConnectionHost, ServerState {
   /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
   async listen(listener: Omit<Listener, "protocol">): Promise<KafkaListener> {
     const { name, host, port } = listener;
+    const login = loginOf(this.#authenticator, listener);
     const bound = await this.#streams.listen({ host, port, name }, (stream) => {
-      this.#accept(stream, name);
+      this.#accept(stream, name, login);
     });
     this.#listeners.add(name);
     // Starts the series at 0, because Prometheus sees no increase in a series' first sample.
@@ -177,7 +186,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
     }
   }
 
-  #accept(stream: ByteStream, listenerName: string): void {
+  #accept(stream: ByteStream, listenerName: string, login: ListenerLogin | undefined): void {
     const refusal = this.#refusalOf(stream.remoteHost);
     if (refusal !== undefined) {
       const { remoteHost, remotePort } = stream;
@@ -188,15 +197,21 @@ export class KafkaServer implements ConnectionHost, ServerState {
       return;
     }
     this.#perIp.set(stream.remoteHost, (this.#perIp.get(stream.remoteHost) ?? 0) + 1);
-    this.#connections.add(
-      new Connection(this.#ports, {
-        stream,
-        listenerName,
-        host: this,
-        server: this.#requests,
-        requestMaxBytes: this.config.requestMaxBytes,
-      }),
-    );
+    const gate =
+      login?.settings && new SaslGate(this.#ports, login, login.settings, this.#requests);
+    const connection = new Connection(this.#ports, {
+      stream,
+      listenerName,
+      host: this,
+      server: gate ?? this.#requests,
+      requestMaxBytes: this.config.requestMaxBytes,
+    });
+    this.#connections.add(connection);
+    if (gate !== undefined) gate.attach(connection);
+    else if (stream.certificate !== undefined) {
+      connection.principal = stream.certificate.principal;
+      login?.certificate(anonymousCaller(listenerName, stream.remoteHost), connection.principal);
+    }
   }
 
   #refusalOf(address: string): EndReason | undefined {

@@ -1,10 +1,9 @@
 /** Registers the service Records. Its code and the gateway are loaded at its first call. */
 import type { Metadata, Server, ServerDuplexStream } from "@grpc/grpc-js";
-import { anonymousCaller } from "../../../broker/caller.ts";
+import type { Caller } from "../../../broker/caller.ts";
 import type { FetchMemory } from "../../../broker/fetch/fetch-api.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import type { BidiHandlers, BidiStream } from "../bidi-stream.ts";
-import { clientIdOf } from "../client-id.ts";
 import type { RecordsMethod, RecordsService } from "./service.ts";
 
 const METHODS: readonly RecordsMethod[] = ["Send", "SendStream", "Read", "Subscribe"];
@@ -13,7 +12,7 @@ type Call = ServerDuplexStream<unknown, Buffer> & { readonly metadata: Metadata 
 
 export interface LazyRecordsOptions {
   readonly gateway: { load(): Promise<Gateway> };
-  readonly listenerName: string;
+  readonly callerOf: (call: Call) => Caller;
   readonly memory: FetchMemory;
   /** Counts the call among the listener's streams. */
   readonly open: (call: Call) => BidiStream<Buffer>;
@@ -39,10 +38,9 @@ export class LazyRecords {
   }
 
   #accept(method: RecordsMethod, call: Call): void {
-    const { gateway, listenerName, memory, open } = this.#options;
-    const clientId = clientIdOf(call.metadata) || "ottla-records";
-    // Without the port, the connections of one client share a producer.
-    const caller = anonymousCaller(listenerName, call.getPeer().replace(/:\d+$/, ""), clientId);
+    const { callerOf, gateway, memory, open } = this.#options;
+    const known = callerOf(call);
+    const caller = { ...known, clientId: known.clientId || "ottla-records" };
     const stream = open(call);
     let handlers: BidiHandlers<Buffer> | undefined;
     let ended = false;

@@ -11,6 +11,7 @@ import { BASE_PATH, openApiDocument } from "./openapi.ts";
 import { RECORD_ROUTES } from "./records.ts";
 import { REPLICA_ROUTES } from "./replicas.ts";
 import { type Route, route, SENT } from "./route.ts";
+import { SESSION_ROUTES } from "./session.ts";
 import { SUBJECT_ROUTES } from "./subjects.ts";
 import { TOPIC_ROUTES } from "./topics.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
@@ -37,6 +38,7 @@ export const ROUTES: readonly Route[] = [
       return openApiDocument(served, exchange.context.version);
     },
   }),
+  ...SESSION_ROUTES,
   ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,

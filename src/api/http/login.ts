@@ -1,0 +1,96 @@
+/** Logs in each HTTP request: by its `Authorization` header, else its cookie, else its certificate. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { anonymousCaller, type Caller } from "../../broker/caller.ts";
+import type { BrokerAccess } from "../../broker/caller-api.ts";
+import { type Authenticator, loginOf } from "../../broker/login/authenticator.ts";
+import { HeaderLogin, type Scheme } from "../../broker/login/header-login.ts";
+import type { ListenerLogin } from "../../broker/login/listener-login.ts";
+import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import { certificateOf } from "../../model/certificate.ts";
+import { toOttlaError } from "../../model/errors.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { statusOf } from "./errors.ts";
+import { SessionCookies } from "./session-cookies.ts";
+
+const METHODS: Readonly<Record<Scheme, string>> = { Basic: "password", Bearer: "token" };
+
+export interface HttpLoginParts {
+  readonly authenticator: Authenticator | undefined;
+  readonly broker: BrokerAccess;
+  readonly ports: Ports;
+  readonly config: Pick<BrokerConfig, "nodeId">;
+  readonly listener: Pick<Listener, "login" | "name" | "tls">;
+}
+
+/** Undefined for a listener whose clients are all anonymous. */
+export function httpLoginOf(parts: HttpLoginParts): HttpLogin | undefined {
+  const login = loginOf(parts.authenticator, parts.listener);
+  return login && new HttpLogin(parts, login);
+}
+
+export class HttpLogin {
+  readonly cookies: SessionCookies;
+  readonly #listenerName: string;
+  readonly #broker: BrokerAccess;
+  readonly #headers: HeaderLogin;
+
+  constructor({ broker, config, listener, ports }: HttpLoginParts, login: ListenerLogin) {
+    const options = { brokerId: config.nodeId, secure: listener.tls === true };
+    this.#broker = broker;
+    this.cookies = new SessionCookies(ports, login, options);
+    this.#listenerName = login.name;
+    this.#headers = new HeaderLogin(login);
+  }
+
+  /** False for a listener with TLS alone. */
+  get isRequired(): boolean {
+    return this.#headers.schemes.length > 0;
+  }
+
+  /** Rejects with SASL_AUTHENTICATION_FAILED, or with BROKER_NOT_AVAILABLE if a retry may succeed. */
+  async callerOf(request: IncomingMessage): Promise<Caller> {
+    const { headers, socket } = request;
+    const address = socket.remoteAddress ?? "";
+    const caller = anonymousCaller(this.#listenerName, address, "ottla-http", "http");
+    const header = headers.authorization;
+    const session = header ? undefined : this.cookies.find(request);
+    if (session !== undefined) return { ...caller, principal: session.principal, session };
+    const certified = certificateOf(socket)?.principal;
+    return await this.#headers.callerOf({ caller, connection: socket, header, certified });
+  }
+
+  /**
+   * Metrics name topics and groups, so a listener with logins demands Describe on the cluster.
+   * Returns the refusal, if there is one.
+   */
+  async checkScrape(
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<{ readonly status: number; readonly message: string } | undefined> {
+    if (!this.isRequired) return undefined;
+    try {
+      this.#broker.as(await this.callerOf(request)).require("Metrics", "describe", "cluster");
+      return undefined;
+    } catch (thrown) {
+      const error = toOttlaError(thrown);
+      if (error.code === "UNKNOWN_SERVER_ERROR") throw thrown;
+      const status = error.code === "CLUSTER_AUTHORIZATION_FAILED" ? 403 : statusOf(error);
+      if (status === 401) this.challenge(request, response);
+      return { status, message: error.message };
+    }
+  }
+
+  /**
+   * Sets the `WWW-Authenticate` of a 401. A browser would answer `Basic` with a dialog of its own, so
+   * it gets a scheme that only the console reads.
+   */
+  challenge(request: IncomingMessage, response: ServerResponse): void {
+    const { schemes } = this.#headers;
+    response.setHeader(
+      "www-authenticate",
+      request.headers["sec-fetch-site"] === undefined
+        ? schemes.map((scheme) => `${scheme} realm="ottla"`)
+        : `Session methods="${schemes.map((scheme) => METHODS[scheme]).join(" ")}"`,
+    );
+  }
+}

@@ -1,0 +1,62 @@
+/** Builds a broker's `Authenticator` from its configuration. */
+import { readFile } from "node:fs/promises";
+import { NODE_HASHES } from "../adapters/node-hashes.ts";
+import { Authenticator, type AuthenticatorOptions } from "../broker/login/authenticator.ts";
+import { LOGIN_OUTCOMES } from "../broker/login/listener-login.ts";
+import type { BrokerConfig } from "../config/broker-config.ts";
+import { adminPasswordFileOf } from "../config/security/access-config.ts";
+import { loginSettingsOf, type OAuthSettings } from "../config/security/login-config.ts";
+import { OttlaError } from "../model/errors.ts";
+import type { TokenVerifier } from "../ports/login-crypto.ts";
+import type { Ports } from "../ports/ports.ts";
+
+/** Undefined if no client listener has TLS or a login. Rejects with INVALID_CONFIG. */
+export async function openAuthenticator(
+  config: Pick<BrokerConfig, "listeners" | "properties">,
+  parts: Pick<AuthenticatorOptions, "audit" | "broker" | "ports">,
+): Promise<Authenticator | undefined> {
+  const adminPassword = await readAdminPassword(adminPasswordFileOf(config));
+  const forClients = config.listeners.filter(({ protocol }) => protocol !== "INTERNAL");
+  // Starts the series at 0, because Prometheus sees no increase in a series' first sample.
+  for (const { name: listener } of forClients) {
+    for (const outcome of LOGIN_OUTCOMES) {
+      parts.ports.meter.count("ottla_logins_total", { listener, outcome }, 0);
+    }
+  }
+  const listeners = forClients.filter(({ login, tls }) => login || tls);
+  if (listeners.length === 0) return undefined;
+  const authenticator = new Authenticator({ ...parts, hashes: NODE_HASHES, adminPassword });
+  const verifiers = new Map<string, TokenVerifier>();
+  for (const listener of listeners) {
+    const settings = loginSettingsOf(config, listener);
+    const key = JSON.stringify(settings?.oauth ?? null);
+    if (settings?.oauth !== undefined && !verifiers.has(key)) {
+      verifiers.set(key, await openVerifier(parts.ports, settings.oauth));
+    }
+    authenticator.addListener(listener.name, settings, verifiers.get(key));
+  }
+  return authenticator;
+}
+
+/** A provider that is down does not delay the start, but the log shows the problem at once. */
+async function openVerifier(ports: Ports, settings: OAuthSettings): Promise<TokenVerifier> {
+  const { JoseTokenVerifier } = await import("../adapters/jose-token-verifier.ts");
+  const verifier = new JoseTokenVerifier(ports, settings);
+  void verifier.load();
+  return verifier;
+}
+
+async function readAdminPassword(path: string | undefined): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  const field = "admin.password.file";
+  const refusal = (problem: string): OttlaError =>
+    new OttlaError("INVALID_CONFIG", `${field}: ${path} ${problem}`, { field });
+  const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw refusal(`cannot be read (${code})`);
+  });
+  const password = text.replace(/^\ufeff/, "").replace(/[\r\n]+$/, "");
+  if (password === "" || /[\0\r\n]/.test(password)) {
+    throw refusal("must hold one line with the password");
+  }
+  return password;
+}

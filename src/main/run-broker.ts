@@ -13,9 +13,11 @@ import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
 import type { ApiContext } from "../api/http/exchange.ts";
 import { HTTP_LIMITS } from "../api/http/limits.ts";
+import { httpLoginOf } from "../api/http/login.ts";
 import { startHttpServer } from "../api/http/server.ts";
 import { KafkaServer } from "../api/kafka/server.ts";
 import { Broker } from "../broker/broker.ts";
+import type { Authenticator } from "../broker/login/authenticator.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
 import { auditSettingsOf } from "../config/security/access-config.ts";
@@ -28,6 +30,7 @@ import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
 import { loadTls } from "./listener-tls.ts";
+import { openAuthenticator } from "./logins.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
 import { checkMachine } from "./preflight.ts";
 import { onStopSignals } from "./stop-signals.ts";
@@ -117,10 +120,13 @@ class RunningBroker {
       const backlogCount = configNumber("broker", "socket.listen.backlog.size", sources);
       const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors });
       leaveFilesToLogs(ports, config);
-      const kafka = new KafkaServer({ broker, ports, streams, config });
+      const authenticator = await openAuthenticator(config, { ports, broker, audit: broker.audit });
+      opened.push({ close: async () => authenticator?.close() });
+      const parts = { authenticator, broker, ports, config };
+      const kafka = new KafkaServer({ ...parts, streams });
       for (const listener of config.listeners) {
         const tls = acceptors.get(listener.name);
-        const server = await openListener({ tls, broker, ports, config, listener, kafka, gateway });
+        const server = await openListener({ ...parts, tls, listener, kafka, gateway });
         if (server !== undefined) opened.push(server);
       }
       return new RunningBroker(broker, [...opened, gateway]);
@@ -199,6 +205,7 @@ interface ListenerParts {
   readonly config: BrokerConfig;
   readonly listener: Listener;
   readonly tls: TlsAcceptor | undefined;
+  readonly authenticator: Authenticator | undefined;
   readonly kafka: KafkaServer;
   readonly gateway: GatewayHost;
 }
@@ -211,7 +218,11 @@ async function openListener(options: ListenerParts): Promise<OpenListener | unde
     case "GRPC":
       return startGrpcServer(options);
     case "HTTP":
-      return startHttpServer({ ...options, apis: apiContextOf(options) });
+      return startHttpServer({
+        ...options,
+        apis: apiContextOf(options),
+        login: httpLoginOf(options),
+      });
     case "INTERNAL":
       return undefined;
   }

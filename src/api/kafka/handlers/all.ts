@@ -34,6 +34,7 @@ import {
   listPartitionReassignments,
 } from "./partition-reassignments.ts";
 import { produce } from "./produce.ts";
+import { saslAuthenticate, saslHandshake } from "./sasl.ts";
 import { describeTransactions, listTransactions, writeTxnMarkers } from "./transaction-admin.ts";
 import { txnOffsetCommit } from "./txn-offset-commit.ts";
 import { unregisterBroker } from "./unregister-broker.ts";
@@ -53,6 +54,7 @@ export const HANDLERS: Handlers = {
   SyncGroup: syncGroup,
   DescribeGroups: describeGroups,
   ListGroups: listGroups,
+  SaslHandshake: saslHandshake,
   ApiVersions: apiVersions,
   CreateTopics: createTopics,
   DeleteTopics: deleteTopics,
@@ -67,6 +69,7 @@ export const HANDLERS: Handlers = {
   DescribeConfigs: describeConfigs,
   AlterConfigs: alterConfigs,
   DescribeLogDirs: describeLogDirs,
+  SaslAuthenticate: saslAuthenticate,
   CreatePartitions: createPartitions,
   DeleteGroups: deleteGroups,
   ElectLeaders: electLeaders,

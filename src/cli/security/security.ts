@@ -166,7 +166,8 @@ function startStep(directory: string, manifest: Manifest, id: number): string {
   const isHere = resolve(own.directory) === installed.directory;
   const data = isHere ? resolve("data", `broker-${id}`) : "/var/lib/ottla";
   const start = `${isHere ? ownCommand() : "ottla"} broker --config ${shellWord(installed.properties)} --set log.dirs=${shellWord(data)}`;
-  return `On ${manifest.hosts[id - 1]}, with ${own.directory} at ${installed.directory}, start broker ${id}:
+  const copy = isHere ? "" : `, after copying ${own.directory} to ${installed.directory} there`;
+  return `Start broker ${id} on ${manifest.hosts[id - 1]}${copy}:
      ${paint("command", start)}`;
 }
 

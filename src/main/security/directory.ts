@@ -1,6 +1,7 @@
 /** Creates a security directory, and issues and renews the certificates in it. */
 import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { BrokerId } from "../../model/ids.ts";
 import {
   createFiles,
@@ -69,6 +70,8 @@ export async function initSecurity(
       [own.properties, brokerPropertiesText(manifest, id)],
     );
   }
+  // A directory that exists may hold files that belong in Git.
+  if (!existsSync(directory)) texts.push([join(directory, ".gitignore"), "*\n"]);
   createFiles(new Map([...texts, manifestText(directory, manifest)]));
 }
 

@@ -73,9 +73,10 @@ export async function compose(
   project: string,
   words: readonly string[],
   environment: Readonly<Record<string, string>>,
+  file = COMPOSE_FILE,
 ): Promise<string> {
   const [command, ...first] = await composeCommand();
-  const all = [...first, "-p", project, "-f", COMPOSE_FILE, ...words];
+  const all = [...first, "-p", project, "-f", file, ...words];
   const { code, stderr, stdout } = await run(command, all, { environment });
   if (code !== 0) throw new Error(`${command} ${all.join(" ")} ended with ${code}: ${stderr}`);
   return stdout.trim();

@@ -51,13 +51,17 @@ describe("deploy/compose.yaml", () => {
     readonly services: Readonly<Record<string, Broker>>;
   };
 
-  it("follows the Compose specification", () => {
-    // It names its own draft in a way that no validator knows, and its formats, too.
-    const ajv = new Ajv2019({ strict: false, validateFormats: false, validateSchema: false });
-    const validate = ajv.compile(withoutIds(composeSchema));
-    expect([validate(file), validate.errors]).toEqual([true, null]);
-    expect(validate({ services: { broker: { imagee: "x" } } })).toBe(false);
-  });
+  it.each(["compose.yaml", "compose.secure.yaml"])(
+    "%s follows the Compose specification",
+    (name) => {
+      const file = parse(withDefaults(textOf("deploy", name)), { merge: true }) as unknown;
+      // It names its own draft in a way that no validator knows, and its formats, too.
+      const ajv = new Ajv2019({ strict: false, validateFormats: false, validateSchema: false });
+      const validate = ajv.compile(withoutIds(composeSchema));
+      expect([validate(file), validate.errors]).toEqual([true, null]);
+      expect(validate({ services: { broker: { imagee: "x" } } })).toBe(false);
+    },
+  );
 
   it("gives three brokers configurations that fit together, and starts them together", () => {
     const brokers = [1, 2, 3].map((id) => file.services[`broker-${id}`] as Broker);
@@ -102,12 +106,13 @@ describe("deploy/compose.yaml", () => {
 
 describe("deploy/kubernetes", () => {
   type Document = { readonly kind: string } & Record<string, unknown>;
-  const documents = parseAllDocuments(textOf("deploy", "kubernetes", "ottla.yaml")).map(
-    (each) => each.toJS() as Document,
-  );
+  const documentsOf = (name: string): Document[] =>
+    parseAllDocuments(textOf("deploy", "kubernetes", name)).map((each) => each.toJS() as Document);
+  const documents = documentsOf("ottla.yaml");
   const ofKind = (kind: string): Document[] => documents.filter((each) => each.kind === kind);
 
-  it("follows Kubernetes's schemas", () => {
+  it.each(["ottla.yaml", "ottla.secure.yaml"])("%s follows Kubernetes's schemas", (name) => {
+    const documents = documentsOf(name);
     const models = { Service, StatefulSet, PodDisruptionBudget } as const;
     expect(documents.map(({ kind }) => kind)).toEqual([
       "Service",

@@ -1,0 +1,26 @@
+# Prometheus for the cluster of deploy/compose.secure.yaml. Its user needs Describe on the cluster.
+global:
+  scrape_interval: 5s
+  scrape_timeout: 4s
+  evaluation_interval: 5s
+
+rule_files:
+  - rules/*.yml
+
+scrape_configs:
+  - job_name: ottla
+    scheme: https
+    tls_config: { ca_file: /run/ottla/ca.crt }
+    basic_auth: { username: prometheus, password_file: /run/ottla/password }
+    static_configs:
+      - targets: ["broker-1:9292", "broker-2:9292", "broker-3:9292"]
+        labels:
+          cluster: ottla
+    metric_relabel_configs:
+      # Only one broker reports each partition (its leader), group (its coordinator) and topic. The
+      # series must stay the same when that broker changes. kafka_exporter's dashboards also expect
+      # these series under one instance.
+      - source_labels: [__name__, cluster]
+        regex: (?:kafka_topic_.+|kafka_consumergroup_.+|ottla_consumergroup_(?:state|generation));(.+)
+        target_label: instance
+        replacement: $1

@@ -550,6 +550,50 @@ export const ERRORS = {
     "INVALID_ARGUMENT",
     "Give a user name, and 4,096 to 16,384 iterations.",
   ),
+  FENCED_MEMBER_EPOCH: row(
+    110,
+    false,
+    "ABORTED",
+    "Give up all partitions and join the group again.",
+  ),
+  UNRELEASED_INSTANCE_ID: row(
+    111,
+    false,
+    "FAILED_PRECONDITION",
+    "Stop the other member with this group.instance.id, or wait until its session expires.",
+  ),
+  UNSUPPORTED_ASSIGNOR: row(
+    112,
+    false,
+    "INVALID_ARGUMENT",
+    "Use an assignor of the brokers' group.consumer.assignors.",
+  ),
+  STALE_MEMBER_EPOCH: row(
+    113,
+    false,
+    "ABORTED",
+    "Retry with the member epoch of the next heartbeat.",
+  ),
+  INVALID_RECORD_STATE: row(
+    121,
+    false,
+    "FAILED_PRECONDITION",
+    "The member does not hold the record. If its lock expired, the record is delivered again.",
+  ),
+  SHARE_SESSION_NOT_FOUND: row(122, true, "NOT_FOUND", "Open a new share session."),
+  INVALID_SHARE_SESSION_EPOCH: row(123, true, "FAILED_PRECONDITION", "Open a new share session."),
+  FENCED_STATE_EPOCH: row(
+    124,
+    false,
+    "ABORTED",
+    "The group's offsets were reset or deleted. Fetch again.",
+  ),
+  SHARE_SESSION_LIMIT_REACHED: row(
+    133,
+    true,
+    "RESOURCE_EXHAUSTED",
+    "Run fewer share consumers, or raise group.share.max.share.sessions.",
+  ),
   // Ottla's own.
   SSL_AUTHENTICATION_FAILED: row(
     -1,

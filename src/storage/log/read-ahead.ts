@@ -17,6 +17,11 @@ const BUDGET_BYTES = 24 * 1024 * 1024;
 /** A run holds this many reads, up to `RUN_BYTES_MAX`. */
 const RUN_READS_COUNT = 3;
 const RUN_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * Each run costs an iterator and several calls to the thread pool, so runs are this much longer
+ * while less than half of the budget is in use.
+ */
+const LONG_RUN_FACTOR = 2;
 /** What a cursor without batches counts against the budget. */
 const CURSOR_BYTES = 1_024;
 
@@ -113,7 +118,8 @@ export class ReadAhead {
   }
 
   #load(cursor: Cursor, from: Offset, limits: ReadLimits, source: RunSource): void {
-    const maxBytes = Math.min(RUN_READS_COUNT * limits.maxBytes, RUN_BYTES_MAX);
+    const runBytes = Math.min(RUN_READS_COUNT * limits.maxBytes, RUN_BYTES_MAX);
+    const maxBytes = 2 * this.#bytes < this.#limitBytes ? LONG_RUN_FACTOR * runBytes : runBytes;
     // A run has at least one batch, which may be larger than the limit.
     const reserved = Math.max(maxBytes, cursor.ready.at(-1)?.bytes.length ?? 0);
     if (cursor.loading !== undefined || this.#bytes + reserved > this.#limitBytes) return;

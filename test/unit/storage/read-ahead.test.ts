@@ -73,6 +73,21 @@ describe("ReadAhead", () => {
     expect(readAhead.bytes).toBe(0);
   });
 
+  test("runs are longer while the budget is mostly free", async () => {
+    const runsWith = async (readAhead: ReadAhead): Promise<number> => {
+      const { segment, source, counts } = stored(even);
+      for (let from = 0; from < 60; from += 2) await readAhead.read(segment, from, limits, source);
+      return counts.runs;
+    };
+    const crowded = new ReadAhead(200_000);
+    // Each reader that stops leaves a cursor.
+    while (crowded.bytes < 100_000) {
+      const { segment, source } = stored(even);
+      await crowded.read(segment, 0, limits, source);
+    }
+    expect(await runsWith(new ReadAhead(200_000))).toBeLessThan(await runsWith(crowded));
+  });
+
   test("scattered reads cause no read-ahead", async () => {
     const { segment, source, counts } = stored(even);
     const readAhead = new ReadAhead();

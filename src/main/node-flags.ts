@@ -12,11 +12,17 @@
  * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
  * directly in the old generation. The buffers of large batches then stay until a full collection,
  * and bulk writes cost about 30 % more CPU.
+ *
+ * `--no-parallel-scavenge` and `--no-concurrent-array-buffer-sweeping`: a scavenge takes about half
+ * a millisecond, which is too short to share with other threads. The event loop would wait for
+ * them, and they have a low priority (`v8-threads.ts`).
  */
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=4",
   "--no-allocation-site-pretenuring",
+  "--no-parallel-scavenge",
+  "--no-concurrent-array-buffer-sweeping",
 ];
 
 /** The parts of `process` that a restart needs. */

@@ -1,6 +1,8 @@
 /** `ottla broker`: runs one broker until it receives a stop signal. */
+
 import { type Command, Option } from "commander";
 import { brokerExitCodeOf, formatInOneLine } from "../../main/exit-codes.ts";
+import { lowerV8ThreadPriority } from "../../main/v8-threads.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import { note } from "../output.ts";
 import { type BrokerOptions, brokerConfig, withBrokerConfig } from "./broker-options.ts";
@@ -45,6 +47,7 @@ Examples:
         const placed = await placeData(withContainerHost(given.config), given);
         const resolved = await resolveOverrides(placed.config);
         const warnings = [...given.warnings, ...placed.warnings, ...resolved.warnings];
+        lowerV8ThreadPriority();
         const { runBroker } = await import("../../main/run-broker.ts");
         const { exitWithParent } = options;
         process.exitCode = await runBroker(await withInternalPort(resolved.config), {

@@ -26,18 +26,20 @@ test("a broker restarts once with its V8 flags", () => {
 });
 
 test("a value that the operator chose is kept", () => {
+  const threadFlags = ["--no-parallel-scavenge", "--no-concurrent-array-buffer-sweeping"];
   expect(restart({ env: { NODE_OPTIONS: "--max_semi_space_size=16" } })).toEqual([
     [
       "node",
       "--initial-old-space-size=256",
       "--no-allocation-site-pretenuring",
+      ...threadFlags,
       "/ottla",
       "broker",
     ],
   ]);
   const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
   expect(restart({ execArgv })).toEqual([
-    ["node", "--max-semi-space-size=4", ...execArgv, "/ottla", "broker"],
+    ["node", "--max-semi-space-size=4", ...threadFlags, ...execArgv, "/ottla", "broker"],
   ]);
 });
 

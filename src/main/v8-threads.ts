@@ -1,0 +1,34 @@
+/**
+ * Lowers the priority of V8's background threads. They compile for the first minutes of a new load,
+ * and on a machine with few cores they would otherwise delay requests by milliseconds.
+ */
+import { readdirSync } from "node:fs";
+import { constants, getPriority, setPriority } from "node:os";
+
+/** The first threads that Node starts: V8's scheduler of delayed tasks and its four workers. */
+const V8_THREADS_COUNT = 5;
+/** At this distance a thread still gets a tenth of a busy core. */
+const NICE_INCREMENT = 10;
+
+/** Does nothing outside Linux, where priorities are per process, or with `--v8-pool-size`. */
+export function lowerV8ThreadPriority(): void {
+  const options = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ");
+  if (process.platform !== "linux" || /v8[-_]pool[-_]size/.test(options)) return;
+  try {
+    const nice = Math.min(getPriority() + NICE_INCREMENT, constants.priority.PRIORITY_LOW);
+    const [main, ...others] = threadsByAge();
+    // The ids are of no use if /proc belongs to another PID namespace.
+    if (main !== process.pid) return;
+    for (const id of others.slice(0, V8_THREADS_COUNT)) setPriority(id, nice);
+  } catch {
+    // A sandbox may hide /proc or forbid the call. The broker works without it.
+  }
+}
+
+/** `readdirSync` sorts ids as text, and the kernel's ids wrap around. */
+function threadsByAge(): number[] {
+  const rank = (id: number): number => (id >= process.pid ? id : id + 2 ** 32);
+  return readdirSync("/proc/self/task")
+    .map(Number)
+    .sort((a, b) => rank(a) - rank(b));
+}

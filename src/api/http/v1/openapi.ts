@@ -1,6 +1,7 @@
 /** Generates the OpenAPI 3.1 document of a route table. */
 import { z } from "zod";
 import { JSON_TYPE } from "../json-body.ts";
+import * as accessContract from "./access-contract.ts";
 import * as contract from "./contract.ts";
 import type { Route } from "./route.ts";
 
@@ -9,7 +10,7 @@ export const BASE_PATH = "/api/v1";
 type Json = Record<string, unknown>;
 
 const NAMES = new Map<unknown, string>(
-  Object.entries(contract).map(([name, each]) => [each, name]),
+  Object.entries({ ...contract, ...accessContract }).map(([name, each]) => [each, name]),
 );
 
 export function openApiDocument(routes: readonly Route[], version: string): Json {

@@ -51,6 +51,12 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/transactions.tsx")).TransactionsPage,
   },
   {
+    path: "access",
+    label: "Access",
+    icon: "access",
+    load: async () => (await import("./pages/access/access.tsx")).AccessPage,
+  },
+  {
     path: "connect",
     label: "Connect",
     icon: "connect",

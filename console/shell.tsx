@@ -5,13 +5,14 @@ import { online } from "./lib/api.ts";
 import { cluster, useCluster } from "./lib/cluster.ts";
 import { servedBy } from "./lib/connection.ts";
 import { address, BASE, segments } from "./lib/router.ts";
+import { logOut, session } from "./lib/session.ts";
 import { theme, toggleTheme } from "./lib/theme.ts";
 import { SECTIONS, type Section } from "./sections.ts";
 import { Button } from "./ui/button.tsx";
 import { Icon, Logo } from "./ui/icon.tsx";
 import { Failure, Loading, NotFound } from "./ui/states.tsx";
 import { Notice } from "./ui/status.tsx";
-import { Toasts } from "./ui/toasts.tsx";
+import { Toasts, toast } from "./ui/toasts.tsx";
 
 const CLUSTER_EVERY_MS = 10_000;
 const OTHER_BROKERS_COUNT = 3;
@@ -53,6 +54,7 @@ export function Shell(): VNode {
               </a>
             ))}
           </nav>
+          <CurrentUser />
           <Status />
         </div>
       </header>
@@ -67,6 +69,23 @@ export function Shell(): VNode {
         )}
       </main>
       <Toasts />
+    </div>
+  );
+}
+
+function CurrentUser(): VNode | null {
+  const { loginRequired, principal = "User:ANONYMOUS" } = session.value ?? {};
+  if (principal === "User:ANONYMOUS") return null;
+  const leave = (): void => void logOut().catch((error: Error) => toast(error.message));
+  return (
+    <div class="current-user">
+      <Icon name="user" />
+      <span class="grow" title={principal}>
+        {principal.replace(/^User:/, "")}
+      </span>
+      {loginRequired && (
+        <Button kind="quiet" iconOnly icon="leave" label="Log out" onClick={leave} />
+      )}
     </div>
   );
 }

@@ -8,31 +8,50 @@ const TIMEOUT_MS = 45_000;
 /** False while the broker does not answer. lib/connection.ts keeps it up to date. */
 export const online = signal(true);
 
+/** The methods that the broker offers, once it has demanded a login: "password" and "token". */
+export const loginMethods = signal<readonly string[] | undefined>(undefined);
+
 export class RequestError extends Error {
   /** The HTTP status, or 0 if no response arrived. */
   readonly status: number;
   readonly retriable: boolean;
   /** The parameter at fault. */
   readonly field: string | null;
+  /** A code of the error table, if the response has one. */
+  readonly code: string | undefined;
 
-  constructor(message: string, status: number, retriable: boolean, field: string | null = null) {
+  constructor(
+    message: string,
+    status: number,
+    retriable: boolean,
+    field: string | null = null,
+    code?: string,
+  ) {
     super(message);
     this.status = status;
     this.retriable = retriable;
     this.field = field;
+    this.code = code;
   }
 }
 
 export const isNotFound = (error: Error | undefined): boolean =>
   error instanceof RequestError && error.status === 404;
 
+export const isForbidden = (error: Error | undefined): boolean =>
+  error instanceof RequestError && error.code?.endsWith("_AUTHORIZATION_FAILED") === true;
+
 /** A tag for paths that encodes each value as one segment. */
 export function path(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw(parts, ...values.map((value) => encodeURIComponent(value)));
 }
 
-/** The path of a group or transaction. A browser cannot send "", "." or ".." as a segment. */
-export function idPath(collection: "groups" | "transactions", id: string, action = ""): string {
+/** The path of a group, transaction or user. A browser cannot send "", "." or ".." as a segment. */
+export function idPath(
+  collection: "groups" | "transactions" | "users",
+  id: string,
+  action = "",
+): string {
   if (fitsInPath(id)) return `/${collection}/${encodeURIComponent(id)}${action}`;
   return `/${collection}/-${action}${queryString({ id })}`;
 }
@@ -85,6 +104,10 @@ export async function request(
   });
   if (response.ok) return response;
   const { status } = response;
+  if (status === 401) {
+    const offered = /methods="(.+)"/.exec(response.headers.get("www-authenticate") ?? "")?.[1];
+    loginMethods.value ??= offered?.split(" ") ?? ["password"];
+  }
   // A proxy in front of the broker answers with a body of its own.
   const body = await response.json().catch(() => ({}));
   const { error, message } = body as Partial<ErrorResponse> & { message?: string };
@@ -92,7 +115,7 @@ export async function request(
     const text = message ?? `The request failed with HTTP status ${status}.`;
     throw new RequestError(text, status, status >= 500);
   }
-  throw new RequestError(error.message, status, error.retriable, error.field);
+  throw new RequestError(error.message, status, error.retriable, error.field, error.code);
 }
 
 async function bodyOf<T>(response: Response): Promise<T> {

@@ -1,8 +1,9 @@
 /** Watches the broker that serves the page, and reloads the page's data when it is back. */
 import { signal } from "@preact/signals";
-import { get, online, RequestError } from "./api.ts";
+import { get, loginMethods, online, RequestError } from "./api.ts";
 import type { ApiInfo } from "./contract.ts";
 import { refreshAll } from "./resource.ts";
+import { loadSession } from "./session.ts";
 
 const PROBE_EVERY_MS = 1500;
 /** A frozen broker keeps its connections open, so only a timeout reveals it. */
@@ -11,7 +12,8 @@ const PROBE_TIMEOUT_MS = 5000;
 export const servedBy = signal<ApiInfo | undefined>(undefined);
 
 export async function watchConnection(): Promise<void> {
-  for (;;) {
+  // A login loads the document again.
+  while (loginMethods.value === undefined) {
     if (!document.hidden || servedBy.value === undefined) await probe();
     await new Promise((resolve) => setTimeout(resolve, PROBE_EVERY_MS));
   }
@@ -22,6 +24,7 @@ async function probe(): Promise<void> {
   try {
     const info = await get<ApiInfo>("", {}, AbortSignal.timeout(PROBE_TIMEOUT_MS));
     if (JSON.stringify(info) !== JSON.stringify(servedBy.value)) servedBy.value = info;
+    await loadSession();
   } catch (error) {
     answered = error instanceof RequestError && error.status > 0 && error.status < 500;
   }

@@ -39,6 +39,8 @@ export function TextField(
     rows?: number;
     min?: number;
     dateTime?: boolean;
+    secret?: boolean;
+    autocomplete?: string;
   },
 ): VNode {
   const id = useId();
@@ -50,7 +52,7 @@ export function TextField(
     required,
     disabled,
     class: props.mono ? "input mono" : "input",
-    autocomplete: "off",
+    autocomplete: props.autocomplete ?? "off",
     autocapitalize: "off",
     spellcheck: false,
     "aria-describedby": hint ? `${id}-hint` : undefined,
@@ -60,6 +62,7 @@ export function TextField(
   let control = <input {...shared} type="text" />;
   if (rows !== undefined) control = <textarea {...shared} rows={rows} />;
   else if (min !== undefined) control = <input {...shared} type="number" min={min} step={1} />;
+  else if (props.secret) control = <input {...shared} type="password" />;
   else if (props.dateTime) control = <input {...shared} type="datetime-local" step={1} />;
   return (
     <Field id={id} label={label} hint={hint}>

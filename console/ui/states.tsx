@@ -1,5 +1,6 @@
 /** What a page shows while it loads, when it has nothing to list, and when a request fails. */
 import type { ComponentChildren, VNode } from "preact";
+import { isForbidden } from "../lib/api.ts";
 import type { Resource } from "../lib/resource.ts";
 import { Button } from "./button.tsx";
 import { Icon, type IconName } from "./icon.tsx";
@@ -38,6 +39,13 @@ export function Loading(): VNode {
 }
 
 export function Failure({ error, retry }: { error: Error; retry: () => void }): VNode {
+  if (isForbidden(error)) {
+    return (
+      <Empty icon="access" tone="neutral" title="You have no access to this">
+        An administrator can add an ACL. The broker said: {error.message}
+      </Empty>
+    );
+  }
   return (
     <div role="alert">
       <Empty
@@ -58,7 +66,8 @@ export function Loaded<T>(props: {
   children: (value: T) => ComponentChildren;
 }): VNode {
   const { value, error, stale, reload } = props.resource;
-  if (value === undefined) return error ? <Failure error={error} retry={reload} /> : <Loading />;
+  if (value === undefined || isForbidden(error))
+    return error ? <Failure error={error} retry={reload} /> : <Loading />;
   return (
     <>
       {stale && <Notice tone="warn">These figures may be out of date: {error?.message}</Notice>}

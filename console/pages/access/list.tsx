@@ -1,0 +1,117 @@
+/** The searchable list that each tab of the Access page has. */
+import type { ComponentChildren, VNode } from "preact";
+import { RequestError } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import { useApi } from "../../lib/resource.ts";
+import { hrefWith, param } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Command } from "../../ui/code.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
+import { Empty, Loaded } from "../../ui/states.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+
+export type * from "../../../src/api/http/v1/access-contract.ts";
+
+type Page<Name extends string, Row> = Record<Name, readonly Row[]> &
+  Record<"total" | "offset" | "limit", number>;
+
+export function List<Name extends "users" | "acls" | "quotas", Row>(props: {
+  name: Name;
+  noun: string;
+  columns: readonly Column<Row>[];
+  /** What the empty list says. */
+  children: ComponentChildren;
+}): VNode {
+  const { name, noun } = props;
+  const search = param("search");
+  const resource = useApi<Page<Name, Row>>(`/${name}`, { search, ...pageQuery() });
+  if (isSecurityOff(resource.error)) return <SecurityOff />;
+  return (
+    <>
+      <Card>
+        <Loaded resource={resource}>
+          {(page) =>
+            page.total === 0 && search === undefined ? (
+              <Empty icon="access" title={`No ${noun}s yet`}>
+                {props.children}
+              </Empty>
+            ) : (
+              <>
+                <div class="toolbar">
+                  <ListSearch label={`Search ${noun}s`} />
+                </div>
+                {page.total === 0 ? (
+                  <NoMatch noun={noun} />
+                ) : (
+                  <>
+                    <Table
+                      label={`List of ${noun}s`}
+                      columns={props.columns}
+                      rows={page[name]}
+                      rowKey={(row) => JSON.stringify(row)}
+                    />
+                    <Pager noun={noun} page={page} />
+                  </>
+                )}
+              </>
+            )
+          }
+        </Loaded>
+      </Card>
+      <Command line={ottla(`${noun.toLowerCase()} list`)} />
+    </>
+  );
+}
+
+function isSecurityOff(error: Error | undefined): boolean {
+  return error instanceof RequestError && error.code === "SECURITY_DISABLED";
+}
+
+function SecurityOff(): VNode {
+  return (
+    <>
+      <Card>
+        <Empty icon="access" tone="neutral" title="ACLs are off">
+          Every client may do everything. The first command starts a local cluster with TLS, logins
+          and ACLs. The second writes the certificates and settings for a real one.
+        </Empty>
+      </Card>
+      <Command line="ottla dev --secure" />
+      <Command line="ottla security init --hosts broker-1,broker-2,broker-3" />
+    </>
+  );
+}
+
+/** A column with a button that opens a dialog for the row's `item`. */
+export function actionColumn<Row>(
+  dialog: "delete" | "edit",
+  label: (row: Row) => string,
+  item: (row: Row) => string,
+): Column<Row> {
+  return {
+    title: dialog === "edit" ? "Edit" : "Delete",
+    hideTitle: true,
+    width: 3.5,
+    cell: (row) => (
+      <Button
+        kind="quiet"
+        compact
+        iconOnly
+        icon={dialog === "edit" ? "edit" : "trash"}
+        label={label(row)}
+        href={hrefWith({ dialog, item: item(row) })}
+      />
+    ),
+  };
+}
+
+/** The JSON object in the `item` parameter of a delete dialog. A link may have anything there. */
+export function itemToDelete<Item>(): Partial<Item> | undefined {
+  if (param("dialog") !== "delete") return undefined;
+  try {
+    return { ...JSON.parse(param("item") ?? "") };
+  } catch {
+    return undefined;
+  }
+}

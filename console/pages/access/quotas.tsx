@@ -1,0 +1,131 @@
+/** The rate limits of users, client ids and addresses. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { send } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Options } from "../../lib/command-line.ts";
+import { number, size } from "../../lib/format.ts";
+import { param } from "../../lib/router.ts";
+import { ActionDialog } from "../../ui/dialog.tsx";
+import { TextField } from "../../ui/fields.tsx";
+import type { Column } from "../../ui/table.tsx";
+import { actionColumn, itemToDelete, List, type Quota } from "./list.tsx";
+
+type Entity = Quota["entity"];
+
+function partsOf({ clientId, ip, user }: Entity): [string, string | null][] {
+  return Object.entries({ user, "client-id": clientId, ip }).flatMap(([kind, name]) =>
+    name === undefined ? [] : [[kind, name] as [string, string | null]],
+  );
+}
+
+const titleOf = (entity: Entity): string =>
+  partsOf(entity)
+    .map(([kind, name]) => (name === null ? `default ${kind}` : `${kind} ${name}`))
+    .join(", ");
+
+const flagsOf = (entity: Entity): Options =>
+  Object.fromEntries(
+    partsOf(entity).map(([kind, name]) =>
+      name === null ? [`default-${kind}`, true] : [kind, name],
+    ),
+  );
+
+const rate = (value: number | undefined): string => (value === undefined ? "" : `${size(value)}/s`);
+
+const COLUMNS: readonly Column<Quota>[] = [
+  { title: "Applies to", cell: ({ entity }) => titleOf(entity) },
+  {
+    title: "Produce",
+    width: 8,
+    number: true,
+    cell: ({ values }) => rate(values.producer_byte_rate),
+  },
+  { title: "Fetch", width: 8, number: true, cell: ({ values }) => rate(values.consumer_byte_rate) },
+  {
+    title: "Other",
+    wideOnly: true,
+    cell: ({ values }) =>
+      Object.entries(values)
+        .filter(([key]) => !key.endsWith("byte_rate"))
+        .map(([key, value]) => `${key} ${number(value)}`)
+        .join(", "),
+  },
+  actionColumn<Quota>(
+    "delete",
+    ({ entity }) => `Remove the quotas of ${titleOf(entity)}`,
+    JSON.stringify,
+  ),
+];
+
+export function Quotas(): VNode {
+  const { entity, values } = itemToDelete<Quota>() ?? {};
+  return (
+    <>
+      <List name="quotas" noun="quota" columns={COLUMNS}>
+        A quota limits the bytes per second that a user or a client id produces or fetches on each
+        broker. A faster client is slowed down.
+      </List>
+      {param("dialog") === "create" && <SetQuota />}
+      {entity && values && <Remove entity={entity} values={values} />}
+    </>
+  );
+}
+
+function SetQuota(): VNode {
+  const [user, setUser] = useState("");
+  const [clientId, setClientId] = useState("");
+  const [produce, setProduce] = useState("");
+  const [fetch, setFetch] = useState("");
+  const nameOf = (text: string) => (text === "*" ? null : text || undefined);
+  const entity = { user: nameOf(user), clientId: nameOf(clientId) };
+  const rates = Object.entries({ producer_byte_rate: produce, consumer_byte_rate: fetch })
+    .filter(([, text]) => text !== "")
+    .map(([key, text]) => [key, Number(text)] as const);
+  async function run(): Promise<string> {
+    await send("PATCH", "/quotas", { entity, values: Object.fromEntries(rates) });
+    return `Set the quota of ${titleOf(entity)}.`;
+  }
+  return (
+    <ActionDialog
+      title="Set a quota"
+      action="Set quota"
+      disabled={rates.length === 0 || partsOf(entity).length === 0}
+      command={ottla(
+        "quota set",
+        rates.map((each) => each.join("=")),
+        flagsOf(entity),
+      )}
+      run={run}
+    >
+      <div class="field-grid">
+        <TextField label="User" value={user} onChange={setUser} />
+        <TextField label="Client id" value={clientId} onChange={setClientId} />
+        <TextField label="Produce bytes per second" min={1} value={produce} onChange={setProduce} />
+        <TextField label="Fetch bytes per second" min={1} value={fetch} onChange={setFetch} />
+      </div>
+      <p class="soft small">
+        Give a user, a client id or both. * sets the default for those without a quota of their own.
+      </p>
+    </ActionDialog>
+  );
+}
+
+function Remove({ entity, values }: Quota): VNode {
+  async function run(): Promise<string> {
+    const removed = Object.fromEntries(Object.keys(values).map((key) => [key, null]));
+    await send("PATCH", "/quotas", { entity, values: removed });
+    return `Removed the quotas of ${titleOf(entity)}.`;
+  }
+  return (
+    <ActionDialog
+      title={`Remove the quotas of ${titleOf(entity)}`}
+      action="Remove quotas"
+      danger
+      command={ottla("quota remove", [], flagsOf(entity))}
+      run={run}
+    >
+      <p>The next less specific quota applies, if there is one.</p>
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,79 @@
+/** The fields that name a user, an operation and a resource. */
+import type { VNode } from "preact";
+import type { Options } from "../../lib/command-line.ts";
+import { Select, TextField } from "../../ui/fields.tsx";
+import type { Acl } from "./list.tsx";
+
+export type AclRequest = Pick<Acl, "principal" | "operation" | "resourceType" | "resourceName">;
+
+const CONFIGS = ["describe-configs", "alter-configs"] as const;
+const OPERATIONS: Readonly<Partial<Record<Acl["resourceType"], readonly Acl["operation"][]>>> = {
+  topic: ["read", "write", "create", "delete", "alter", "describe", ...CONFIGS, "all"],
+  group: ["read", "delete", "describe", ...CONFIGS, "all"],
+  "transactional-id": ["write", "describe", "all"],
+  subject: ["read", "write", "delete", "describe", ...CONFIGS, "all"],
+  cluster: ["describe", "create", "delete", "alter", ...CONFIGS, "idempotent-write", "all"],
+};
+
+export const EMPTY_REQUEST: AclRequest = {
+  principal: "",
+  operation: "read",
+  resourceType: "topic",
+  resourceName: "",
+};
+
+/** Adds what the form lets a person leave out. */
+export function completed(request: AclRequest): AclRequest {
+  const { principal, resourceName, resourceType } = request;
+  return {
+    ...request,
+    principal: principal.startsWith("User:") ? principal : `User:${principal}`,
+    resourceName: resourceType === "cluster" ? "kafka-cluster" : resourceName,
+  };
+}
+
+export function flagsOf({ operation, principal, resourceName, resourceType }: AclRequest): Options {
+  return { user: principal, operation, [resourceType]: resourceType === "cluster" || resourceName };
+}
+
+export function RequestFields(props: {
+  value: AclRequest;
+  onChange: (value: AclRequest) => void;
+}): VNode {
+  const { value } = props;
+  const change = (changes: Partial<AclRequest>): void => props.onChange({ ...value, ...changes });
+  const optionsOf = <T extends string>(names: readonly T[]) =>
+    names.map((each) => [each, each] as const);
+  return (
+    <div class="field-grid">
+      <TextField
+        label="User"
+        placeholder="alice"
+        required
+        value={value.principal}
+        onChange={(principal) => change({ principal })}
+      />
+      <Select
+        label="Resource type"
+        options={optionsOf(Object.keys(OPERATIONS) as Acl["resourceType"][])}
+        value={value.resourceType}
+        onChange={(resourceType) =>
+          change({ resourceType, operation: OPERATIONS[resourceType]?.[0] ?? "all" })
+        }
+      />
+      <TextField
+        label="Resource name"
+        required
+        disabled={value.resourceType === "cluster"}
+        value={completed(value).resourceName}
+        onChange={(resourceName) => change({ resourceName })}
+      />
+      <Select
+        label="Operation"
+        options={optionsOf(OPERATIONS[value.resourceType] ?? [])}
+        value={value.operation}
+        onChange={(operation) => change({ operation })}
+      />
+    </div>
+  );
+}

@@ -70,7 +70,7 @@ export const AclQuestion = z.strictObject({
 
 export const AclExplanation = z.object({
   allowed: z.boolean(),
-  reason: z.enum(["acl", "super-user", "no-acl", "no-match"]),
+  reason: z.enum(["acl", "super-user", "no-acl", "no-match", "protected", "no-authorizer"]),
   rule: z.string().describe("The deciding ACL, or the reason why none decided"),
   acl: Acl.nullable(),
 });

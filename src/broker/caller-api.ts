@@ -15,6 +15,7 @@ import {
 } from "../security/acl/binding.ts";
 import type { AclRequester } from "../security/acl/decide.ts";
 import { type ClientQuota, findQuotas, type QuotaFilter } from "../security/quota/entity.ts";
+import type { ByteRateKey } from "../security/quota/rates.ts";
 import { describeUsers, type UserDescription } from "../security/scram-credential.ts";
 import type { AdminRequestName, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
@@ -23,6 +24,7 @@ import type { Authorizer } from "./guard/authorizer.ts";
 import { type Decision, ruleOf } from "./guard/decisions.ts";
 import type { Rights } from "./guard/rights.ts";
 import { audited, type Change, type Operations } from "./guard/rules/rule.ts";
+import type { QuotaMeter } from "./quota/quota-meter.ts";
 
 /** What a listener holds. Only the broker's health can be read without a caller. */
 export interface BrokerAccess {
@@ -65,11 +67,13 @@ export class CallerApi implements Operations {
   readonly #broker: Operations;
   readonly #unguarded: ListenerApi;
   readonly #guard: CallerGuard | undefined;
+  readonly #quotas: QuotaMeter | undefined;
 
-  constructor(broker: ListenerApi, caller: Caller, guard?: CallerGuard) {
+  constructor(broker: ListenerApi, caller: Caller, guard?: CallerGuard, quotas?: QuotaMeter) {
     this.#broker = guard?.operations ?? broker;
     this.#unguarded = broker;
     this.#guard = guard;
+    this.#quotas = quotas;
     this.caller = caller;
   }
 
@@ -196,16 +200,29 @@ export class CallerApi implements Operations {
     return this.#broker.topics(...args);
   }
 
-  produce(...args: Args<"produce">): Result<"produce"> {
-    return this.#broker.produce(...args);
+  /**
+   * How long the caller must wait to be within its quota. Bytes are counted here, and `openFetch`
+   * waits by itself. For other requests the listener applies the wait in its protocol's way.
+   */
+  throttleMs(key: ByteRateKey): number {
+    return this.#quotas?.record(this.caller, key, 0) ?? 0;
   }
 
-  openFetch(...args: Args<"openFetch">): Result<"openFetch"> {
-    return this.#broker.openFetch(...args);
+  produce(one: Args<"produce">[0]): Result<"produce"> {
+    this.#quotas?.record(this.caller, "producer_byte_rate", one.batch.length);
+    return this.#broker.produce(one);
   }
 
-  fetchOnce(...args: Args<"fetchOnce">): Result<"fetchOnce"> {
-    return this.#broker.fetchOnce(...args);
+  openFetch(...[sink, memory]: Args<"openFetch">): Result<"openFetch"> {
+    const open = (metered: typeof sink): Result<"openFetch"> =>
+      this.#broker.openFetch(metered, memory);
+    return this.#quotas?.openFetch(this.caller, sink, open) ?? open(sink);
+  }
+
+  fetchOnce(...[ones, options]: Args<"fetchOnce">): Result<"fetchOnce"> {
+    const fetch = (limited: typeof options): Result<"fetchOnce"> =>
+      this.#broker.fetchOnce(ones, limited);
+    return this.#quotas?.fetchOnce(this.caller, options, fetch) ?? fetch(options);
   }
 
   listOffsets(...args: Args<"listOffsets">): Result<"listOffsets"> {

@@ -13,8 +13,6 @@ export const SECURITY_LIMITS = {
   nameCharacters: 1_024,
   saltBytes: 512,
   passwordCharacters: 1_024,
-  /** Each password costs two PBKDF2 runs. */
-  passwordsPerRequestCount: 100,
 } as const;
 
 /** Throws `code` for a name that is empty, too long, or holds a NUL. */

@@ -1,10 +1,8 @@
 /** The unary methods of the Admin service. */
 
 import type { ConfigResourceName } from "../../broker/admin/admin-api.ts";
-import type { CallerApi } from "../../broker/caller-api.ts";
 import type { IsolationLevel } from "../../broker/fetch/fetch-api.ts";
 import { ottla } from "../../gen/ottla.js";
-import type { MessageType } from "../../grpc/messages.ts";
 import type { ConfigOperation } from "../../metadata/commands.ts";
 import type { ConfigResourceType } from "../../metadata/records.ts";
 import { withoutSecrets } from "../../metadata/secret-configs.ts";
@@ -19,31 +17,13 @@ import {
   quorumMessage,
   topicMessage,
 } from "./image-messages.ts";
+import { type AdminCall, type AdminMethod, method } from "./method.ts";
+import { SECURITY_METHODS } from "./security-admin.ts";
 import { errorMessage, invalid } from "./status.ts";
 
 const v1 = ottla.v1;
 
-export interface AdminCall {
-  readonly broker: CallerApi;
-
-  /** The time until the client's deadline, at most `request.timeout.ms`. */
-  readonly timeoutMs: number;
-}
-
-/** A unary method: its message types and its handler. */
-export interface AdminMethod<Request, Response> {
-  readonly request: MessageType<Request>;
-  readonly response: MessageType<Response>;
-  handle(request: Request, call: AdminCall): Promise<Response>;
-}
-
-export function method<Request, Response>(
-  request: MessageType<Request>,
-  response: MessageType<Response>,
-  handle: (request: Request, call: AdminCall) => Promise<Response>,
-): AdminMethod<Request, Response> {
-  return { request, response, handle };
-}
+export { type AdminCall, type AdminMethod, method };
 
 /** Keyed by the method names of `ottla.v1.Admin`. */
 export const ADMIN_METHODS = {
@@ -73,6 +53,7 @@ export const ADMIN_METHODS = {
   UpgradeCluster: method(v1.UpgradeClusterRequest, v1.UpgradeClusterResponse, upgradeCluster),
   DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
+  ...SECURITY_METHODS,
 } as const;
 
 async function metadata(
@@ -116,7 +97,7 @@ async function describeCluster(
   return {
     clusterId: image.clusterId ?? "",
     controllerId: broker.controllerId(),
-    brokers: [...image.brokers.values()].map(clusterBrokerMessage),
+    brokers: broker.describeBrokers().map(clusterBrokerMessage),
     quorum: quorum === undefined ? null : quorumMessage(quorum),
     metadataVersion: image.metadataVersion,
   };

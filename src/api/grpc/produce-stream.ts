@@ -5,11 +5,13 @@
 
 import type { CallerApi } from "../../broker/caller-api.ts";
 import type { ProduceResult } from "../../broker/produce/produce-api.ts";
+import { THROTTLE_CHECK_MS } from "../../broker/quota/quota-meter.ts";
 import { ottla } from "../../gen/ottla.js";
 import { encodeMessage } from "../../grpc/messages.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { BidiStream } from "./bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "./checks.ts";
@@ -41,6 +43,8 @@ class ProduceStream {
   readonly #inFlight = new Set<Promise<void>>();
   #waitingBytes = 0;
   #paused: boolean = false;
+  /** Set while the caller is above its quota. */
+  #throttle: Timer | undefined;
 
   constructor({ broker, ports, stream }: ProduceStreamOptions) {
     this.#broker = broker;
@@ -65,6 +69,14 @@ class ProduceStream {
       })
       .catch((thrown: unknown) => this.#stream.fail(thrown));
     this.#inFlight.add(answer);
+    this.#checkQuota();
+  }
+
+  #checkQuota(): void {
+    this.#throttle?.cancel();
+    const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
+    this.#throttle =
+      waitMs === 0 ? undefined : this.#ports.timers.after(waitMs, () => this.#checkQuota());
     this.#adjustReading();
   }
 
@@ -72,7 +84,9 @@ class ProduceStream {
     return Promise.all(this.#inFlight);
   }
 
-  onEnd(): void {}
+  onEnd(): void {
+    this.#throttle?.cancel();
+  }
 
   #produce(request: Request, { topic, partition, batch }: Partition): Promise<Result> {
     const about = { topic: topic ?? "", partition: partition ?? 0 };
@@ -142,7 +156,8 @@ class ProduceStream {
   }
 
   #adjustReading(): void {
-    const pause = this.#stream.full || this.#waitingBytes > WAITING_BYTES;
+    const pause =
+      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > WAITING_BYTES;
     if (pause === this.#paused) return;
     this.#paused = pause;
     if (pause) this.#stream.pause();

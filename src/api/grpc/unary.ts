@@ -8,7 +8,7 @@ import { MALFORMED } from "./decoder.ts";
 
 export interface UnaryContext {
   readonly broker: CallerApi;
-  readonly ports: Pick<Ports, "clock" | "meter">;
+  readonly ports: Pick<Ports, "clock" | "hashes" | "meter" | "random">;
   readonly config: Pick<BrokerConfig, "requestTimeoutMs">;
 }
 
@@ -30,7 +30,7 @@ export async function answerUnary(context: UnaryContext, call: UnaryRequest): Pr
       throw new OttlaError("INVALID_REQUEST", "the message does not follow ottla.proto");
     }
     const timeoutMs = Math.min(config.requestTimeoutMs, Math.max(1, leftMs));
-    return await method.handle(request, { broker, timeoutMs });
+    return await method.handle(request, { broker, ports, timeoutMs });
   } catch (thrown) {
     const error = toOttlaError(thrown).code;
     ports.meter.count("kafka_network_requestmetrics_errors_total", { request: name, error }, 1);

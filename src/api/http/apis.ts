@@ -184,7 +184,9 @@ export class Apis {
     const mount = this.#mountOf(exchange);
     const { body, mediaType, status } = (mount?.refusal ?? refusalOf)(error);
     if (status === 401) this.#context.login?.challenge(request, response);
-    if (status === 429 || status === 503) response.setHeader("retry-after", "1");
+    if ((status === 429 || status === 503) && !response.hasHeader("retry-after")) {
+      response.setHeader("retry-after", "1");
+    }
     // Sending fails only if the client has gone.
     await exchange
       .send(status, { "content-type": mediaType }, `${JSON.stringify(body)}\n`)

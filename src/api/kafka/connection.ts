@@ -31,7 +31,7 @@ export type Answer =
       readonly throttleMs?: number;
     }
   /** Produce with acks=0 is not answered. */
-  | { readonly chunks: undefined }
+  | { readonly chunks: undefined; readonly throttleMs?: number }
   /** The request is malformed, or a produce with acks=0 failed. The client is disconnected. */
   | { readonly close: string };
 
@@ -321,8 +321,7 @@ export class Connection {
       this.abort(answer.close);
       return;
     }
-    if (answer.chunks === undefined) return;
-    this.stream.write(answer.chunks);
+    if (answer.chunks !== undefined) this.stream.write(answer.chunks);
     const { throttleMs = 0 } = answer;
     if (throttleMs > 0) this.#mute(throttleMs);
   }

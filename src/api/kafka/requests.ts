@@ -13,6 +13,7 @@ import {
   readdressResponse,
 } from "../../kafka-wire/messages.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { ByteRateKey } from "../../security/quota/rates.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { Disconnect, type Handler, type Handlers, type ServerState } from "./handler.ts";
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";
@@ -29,6 +30,11 @@ const CHANGES: ReadonlySet<number> = new Set([
   APIS.OffsetCommit.key,
   APIS.LeaveGroup.key,
 ]);
+
+const QUOTAS: Partial<Record<ApiName, ByteRateKey>> = {
+  Produce: "producer_byte_rate",
+  Fetch: "consumer_byte_rate",
+};
 
 export class KafkaRequests implements RequestServer {
   readonly #ports: Ports;
@@ -92,17 +98,21 @@ export class KafkaRequests implements RequestServer {
     const startedMs = this.#ports.clock.monotonicMs();
     const answer = (body: ResponseInputs[Name] | undefined): Answer => {
       this.#time(api, startedMs);
-      if (body === undefined) return { chunks: undefined };
-      const chunks = this.#encode(api, version, correlationId, body);
-      const { throttleTimeMs = 0 } = body as { readonly throttleTimeMs?: number };
+      const quota = QUOTAS[api];
+      const throttleMs = quota === undefined ? 0 : broker.throttleMs(quota);
+      if (body === undefined) return { chunks: undefined, throttleMs };
+      const sent = throttleMs === 0 ? body : { ...body, throttleTimeMs: throttleMs };
+      const chunks = this.#encode(api, version, correlationId, sent);
+      const { throttleTimeMs = 0 } = sent as { readonly throttleTimeMs?: number };
       return { chunks, throttleMs: throttleTimeMs };
     };
     const { listenerName, principal = ANONYMOUS, stream } = connection;
     const anonymous = anonymousCaller(listenerName, stream.remoteHost, clientId ?? "");
     const caller = principal === ANONYMOUS ? anonymous : { ...anonymous, principal };
+    const broker = this.#broker.as(caller);
     try {
       const served = handler(request.value, {
-        broker: this.#broker.as(caller),
+        broker,
         ports: this.#ports,
         server: this.#server,
         connection,

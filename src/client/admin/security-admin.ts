@@ -87,7 +87,9 @@ export interface AclQuestion {
 export interface AclExplanation {
   readonly allowed: boolean;
   /** `no-acl`: the resource has no ACL. `no-match`: none of its ACLs applies. */
-  readonly reason: "acl" | "super-user" | "no-acl" | "no-match";
+  readonly reason: "acl" | "super-user" | "no-acl" | "no-match" | "protected" | "no-authorizer";
+  /** The reason in words. */
+  readonly rule: string;
   /** The deciding rule, if the reason is `acl`. */
   readonly acl: AclBinding | null;
 }
@@ -210,8 +212,13 @@ export function describedAcl(message: AclMessage): AclBinding {
   return bindingOf(message as AclBinding);
 }
 
-export function explanation({ acl, allowed, reason }: ExplainAclResponse): AclExplanation {
-  return { allowed, reason: reason as AclExplanation["reason"], acl: acl && describedAcl(acl) };
+export function explanation({ acl, allowed, reason, rule }: ExplainAclResponse): AclExplanation {
+  return {
+    allowed,
+    rule,
+    reason: reason as AclExplanation["reason"],
+    acl: acl && describedAcl(acl),
+  };
 }
 
 export function describedUser({ credentials, name }: UserMessage): UserDescription {

@@ -1,4 +1,5 @@
 /** The routes that write, read and follow records. */
+
 import { z } from "zod";
 import { isoTime } from "../../../base/iso-time.ts";
 import type { RawRecord } from "../../../client/index.ts";
@@ -13,6 +14,7 @@ import { errorBody, invalid } from "../errors.ts";
 import { type ServerEvent, sendEvents } from "../event-stream.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, JSON_TYPE } from "../json-body.ts";
+import { requireQuota } from "../quota.ts";
 import {
   NewRecord,
   ProduceQuery,
@@ -48,6 +50,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
+      requireQuota(exchange, "producer_byte_rate");
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
       for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
@@ -74,6 +77,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     response: RecordPage,
     events: TailEvent,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
+      requireQuota(exchange, "consumer_byte_rate");
       const { caller, signal } = exchange;
       const { encoding, isolation } = query;
       const partitions = query.partition?.split(",").map(Number);

@@ -1,8 +1,10 @@
 /** The APIs that the broker serves, ordered by key. ApiVersions advertises exactly these. */
 import type { Handlers } from "../handler.ts";
+import { createAcls, deleteAcls, describeAcls } from "./acls.ts";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-txn.ts";
 import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.ts";
 import { apiVersions } from "./api-versions.ts";
+import { alterClientQuotas, describeClientQuotas } from "./client-quotas.ts";
 import { createPartitions } from "./create-partitions.ts";
 import { createTopics } from "./create-topics.ts";
 import { deleteGroups } from "./delete-groups.ts";
@@ -35,6 +37,7 @@ import {
 } from "./partition-reassignments.ts";
 import { produce } from "./produce.ts";
 import { saslAuthenticate, saslHandshake } from "./sasl.ts";
+import { alterUserScramCredentials, describeUserScramCredentials } from "./scram-credentials.ts";
 import { describeTransactions, listTransactions, writeTxnMarkers } from "./transaction-admin.ts";
 import { txnOffsetCommit } from "./txn-offset-commit.ts";
 import { unregisterBroker } from "./unregister-broker.ts";
@@ -66,6 +69,9 @@ export const HANDLERS: Handlers = {
   EndTxn: endTxn,
   WriteTxnMarkers: writeTxnMarkers,
   TxnOffsetCommit: txnOffsetCommit,
+  DescribeAcls: describeAcls,
+  CreateAcls: createAcls,
+  DeleteAcls: deleteAcls,
   DescribeConfigs: describeConfigs,
   AlterConfigs: alterConfigs,
   DescribeLogDirs: describeLogDirs,
@@ -77,6 +83,10 @@ export const HANDLERS: Handlers = {
   AlterPartitionReassignments: alterPartitionReassignments,
   ListPartitionReassignments: listPartitionReassignments,
   OffsetDelete: offsetDelete,
+  DescribeClientQuotas: describeClientQuotas,
+  AlterClientQuotas: alterClientQuotas,
+  DescribeUserScramCredentials: describeUserScramCredentials,
+  AlterUserScramCredentials: alterUserScramCredentials,
   DescribeQuorum: describeQuorum,
   UpdateFeatures: updateFeatures,
   DescribeCluster: describeCluster,

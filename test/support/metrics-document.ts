@@ -77,6 +77,7 @@ const SECTIONS: readonly Section[] = [
     holds: begins(
       "kafka_network_",
       "ottla_authorization_",
+      "ottla_quota_",
       "ottla_http_",
       "ottla_registry_",
       "ottla_request_",

@@ -1,11 +1,17 @@
 /** Gives each caller the broker's operations behind their rules. */
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { auditSettingsOf, authorizerSettingsOf } from "../../config/security/access-config.ts";
+import {
+  auditSettingsOf,
+  authorizerSettingsOf,
+  type QuotaSettings,
+  quotaSettingsOf,
+} from "../../config/security/access-config.ts";
 import type { LogFields } from "../../ports/logger.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ListenerApi } from "../broker-api.ts";
 import type { Caller } from "../caller.ts";
 import { CallerApi } from "../caller-api.ts";
+import { QuotaMeter } from "../quota/quota-meter.ts";
 import { type Audit, AuditLog } from "./audit.ts";
 import { Authorizer, type AuthorizerOptions } from "./authorizer.ts";
 import { Rights } from "./rights.ts";
@@ -18,6 +24,8 @@ export interface GuardOptions {
   /** Undefined: every caller may do everything. */
   readonly authorizer: AuthorizerOptions | undefined;
   readonly audits: boolean;
+  /** Default: quotas are not enforced. */
+  readonly quotas?: QuotaSettings | undefined;
   readonly autoCreatesTopics: boolean;
 }
 
@@ -26,6 +34,7 @@ export function guardSettingsOf(config: BrokerConfig): Omit<GuardOptions, "broke
   return {
     authorizer: settings && { ...settings, allowIfNoAcl: settings.allowEveryoneIfNoAclFound },
     audits: auditSettingsOf(config) !== undefined,
+    quotas: quotaSettingsOf(config),
     autoCreatesTopics: config.autoCreateTopicsEnable,
   };
 }
@@ -37,11 +46,14 @@ export class Guard {
   readonly #options: GuardOptions;
   readonly #authorizer: Authorizer | undefined;
   readonly #log: AuditLog | undefined;
+  readonly #quotas: QuotaMeter | undefined;
 
   constructor(ports: Ports, options: GuardOptions) {
     const { audits, authorizer, broker, isCurrent } = options;
     const { auditLogger = ports.logger, meter, timers } = ports;
     this.#options = options;
+    this.#quotas =
+      options.quotas && new QuotaMeter(ports, options.quotas, () => broker.image().clientQuotas);
     this.#authorizer =
       authorizer && new Authorizer(authorizer, { image: () => broker.image(), isCurrent });
     const write = (line: LogFields): void => auditLogger.info("audit", line);
@@ -61,11 +73,12 @@ export class Guard {
   as(caller: Caller): CallerApi {
     const { audits, autoCreatesTopics, broker } = this.#options;
     const authorizer = this.#authorizer;
-    if (authorizer === undefined && !audits) return new CallerApi(broker, caller);
+    if (authorizer === undefined && !audits)
+      return new CallerApi(broker, caller, undefined, this.#quotas);
     const { audit } = this;
     const rights = new Rights(caller, audit, authorizer);
     const operations = guarded({ broker, caller, rights, audit, autoCreatesTopics });
-    return new CallerApi(broker, caller, { operations, rights, audit, authorizer });
+    return new CallerApi(broker, caller, { operations, rights, audit, authorizer }, this.#quotas);
   }
 
   onMetadata(): void {

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, JSON_TYPE, parseJson, validated } from "../json-body.ts";
+import { ACCESS_ROUTES } from "./access.ts";
 import { CLUSTER_ROUTES } from "./cluster.ts";
 import { ApiInfo } from "./contract.ts";
 import { GROUP_ROUTES } from "./groups.ts";
@@ -46,6 +47,7 @@ export const ROUTES: readonly Route[] = [
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,
+  ...ACCESS_ROUTES,
 ];
 
 const NO_QUERY = z.strictObject({});

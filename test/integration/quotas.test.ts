@@ -7,7 +7,7 @@ import {
   logLevel,
   ResourcePatternTypes,
 } from "kafkajs";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 
@@ -34,7 +34,7 @@ beforeAll(async () => {
     values: { producer_byte_rate: RATE, consumer_byte_rate: RATE },
   };
   await admin.alterClientQuotas([quota]);
-  await expect.poll(() => admin.describeClientQuotas()).toEqual([quota]);
+  await vi.waitFor(async () => expect(await admin.describeClientQuotas()).toEqual([quota]), 10_000);
 });
 
 afterAll(async () => {
@@ -75,7 +75,7 @@ test.each([-1, 0])("a Kafka producer with acks=%i is held to its quota", async (
 
 test("the SDK's producer and consumer are held to their quotas", async () => {
   const options = { bootstrapServers: cluster.bootstrapServers, clientId: "sdk" };
-  await using producer = new Producer({ ...options, compression: "none" });
+  await using producer = new Producer({ ...options, compressionType: "none" });
   const producedMs = await elapsedMs(async () => {
     for (const value of [VALUE, "a"]) await producer.send({ topic: "u", value });
   });
@@ -93,7 +93,7 @@ test("the SDK's producer and consumer are held to their quotas", async () => {
 
 test("HTTP answers 429 with Retry-After above the quota", async () => {
   const post = (value: string) =>
-    fetch(`http://127.0.0.1:${cluster.ports(1).httpPort}/api/v1/topics/t/records`, {
+    fetch(`http://127.0.0.1:${cluster.portsOf(1).httpPort}/api/v1/topics/t/records`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ value }),

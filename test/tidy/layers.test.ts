@@ -46,7 +46,7 @@ const LAYERS = {
   adapters: layer(
     "edge",
     `${COMMON} record raft metadata replica ports grpc gen`,
-    `${GRPC} ${CODECS} level pino prom-client re2js`,
+    `${GRPC} ${CODECS} level pino prom-client re2js jose`,
   ),
   schema: layer(
     "edge",

@@ -139,8 +139,7 @@ export class TlsAcceptor {
       const detail = String(socket.authorizationError ?? error.reason ?? error.message);
       const isCertificate =
         Boolean(socket.authorizationError) || /certificate|unknown ca/.test(detail);
-      this.#refuse((socket as Wrapped)._parent, isCertificate ? "certificate" : "protocol", detail);
-      socket.destroy();
+      this.#refuseSecure(socket as Wrapped, isCertificate ? "certificate" : "protocol", detail);
     });
     this.#servers.set(context, server);
     return server;
@@ -152,7 +151,7 @@ export class TlsAcceptor {
     try {
       this.#verify(socket, context);
     } catch (thrown) {
-      this.#refuse(socket._parent, "certificate", (thrown as Error).message);
+      this.#refuseSecure(socket, "certificate", (thrown as Error).message);
     }
     const handshake = this.#settle(socket._parent);
     if (handshake === undefined) socket.destroy();
@@ -180,6 +179,15 @@ export class TlsAcceptor {
     ofHost?.delete(raw);
     if (ofHost?.size === 0) this.#pendingByHost.delete(handshake.host);
     return handshake;
+  }
+
+  /**
+   * The order matters: if the TCP socket is destroyed first, Node frees the TLS state at once, and
+   * the process crashes when OpenSSL is still on the stack.
+   */
+  #refuseSecure(socket: Wrapped, reason: Failure, detail: string): void {
+    socket.destroy();
+    this.#refuse(socket._parent, reason, detail);
   }
 
   #refuse(raw: Socket, reason: Failure, detail: string): void {

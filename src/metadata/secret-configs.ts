@@ -1,6 +1,6 @@
 /**
- * Keeps secrets out of the metadata log. Ottla has no TLS, SASL or plug-ins, so nothing reads a
- * password. The log records that the key is set, which DescribeConfigs shows, and never its value.
+ * Keeps secrets out of the metadata log. Brokers read passwords only from their own properties.
+ * The log records that the key is set, which DescribeConfigs shows, and never its value.
  */
 import { BROKER_CONFIG_KEYS, isOpenKey } from "../config/definitions.ts";
 import type { ConfigOperation } from "./commands.ts";

@@ -44,7 +44,7 @@ ${tableOf("Dynamic", brokers.filter(isUsed), isDynamic)}
 ## Refused
 
 These keys demand protection that Ottla does not provide. A broker refuses to start if one of them is set, also
-with a \`listener.name.<name>.\` prefix, or if a listener uses SSL, SASL_PLAINTEXT or SASL_SSL.
+with a \`listener.name.<name>.\` prefix.
 
 | Key | Missing feature | Accepted value |
 |---|---|---|

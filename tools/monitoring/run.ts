@@ -128,6 +128,8 @@ async function rulesAreWell(api: PrometheusApi): Promise<void> {
       const state = states.get(alert);
       if (state?.health !== "ok") found.push(`${alert} is ${state?.health}: ${state?.lastError}`);
       for (const { metric } of parsePromql(expr).selectors) {
+        // This cluster has no TLS. The unit tests of the rules cover those alerts.
+        if (metric.startsWith("ottla_tls_")) continue;
         if ((await api.query(metric)).length === 0) found.push(`${alert}: no data of ${metric}`);
       }
     }

@@ -207,3 +207,24 @@ groups:
           summary: "A partition on {{ $labels.instance }} has had an open transaction for {{ $value | humanizeDuration }}"
           description: It has outlived the maximum transaction timeout, and blocks read_committed consumers and compaction.
           runbook: docs/runbook.md#ottlatransactionhanging
+
+  - name: ottla-tls
+    rules:
+      - alert: OttlaCertificateExpiring
+        expr: min by (cluster, job, instance) (ottla_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days"
+          description: Clients and other brokers cannot connect once it has expired.
+          runbook: docs/runbook.md#ottlacertificateexpiring
+      - alert: OttlaCertificateReloadFailing
+        expr: max by (cluster, job, instance) (ottla_tls_reload_failing) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its changed TLS files"
+          description: The previous files stay in use, but the broker would not start again.
+          runbook: docs/runbook.md#ottlacertificatereloadfailing

@@ -519,3 +519,49 @@ tests:
       - eval_time: 23m
         alertname: OttlaTransactionOpenTooLong
         exp_alerts: []
+  - name: "a certificate of a broker expires within 14 days"
+    interval: 15s
+    input_series:
+      - series: 'ottla_tls_certificate_expiry_timestamp_seconds{instance="broker-1",job="ottla",cluster="ottla",listener="SSL"}'
+        values: '1210200x120'
+      - series: 'ottla_tls_certificate_expiry_timestamp_seconds{instance="broker-1",job="ottla",cluster="ottla",listener="INTERNAL"}'
+        values: '1210200x120'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaCertificateExpiring
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: OttlaCertificateExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "A certificate of broker-1 expires within 14 days"
+              description: "Clients and other brokers cannot connect once it has expired."
+              runbook: "docs/runbook.md#ottlacertificateexpiring"
+  - name: "a broker cannot load its changed TLS files"
+    interval: 15s
+    input_series:
+      - series: 'ottla_tls_reload_failing{instance="broker-1",job="ottla",cluster="ottla",listener="SSL"}'
+        values: '0x20 1x100'
+      - series: 'ottla_tls_reload_failing{instance="broker-1",job="ottla",cluster="ottla",listener="INTERNAL"}'
+        values: '0x20 1x100'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: OttlaCertificateReloadFailing
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: OttlaCertificateReloadFailing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "broker-1 cannot load its changed TLS files"
+              description: "The previous files stay in use, but the broker would not start again."
+              runbook: "docs/runbook.md#ottlacertificatereloadfailing"

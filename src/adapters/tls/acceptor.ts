@@ -83,7 +83,8 @@ export class TlsAcceptor {
     this.#pending.set(raw, { host, deadline, onAccepted });
     this.#pendingByHost.set(host, (this.#pendingByHost.get(host) ?? new Set<Socket>()).add(raw));
     raw.on("error", () => raw.destroy());
-    raw.once("close", () => this.#settle(raw));
+    // The reason of a failed handshake is reported just after this event.
+    raw.once("close", () => setImmediate(() => this.#settle(raw)));
     raw.once("readable", () => this.#onFirstBytes(raw));
     if (this.#pending.size > pendingHandshakesCount) this.#makeRoom();
   }

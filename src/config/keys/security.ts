@@ -2,7 +2,7 @@
  * Broker keys of Kafka 4.3: TLS, SASL, delegation tokens, principals. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_SECURITY = `
-authorizer.class.name | string |  | * | read-only | yes | org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows everything.
+authorizer.class.name | string |  | * | read-only | yes | The value org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows everything.
 connection.failed.authentication.delay.ms | int | 100 | 0.. | read-only | yes | Wait before a connection that failed to authenticate is closed.
 connections.max.reauth.ms | long | 0 | * | read-only | yes | Maximum time until a client must re-authenticate; 0 means never.
 delegation.token.expiry.check.interval.ms | long | 3600000 | 1.. | read-only | no | Interval between checks for expired delegation tokens.
@@ -92,7 +92,7 @@ admin.password.file | string | ~ | * | read-only | yes | File with the password 
 allow.everyone.if.no.acl.found | boolean | false | * | read-only | yes | Whether everyone may use a resource that has no ACL at all.
 audit.enable | boolean | ~ | * | read-only | yes | Whether logins, denials and administrative changes are logged. By default they are if there is an authorizer, a listener with logins or an audit.file.
 audit.file | string | ~ | * | read-only | yes | File that audit lines are appended to. By default they go to the broker's log.
-authorizer.mode | string | enforce | enforce,audit | read-only | yes | audit allows everything and logs what the ACLs would deny.
+authorizer.mode | string | enforce | enforce,audit | read-only | yes | The mode audit allows everything and logs what the ACLs would deny.
 inter.broker.principals | string | ~ | * | read-only | yes | Principals that count as brokers although their certificates have no broker URI, separated by semicolons. By default, super.users.
 inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off.
 ssl.ca.location | string | ~ | * | read-only | yes | PEM file with the trusted certificates, in place of a trust store.

@@ -10,6 +10,7 @@ import { loginSettingsOf, MECHANISMS_KEY, withLogin } from "./login-config.ts";
 import { tlsSettingsOf } from "./tls-config.ts";
 
 const CLIENT_AUTH_KEY = "ssl.client.auth";
+const LOGIN_KEYS = [MECHANISMS_KEY, "sasl.jaas.config"];
 
 /** Sets `tls` and `login` where a setting other than the protocol decides. Throws INVALID_CONFIG. */
 export function securedListeners(given: SecuritySources): readonly Listener[] {
@@ -21,6 +22,10 @@ export function securedListeners(given: SecuritySources): readonly Listener[] {
   );
   const config = { properties, listeners };
   checkListenerKeys(config);
+  if ((properties.get(CLIENT_AUTH_KEY) ?? "none") !== "none" && !listeners.some(({ tls }) => tls)) {
+    const message = `${CLIENT_AUTH_KEY} would protect nothing: no listener uses TLS`;
+    throw new OttlaError("INVALID_CONFIG", message, { field: CLIENT_AUTH_KEY });
+  }
   for (const listener of listeners) {
     tlsSettingsOf(config, listener);
     loginSettingsOf(config, listener);
@@ -41,7 +46,7 @@ function checkListenerKeys({ properties, listeners }: SecuritySources): void {
       throw new OttlaError("INVALID_CONFIG", message, { cause, field });
     }
     const demandsTls = setting === CLIENT_AUTH_KEY && value !== "none";
-    if (!demandsTls && (setting !== MECHANISMS_KEY || value === "")) continue;
+    if (!demandsTls && (!LOGIN_KEYS.includes(setting) || value === "")) continue;
     const listener = listeners.find(({ name }) => name === listenerName);
     if (listener !== undefined && (listener.tls || !demandsTls)) continue;
     const reason =
@@ -55,6 +60,18 @@ function checkListenerKeys({ properties, listeners }: SecuritySources): void {
 /** Whether the key is a TLS or SASL setting of one listener that Ottla acts on. */
 export function isListenerSecurityKey(key: string): boolean {
   return BROKER_CONFIG_KEYS.get(splitListenerKey(key)?.setting ?? "")?.effect === true;
+}
+
+/**
+ * Throws INVALID_CONFIG for a dynamic change of a listener's TLS or SASL setting, because brokers read
+ * these only at start. A default is accepted, and so is the password of a store, which is not kept.
+ */
+export function refuseDynamicSecurity(field: string, value: string): void {
+  const definition = BROKER_CONFIG_KEYS.get(splitListenerKey(field)?.setting ?? "");
+  if (!definition?.effect || definition.name.endsWith(".password")) return;
+  if (value.trim() === (definition.defaultValue ?? "")) return;
+  const message = `${field} cannot be changed dynamically: set it in the broker's properties and restart the broker; changed certificate files reload by themselves`;
+  throw new OttlaError("INVALID_CONFIG", message, { field });
 }
 
 interface Warning {

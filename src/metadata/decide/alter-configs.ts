@@ -5,7 +5,7 @@
  * - When `unclean.leader.election.enable` is turned on, leaderless partitions get a leader.
  */
 import { findConfig, isOpenKey, splitList, validateConfigValue } from "../../config/definitions.ts";
-import { refuseProtection } from "../../config/protection.ts";
+import { refuseDynamicSecurity } from "../../config/security/check-security.ts";
 import { resolveConfig } from "../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
@@ -99,7 +99,7 @@ function changesOf(
       checkMutable(resource, name, key);
     const value = newValueOf(image, { resource, name }, operation, context);
     if (value !== null) validateConfigValue(resource, key, value);
-    if (value !== null && resource === "broker") refuseProtection([[key, value]]);
+    if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
     if (value === (present ?? null)) continue;
     changes.push({ type: "config", resource, name, key, value });
   }

@@ -50,8 +50,8 @@ describe("settings that demand protection", () => {
   });
 
   it("are named together", () => {
-    expect(refusal({ "authorizer.class.name": "a.B", "ssl.client.auth": "required" })).toContain(
-      "authorizer.class.name, ssl.client.auth demand",
+    expect(refusal({ "authorizer.class.name": "a.B", "principal.builder.class": "a.C" })).toContain(
+      "authorizer.class.name, principal.builder.class demand",
     );
   });
 
@@ -60,21 +60,23 @@ describe("settings that demand protection", () => {
       const value = BROKER_CONFIG_KEYS.get(key)?.kafkaDefault;
       return typeof value === "string" ? [[key, value]] : [];
     });
-    expect(parse(Object.fromEntries(defaults)).properties.get("ssl.client.auth")).toBe("none");
+    expect(parse(Object.fromEntries(defaults)).properties.has("principal.builder.class")).toBe(
+      true,
+    );
   });
 
   it("cannot be set dynamically", () => {
-    expect(() => validateConfigValue("broker", "ssl.client.auth", "required")).toThrow(
+    expect(() => validateConfigValue("broker", "principal.builder.class", "a.C")).toThrow(
       "protection",
     );
   });
 
   it.each<[Settings, string]>([
-    [{ listeners: "SASL_SSL://:9092" }, "listener SASL_SSL uses SASL_SSL"],
-    [{ listeners: "OUT://:9092", [MAP]: "OUT:SSL" }, "listener OUT uses SSL"],
-    [{ [MAP]: "PLAINTEXT:SASL_PLAINTEXT" }, "listener PLAINTEXT uses SASL_PLAINTEXT"],
-    [{ ...KRAFT, [MAP]: "CONTROLLER:SSL" }, "listener CONTROLLER uses SSL"],
-  ])("include a secure listener: %j", (settings, message) => {
+    [{ listeners: "SASL_SSL://:9092" }, "listener SASL_SSL uses TLS"],
+    [{ listeners: "OUT://:9092", [MAP]: "OUT:SSL" }, "listener OUT uses TLS"],
+    [{ [MAP]: "PLAINTEXT:SASL_PLAINTEXT" }, "sasl.enabled.mechanisms is missing"],
+    [{ ...KRAFT, [MAP]: "CONTROLLER:SSL" }, "listener CONTROLLER uses TLS"],
+  ])("include a secure listener that lacks its settings: %j", (settings, message) => {
     expect(refusal(settings)).toContain(message);
   });
 
@@ -221,6 +223,7 @@ describe("keys without effect", () => {
 
   it("are reported with the consequence when they differ from the default", () => {
     const config = parse({
+      listeners: "GRPC://localhost:9192",
       "num.io.threads": "16",
       "log.preallocate": "false",
       "remote.log.storage.system.enable": "true",
@@ -231,7 +234,7 @@ describe("keys without effect", () => {
         settings: ["remote.log.storage.system.enable"],
         consequence: expect.stringContaining("no tiered storage"),
       },
-      { settings: ["ssl.keystore.password"], consequence: expect.stringContaining("no TLS") },
+      { settings: ["ssl.keystore.password"] },
     ]);
   });
 
@@ -243,8 +246,8 @@ describe("keys without effect", () => {
   });
 
   it("include log.dir beside log.dirs", () => {
-    expect(configWarnings(parse({ "log.dir": "/other" }))).toMatchObject([
-      { fields: { logDir: "/other" } },
-    ]);
+    expect(
+      configWarnings(parse({ "log.dir": "/other", listeners: "GRPC://localhost:9192" })),
+    ).toMatchObject([{ fields: { logDir: "/other" } }]);
   });
 });

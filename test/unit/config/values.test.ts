@@ -131,6 +131,6 @@ describe("describeConfigs", () => {
     });
     expect(new Set(described.map(({ key }) => key)).size).toBe(described.length);
     const password = described.find(({ key }) => key === "ssl.keystore.password");
-    expect(password).toMatchObject({ value: "", source: "STATIC_BROKER_CONFIG", hasEffect: false });
+    expect(password).toMatchObject({ value: "", source: "STATIC_BROKER_CONFIG", hasEffect: true });
   });
 });

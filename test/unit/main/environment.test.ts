@@ -133,13 +133,13 @@ describe("brokerEnvironment", () => {
 
   it.each([
     ["KAFKA_AUTHORIZER_CLASS_NAME", "a.B", "authorizer.class.name"],
-    ["KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND", "false", "allow.everyone.if.no.acl.found"],
+    ["KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND", "never", "allow.everyone.if.no.acl.found"],
     ["KAFKA_TLS_CLIENT_AUTH", "required", "ssl.client.auth"],
     ["KAFKA_LISTENER_NAME_A_SCRAM-SHA-256_SASL_JAAS_CONFIG", "x", "sasl.jaas.config"],
     ["KAFKA_ZOOKEEPER_CONNECT", "zk:2181", "does not use ZooKeeper"],
   ])("does not ignore %s", (variable, value, message) => {
-    const given = brokerEnvironment({ KAFKA_LOG_DIRS: "/data", [variable]: value }).properties;
-    expect(() => parseBrokerConfig(given)).toThrow(message);
+    const environment = { KAFKA_LOG_DIRS: "/data", [variable]: value };
+    expect(() => parseBrokerConfig(brokerEnvironment(environment).properties)).toThrow(message);
   });
 
   it.each(["SSL_KEY_PASSWORD", "LISTENER_NAME_A_PLAIN_SASL_JAAS_CONFIG", "RSM_CONFIG_S3_KEY"])(

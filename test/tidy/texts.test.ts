@@ -81,7 +81,8 @@ it("the README's headline figures are those of docs/performance.md", () => {
 
 it("error codes and settings named in the docs exist", () => {
   const codes = found(OF_USERS, /`([A-Z]+(?:_[A-Z]+)+)`/g);
-  const variables = /^(?:CLUSTER_ID|BOOTSTRAP_SERVERS|(?:OTTLA|KAFKA)_.*)$/;
+  const variables =
+    /^(?:CLUSTER_ID|BOOTSTRAP_SERVERS|SASL_PLAINTEXT|(?:SASL|GRPC)_SSL|(?:OTTLA|KAFKA)_.*)$/;
   const schemaSource = filesBelow("src/schema", ".ts")
     .map((file) => textOf(file))
     .join("");
@@ -91,10 +92,14 @@ it("error codes and settings named in the docs exist", () => {
   );
   expect(unknown).toEqual([]);
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
-    ([, key]) => !/\.(?:js|json|md|ts|yaml|properties)$/.test(key) && !key.startsWith("ottla.dlq."),
+    ([, key]) =>
+      !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) && !key.startsWith("ottla.dlq."),
   );
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([
+    "admin.password",
+    "ca.key",
+    "tls.key",
     "client.rack",
     "fetch.min.bytes",
     "zookeeper.connect",

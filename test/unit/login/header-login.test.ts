@@ -83,7 +83,7 @@ describe("gRPC", () => {
     const { port, principals } = await open();
     const session = connect(`http://127.0.0.1:${port}`);
     closers.push(() => session.destroy());
-    const stream = openBare(session, "/ottla.v1.Log/Produce", new Uint8Array(15_000_000));
+    const stream = openBare(session, "/ottla.v1.Log/Produce", new Uint8Array(6_000_000));
     const [headers] = await once(stream, "response");
     expect(headers["grpc-status"]).toBe("16");
     await until(() => stream.resume().closed);

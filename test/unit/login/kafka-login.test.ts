@@ -3,12 +3,15 @@ import { Kafka, logLevel, type SASLOptions } from "kafkajs";
 import { afterEach, describe, expect, it } from "vitest";
 import { NodeByteStreams } from "../../../src/adapters/node-byte-streams.ts";
 import { KafkaServer } from "../../../src/api/kafka/server.ts";
-import { text, utf8 } from "../../../src/base/bytes.ts";
+import { concatBytes, text, utf8 } from "../../../src/base/bytes.ts";
 import { LOGIN_LIMITS } from "../../../src/broker/login/limits.ts";
+import { encodeRequest } from "../../../src/kafka-wire/messages.ts";
+import type { ByteStreams } from "../../../src/ports/byte-streams.ts";
 import { RawKafkaClient } from "../../../tools/support/raw-kafka-client.ts";
 import { scramClientFinal } from "../../../tools/support/scram-client.ts";
 import { oauthProvider } from "../../support/oauth-provider.ts";
 import { until } from "../api/listener-fixture.ts";
+import { MemoryStream } from "../api/memory-stream.ts";
 import { openLogins, PASSWORDS } from "./login-fixture.ts";
 
 const closers: (() => unknown)[] = [];
@@ -21,6 +24,12 @@ async function open(settings: Record<string, string> = {}) {
   const streams = new NodeByteStreams(fixture.ports.logger, { backlogCount: 511 });
   const { close, port } = await new KafkaServer({ ...fixture, streams }).listen(fixture.listener);
   closers.push(fixture.close, close);
+  const { listener, state } = fixture;
+  const endpoints = [{ ...listener, port }];
+  const brokers = [...state.image.brokers].map(
+    ([id, each]) => [id, { ...each, endpoints }] as const,
+  );
+  state.image = { ...state.image, brokers: new Map(brokers) };
   const connect = (): RawKafkaClient => {
     const client = new RawKafkaClient(port);
     closers.push(() => client.close());
@@ -232,4 +241,28 @@ it("does not start without a readable administrator's password", async () => {
     "admin.password.file: /nonexistent/password cannot be read (ENOENT)",
   );
   await expect(open({ "admin.password.file": "/dev/null" })).rejects.toThrow("must hold one line");
+});
+
+it("knows a client of a listener without SASL by its certificate", async () => {
+  const fixture = await open();
+  fixture.authenticator?.addListener("SSL");
+  const certificate = { subject: "CN=carol", principal: "User:CN=carol", uris: [] };
+  const stream = Object.assign(new MemoryStream(), { certificate });
+  const streams: ByteStreams = {
+    listen: async (address, accept) => {
+      accept(stream);
+      return { address, close: async () => {} };
+    },
+  };
+  const { close } = await new KafkaServer({ ...fixture, streams }).listen({
+    name: "SSL",
+    host: "",
+    port: 1,
+  });
+  closers.push(close);
+  const request = { version: 1, correlationId: 1, clientId: "", body: { mechanism: "PLAIN" } };
+  stream.onData(concatBytes(encodeRequest({ api: "SaslHandshake", ...request })));
+  expect([...concatBytes(stream.written).subarray(8, 10)]).toEqual([0, 34]);
+  expect(fixture.principals).toEqual(["User:CN=carol"]);
+  expect(fixture.audited).toMatchObject([{ mechanism: "certificate", principal: "User:CN=carol" }]);
 });

@@ -8,6 +8,7 @@ import type { Caller } from "../../../src/broker/caller.ts";
 import type { Listener } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { openAuthenticator } from "../../../src/main/logins.ts";
+import type { MetadataImage } from "../../../src/metadata/image.ts";
 import { SCRAM_MECHANISMS } from "../../../src/security/scram-credential.ts";
 import { scramCredential } from "../../../tools/support/scram-client.ts";
 import { AUDIENCE, ISSUER, oauthProvider } from "../../support/oauth-provider.ts";
@@ -45,14 +46,20 @@ export async function openLogins(
   const logs: string[] = [];
   const destination = { write: (line: string) => logs.push(line) };
   const node = createNodePorts({ brokerId: 1, log: { level: "debug", destination } });
-  const state = { image: IMAGE, ready: true, aheadMs: 0 };
+  const image: MetadataImage = { ...IMAGE, topics: new Map(), topicIds: new Map() };
+  const state = { image, ready: true, aheadMs: 0 };
   const clock = {
     monotonicMs: () => node.clock.monotonicMs(),
     wallMs: () => Date.now() + state.aheadMs,
   };
   const ports = { ...node, clock, timers: new HeldTimers(node.timers) };
   const health = () => ({ live: true, ready: state.ready, reason: "" });
-  const fake = fakeBroker({ image: () => state.image, health });
+  const fake = fakeBroker({
+    image: () => state.image,
+    health,
+    liveBrokers: () => [...state.image.brokers.values()],
+    topics: async () => [],
+  });
   /** The principals that reached the broker. */
   const principals: string[] = [];
   const as = (caller: Caller) => {

@@ -99,6 +99,7 @@ it("error codes and settings named in the docs exist", () => {
   const notBrokerSettings = new Set([
     "admin.password",
     "ca.key",
+    "cluster.security",
     "tls.key",
     "client.rack",
     "fetch.min.bytes",

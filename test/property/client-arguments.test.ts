@@ -132,7 +132,26 @@ describe("Admin", () => {
     assignment: [[1]],
     configs: { a: 1 },
   };
+  const question = {
+    principal: "User:a",
+    operation: "read",
+    resourceType: "topic",
+    resourceName: "t",
+    host: "*",
+  };
+  const acl = { ...question, patternType: "literal", permission: "allow" };
+  const entity = { user: "a", clientId: "c" };
   const calls = {
+    createAcls: [[acl], call],
+    describeAcls: [acl, call],
+    deleteAcls: [[acl], call],
+    explainAcl: [question, call],
+    createUser: ["a", "secret", call],
+    alterUser: ["a", "secret", call],
+    deleteUsers: [["a"], call],
+    listUsers: [call],
+    alterClientQuotas: [[{ entity, values: { producer_byte_rate: 1 } }], change],
+    describeClientQuotas: [{ ...entity, strict: true }, call],
     createTopics: [[topic], { ...change, ifNotExists: true }],
     deleteTopics: [["t"], { ...call, ifExists: true }],
     listTopics: [call],

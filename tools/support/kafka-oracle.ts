@@ -154,6 +154,7 @@ function randomOne(field: OracleField, version: number, chance: Chance): OracleV
   if (field.fields.length > 0) return randomMessage(field.fields, version, chance);
   const bits = /int(\d+)/.exec(type)?.[1];
   if (bits !== undefined) return randomInteger(Number(bits), type.startsWith("u"), chance);
+  if (type === "float64") return randomInteger(53, false, chance) / 1_024;
   if (type === "bool") return chance.below(2) === 1;
   if (type === "string") return randomText(chance);
   const raw = Uint8Array.from({ length: type === "uuid" ? 16 : randomSize(chance) }, () =>
@@ -227,6 +228,7 @@ function encodeOne(field: OracleField, at: At, value: OracleValue): Buffer {
   }
   const bits = /int(\d+)/.exec(type)?.[1];
   if (bits !== undefined) return integer(value as number, Number(bits) / 8);
+  if (type === "float64") return Buffer.from(Float64Array.of(value as number).buffer).reverse();
   if (type === "bool") return Buffer.of(value === true ? 1 : 0);
   if (type === "uuid") return Buffer.from(value as string, "base64url");
   const raw = typeof value === "string" ? Buffer.from(value, "utf8") : (value as Uint8Array | null);

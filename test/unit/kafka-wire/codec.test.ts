@@ -44,7 +44,7 @@ describe("the codec and the interpreter of the tables", () => {
   const oracle = oracleApis();
 
   it("know the same APIs", () => {
-    expect(oracle.length).toBe(43);
+    expect(oracle.length).toBe(API_NAMES.length);
     for (const { name, key, versions, flexible } of oracle) {
       const api = apiOfKey(key) as ApiName;
       expect(api).toBe(name);

@@ -6,6 +6,7 @@ import { OttlaError } from "../../../model/errors.ts";
 import { errorBody, HttpError } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, parseJson, validated } from "../json-body.ts";
+import { requireQuota } from "../quota.ts";
 import { compact, memberOf, partsOf } from "../v1/json-spans.ts";
 import { bytesOf } from "../v1/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";
@@ -38,6 +39,7 @@ export async function produce(
   topic: string,
   partition?: number,
 ): Promise<unknown> {
+  requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
   const body = parseJson(text);
   const records = await recordsOf(exchange, text, body, partition).catch((thrown: unknown) => {

@@ -12,6 +12,9 @@ import type { WideOffset } from "./offsets/wide-offset.ts";
 
 export type { Now, Token };
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable" | "Dead";
+/** Adds the states that only consumer groups (KIP-848) have. */
+export type AnyGroupState = GroupState | "Assigning" | "Reconciling";
+export type GroupType = "classic" | "consumer" | "share";
 
 export type GroupError = CoordinatorError;
 
@@ -115,7 +118,7 @@ export interface LeaveGroupResult {
 
 export interface OffsetCommit {
   readonly groupId: string;
-  /** -1 with an empty `memberId`: from outside the group's protocol. */
+  /** The member epoch in a consumer group. -1 with an empty `memberId`: from outside the group's protocol. */
   readonly generationId: number;
   readonly memberId: string;
   readonly groupInstanceId: string | null;
@@ -186,6 +189,8 @@ export interface OffsetFetch {
   readonly requireStable: boolean;
   /** With `requireStable`: wait for in-flight commits, and refuse only for open transactions. */
   readonly waitsUntilStable?: boolean;
+  /** Checked if the group is a consumer group (KIP-848). Administrators name no member. */
+  readonly member?: { readonly memberId: string; readonly memberEpoch: number } | undefined;
 }
 
 export interface FetchedOffset extends PartitionResult, WideOffset {
@@ -206,8 +211,9 @@ export interface OffsetFetchResult {
 
 export interface ListedGroup {
   readonly groupId: string;
+  readonly type: GroupType;
   readonly protocolType: string;
-  readonly state: GroupState;
+  readonly state: AnyGroupState;
   readonly membersCount: number;
 }
 
@@ -309,10 +315,20 @@ export const REFUSED: {
   }),
 };
 
-export type Answer = {
-  readonly [Call in GroupCall]: {
-    readonly token: Token;
-    readonly call: Call;
-    readonly result: GroupResults[Call];
-  };
-}[GroupCall];
+/** The answer to a call of another kind of group (`kind.ts`). */
+export interface KindAnswer {
+  readonly token: Token;
+  readonly call: "kind";
+  readonly result: unknown;
+  readonly refuse: (error: GroupError) => unknown;
+}
+
+export type Answer =
+  | KindAnswer
+  | {
+      readonly [Call in GroupCall]: {
+        readonly token: Token;
+        readonly call: Call;
+        readonly result: GroupResults[Call];
+      };
+    }[GroupCall];

@@ -4,6 +4,7 @@
  * proposal that the answer must wait for.
  */
 
+import { assert } from "../base/assert.ts";
 import { DeadlineQueue } from "../coordinator-core/deadline-queue.ts";
 import { ProposalQueue, type ProposingProducer } from "../coordinator-core/proposal-queue.ts";
 import type { StateMachine } from "../coordinator-core/state-machine.ts";
@@ -16,6 +17,7 @@ import {
   type GroupCall,
   type GroupError,
   type GroupResults,
+  type GroupType,
   type Heartbeat,
   type JoinGroup,
   type LeaveGroup,
@@ -35,8 +37,9 @@ import { CONSUMER_PROTOCOL_TYPE } from "./classic/consumer-protocol.ts";
 import { describeGroup, type MeasuredGroup, measureGroup } from "./classic/describe.ts";
 import type { Group, Session } from "./classic/group.ts";
 import { type GroupEffects, Membership } from "./classic/membership.ts";
-import { deadGroup, noGroup } from "./errors.ts";
+import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
+import type { GroupKind, KindContext } from "./kind.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import {
   OffsetManager,
@@ -64,6 +67,7 @@ export class GroupShard implements StateMachine {
   readonly #membership: Membership;
   readonly #offsets: OffsetManager;
   readonly #groups = new GroupTable();
+  readonly #kinds: GroupKind[] = [];
   readonly #deadlines = new DeadlineQueue<Session | Group>();
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
@@ -76,7 +80,10 @@ export class GroupShard implements StateMachine {
     };
     this.proposals = new ProposalQueue<Answer>({
       commitTimeoutMs,
-      timedOut: ({ call, token }) => ({ token, call, result: REFUSED[call](timeout) }) as Answer,
+      timedOut: (answer) => {
+        const refuse = answer.call === "kind" ? answer.refuse : REFUSED[answer.call];
+        return { ...answer, result: refuse(timeout) } as Answer;
+      },
     });
     this.#offsets = new OffsetManager(config, this.proposals);
     const effects: GroupEffects = {
@@ -102,8 +109,36 @@ export class GroupShard implements StateMachine {
     this.#membership = new Membership(config, effects);
   }
 
+  /** Adds a kind of group. This must happen before the first `replay`. */
+  addKind<Kind extends GroupKind>(create: (context: KindContext) => Kind): Kind {
+    const kind = create({
+      proposals: this.proposals,
+      answer: (afterSequence, token, result, refuse) =>
+        this.proposals.answerAfter(afterSequence, { token, call: "kind", result, refuse }),
+      typeOf: (groupId) => this.typeOf(groupId),
+      notify: (groupId) => this.#rebalancing.add(groupId),
+    });
+    this.#kinds.push(kind);
+    return kind;
+  }
+
+  /** Returns the kind that was added as an instance of this class. */
+  kind<Kind extends GroupKind>(type: abstract new (...args: never[]) => Kind): Kind {
+    const found = this.#kinds.find((kind): kind is Kind => kind instanceof type);
+    assert(found !== undefined, `the shard has no ${type.name}`);
+    return found;
+  }
+
+  typeOf(groupId: string): GroupType | undefined {
+    return this.#kindOf(groupId)?.type ?? (this.#groups.get(groupId) && "classic");
+  }
+
   get groupsCount(): number {
-    return this.#groups.size;
+    let count = this.#groups.size;
+    for (const kind of this.#kinds) {
+      for (const id of kind.ids()) if (this.#groups.get(id) === undefined) count++;
+    }
+    return count;
   }
 
   get producers(): Pick<
@@ -132,7 +167,9 @@ export class GroupShard implements StateMachine {
 
   /** When `tick` should run next. It may find nothing to do. */
   get nextDeadlineMs(): number {
-    return Math.min(this.#deadlines.nextMs, this.proposals.nextDeadlineMs);
+    let nextMs = Math.min(this.#deadlines.nextMs, this.proposals.nextDeadlineMs);
+    for (const kind of this.#kinds) nextMs = Math.min(nextMs, kind.nextDeadlineMs);
+    return nextMs;
   }
 
   tick(now: Now): void {
@@ -146,13 +183,37 @@ export class GroupShard implements StateMachine {
         this.#groups.removeIfUnused(due.group);
       }
     }
+    for (const kind of this.#kinds) kind.tick(now);
     this.proposals.expireAnswers();
+  }
+
+  get hasWork(): boolean {
+    return this.#kinds.some((kind) => kind.hasWork);
+  }
+
+  /** Does a small step of background work, such as a part of an assignment. */
+  work(now: Now): void {
+    this.proposals.nowMs = now.monotonicMs;
+    for (const kind of this.#kinds) if (kind.hasWork) kind.work?.(now);
+  }
+
+  /** A topic was created or deleted, or got more partitions. */
+  onTopicsChanged(now: Now): void {
+    this.proposals.nowMs = now.monotonicMs;
+    for (const kind of this.#kinds) kind.onTopicsChanged(now);
   }
 
   // Calls of members.
 
   join(token: Token, request: JoinGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const kind = this.#kindOf(request.groupId);
+    if (kind !== undefined) {
+      const error = wrongType(request.groupId, kind.type, "classic");
+      const code = "INCONSISTENT_GROUP_PROTOCOL";
+      this.#answer(0, "join", token, REFUSED.join({ ...error, code }, request.memberId));
+      return;
+    }
     let group = this.#groups.get(request.groupId);
     if (group === undefined) {
       if (request.memberId !== "") {
@@ -204,7 +265,9 @@ export class GroupShard implements StateMachine {
     this.proposals.nowMs = now.monotonicMs;
     const { transaction } = request;
     const { producers } = this.#groups;
-    const fenced = transaction && producers.commitRefusal(transaction, permission);
+    const fenced =
+      (transaction && producers.commitRefusal(transaction, permission)) ??
+      this.#offsetsRefusal(request.groupId);
     if (fenced !== undefined) {
       this.#answer(0, "commit", token, REFUSED.commit(fenced));
       return;
@@ -262,6 +325,8 @@ export class GroupShard implements StateMachine {
 
   /** Returns the committed offsets without waiting. See `fetchOffsets`. */
   fetch(request: OffsetFetch, ignoresInFlight = false): OffsetFetchResult {
+    const error = this.#offsetsRefusal(request.groupId);
+    if (error !== undefined) return { error, partitions: [] };
     return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
   }
 
@@ -319,6 +384,12 @@ export class GroupShard implements StateMachine {
   /** Kafka deletes a group together with its offsets, and only an empty one. */
   deleteGroup(token: Token, groupId: string, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const kind = this.#kindOf(groupId);
+    if (kind !== undefined) {
+      const error = this.#deleteOfKind(kind, groupId);
+      this.#answer(this.proposals.lastSequence, "delete-group", token, { error });
+      return;
+    }
     const group = this.#groups.get(groupId);
     let error: GroupError | undefined;
     if (group === undefined || group.state === "Dead") {
@@ -330,34 +401,47 @@ export class GroupShard implements StateMachine {
 
   describe(token: Token, groupId: string): void {
     const group = this.#groups.get(groupId);
-    if (group === undefined || group.state === "Dead") {
-      const error = noGroup("GROUP_ID_NOT_FOUND", groupId);
+    const kind = this.#kindOf(groupId);
+    if (group === undefined || group.state === "Dead" || kind !== undefined) {
+      const error = kind
+        ? wrongType(groupId, kind.type, "classic")
+        : noGroup("GROUP_ID_NOT_FOUND", groupId);
       const after = group?.proposedSequence ?? 0;
       this.#answer(after, "describe", token, REFUSED.describe(error, groupId));
     } else this.#answer(group.proposedSequence, "describe", token, describeGroup(group));
   }
 
   list(): readonly ListedGroup[] {
-    return [...this.#groups.values()].map((group) => ({
-      groupId: group.id,
-      protocolType: group.protocolType,
-      state: group.state,
-      membersCount: group.members.size,
-    }));
+    return this.groupIds().map((groupId): ListedGroup => {
+      const kind = this.#kindOf(groupId);
+      if (kind !== undefined) {
+        const { membersCount, protocolType, state } = kind.summary(groupId);
+        return { groupId, type: kind.type, protocolType, state, membersCount };
+      }
+      const { members, protocolType, state } = this.#groups.get(groupId) as Group;
+      return { groupId, type: "classic", protocolType, state, membersCount: members.size };
+    });
   }
 
   /** What metrics show of a group; undefined if there is none. */
   measure(groupId: string): MeasuredGroup | undefined {
     const group = this.#groups.get(groupId);
-    return group === undefined ? undefined : measureGroup(group);
+    const classic = group && measureGroup(group);
+    const kind = this.#kindOf(groupId);
+    if (kind === undefined) return classic;
+    const { epoch, membersCount, state } = kind.summary(groupId);
+    const offsets = classic?.offsets ?? (() => []);
+    return { type: kind.type, state, generation: epoch, membersCount, offsets };
   }
 
   has(groupId: string): boolean {
-    return this.#groups.get(groupId) !== undefined;
+    return this.typeOf(groupId) !== undefined;
   }
 
   groupIds(): readonly string[] {
-    return this.#groups.ids();
+    const ids = new Set(this.#groups.ids());
+    for (const kind of this.#kinds) for (const id of kind.ids()) ids.add(id);
+    return [...ids];
   }
 
   /** Deletes the group's expired offsets, and the group itself if it is empty and keeps none. */
@@ -370,6 +454,7 @@ export class GroupShard implements StateMachine {
   // From the log.
 
   replay(key: Uint8Array, value: Uint8Array | null, producer?: ProposingProducer): void {
+    for (const kind of this.#kinds) if (kind.replay(key, value)) return;
     this.#groups.replay(key, value, producer);
   }
 
@@ -381,6 +466,7 @@ export class GroupShard implements StateMachine {
   loaded(now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
     this.#groups.endReplay();
+    for (const kind of this.#kinds) kind.loaded(now);
     for (const group of [...this.#groups.values()]) {
       this.#groups.removeIfUnused(group);
       this.#membership.loaded(group, now);
@@ -395,6 +481,25 @@ export class GroupShard implements StateMachine {
   ): void {
     const answer = { token, call, result } as unknown as Answer;
     this.proposals.answerAfter(afterSequence, answer);
+  }
+
+  #kindOf(groupId: string): GroupKind | undefined {
+    for (const kind of this.#kinds) if (kind.has(groupId)) return kind;
+    return undefined;
+  }
+
+  /** A share group has no committed offsets. */
+  #offsetsRefusal(groupId: string): GroupError | undefined {
+    const isShare = this.#kindOf(groupId)?.type === "share";
+    return isShare ? wrongType(groupId, "share", "consumer") : undefined;
+  }
+
+  /** The id stays taken, by a Dead group, until the deletion is committed. */
+  #deleteOfKind(kind: GroupKind, groupId: string): GroupError | undefined {
+    const tombstones = kind.remove(groupId);
+    if ("code" in tombstones) return tombstones;
+    this.#delete(this.#groups.get(groupId) ?? this.#groups.create(groupId), tombstones);
+    return undefined;
   }
 
   #commitRefusal(group: Group, request: OffsetCommit, now: Now): GroupError | undefined {
@@ -412,7 +517,7 @@ export class GroupShard implements StateMachine {
   }
 
   /** The group's tombstone goes last, so a partly committed deletion only leaves fewer offsets. */
-  #delete(group: Group): void {
+  #delete(group: Group, tombstones: readonly GroupRecord[] = []): void {
     const { id, offsets } = group;
     const changes = [...offsets.entries()].map(([topic, partition]) => ({ topic, partition }));
     const records: GroupRecord[] = changes.map(({ topic, partition }) => ({
@@ -420,6 +525,7 @@ export class GroupShard implements StateMachine {
       value: null,
     }));
     if (group.isRecorded) records.push({ key: encodeGroupKey(id), value: null });
+    for (const tombstone of tombstones) records.push(tombstone);
     for (const session of group.pending.values()) {
       this.#deadlines.set(session, Number.POSITIVE_INFINITY);
     }

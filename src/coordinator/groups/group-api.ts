@@ -4,11 +4,12 @@
  * result, never thrown.
  */
 import type {
+  AnyGroupState,
   DeleteGroupResult,
   DeleteOffsets,
   DescribedGroup,
   GroupError,
-  GroupState,
+  GroupType,
   Heartbeat,
   HeartbeatResult,
   JoinGroup,
@@ -33,7 +34,9 @@ export interface FoundCoordinator {
 
 export interface ListGroups {
   /** An empty list matches every state. */
-  readonly states: readonly GroupState[];
+  readonly states: readonly AnyGroupState[];
+  /** An empty or missing list matches every type. */
+  readonly types?: readonly GroupType[] | undefined;
 }
 
 export interface ListedGroups {

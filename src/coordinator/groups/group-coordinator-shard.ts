@@ -11,14 +11,17 @@ import {
   REFUSED,
   type Token,
 } from "../../group/calls.ts";
-import { GroupShard } from "../../group/shard.ts";
+import type { GroupShard } from "../../group/shard.ts";
+import type { MetadataImage } from "../../metadata/image.ts";
 import type { TopicId } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
+import { createGroups } from "./group-kinds.ts";
 
 export interface GroupCoordinatorShardOptions {
   readonly config: GroupsConfig;
+  readonly image: () => MetadataImage;
   readonly onRebalancing: (groupId: string) => void;
   /** Returns undefined if the topic does not exist. */
   readonly topicIdOf: (topic: string) => TopicId | undefined;
@@ -26,6 +29,8 @@ export interface GroupCoordinatorShardOptions {
 
 /** A scan over all groups yields to the event loop after this long. */
 const SLICE_MS = 2;
+/** How often background work checks whether the partition accepts writes again. */
+const WRITE_RETRY_MS = 100;
 
 export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   readonly #ports: Ports;
@@ -35,11 +40,12 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   readonly #deletedTopics = new Map<TopicId, string>();
   #staleOffsets: DeleteOffsets[] = [];
   #expiring = false;
+  #working = false;
 
   constructor(ports: Ports, context: ShardContext, options: GroupCoordinatorShardOptions) {
     const { config } = options;
     super(ports, context, {
-      createMachine: () => createGroups(config),
+      createMachine: () => createGroups(ports, options),
       appendLingerMs: config.appendLingerMs,
       compression: config.offsetsTopicCompression,
       loadBufferBytes: config.offsetsLoadBufferBytes,
@@ -66,6 +72,13 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
       return;
     }
     this.machine.onTopicDeleted(topic, topicId);
+    this.afterChange();
+  }
+
+  /** A shard that is loading compares its groups with the metadata afterwards. */
+  onTopicsChanged(): void {
+    if (!this.active) return;
+    this.machine.onTopicsChanged(this.#context.now());
     this.afterChange();
   }
 
@@ -136,17 +149,26 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
       const name = "kafka_server_group_coordinator_metrics_group_completed_rebalance_count";
       this.#ports.meter.count(name, {}, rebalancedCount);
     }
+    if (this.#working || !this.machine.hasWork) return;
+    this.#working = true;
+    this.#work().catch((error: unknown) =>
+      this.#ports.fatal("the background work of the group coordinator failed", error),
+    );
   }
-}
 
-function createGroups(config: GroupsConfig): GroupShard {
-  return new GroupShard({
-    initialRebalanceDelayMs: config.initialRebalanceDelayMs,
-    minSessionTimeoutMs: config.minSessionTimeoutMs,
-    maxSessionTimeoutMs: config.maxSessionTimeoutMs,
-    maxSize: config.maxSize,
-    offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
-    offsetsRetentionMs: config.offsetsRetentionMs,
-    commitTimeoutMs: config.offsetsCommitTimeoutMs,
-  });
+  /** Runs the state machine's background work in slices, with the event loop in between. */
+  async #work(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    while (this.active && this.machine.hasWork) {
+      if (this.writeRefusal === undefined) await timers.yield();
+      else await timers.sleep(WRITE_RETRY_MS);
+      const sliceMs = clock.monotonicMs();
+      while (this.writeRefusal === undefined && this.machine.hasWork) {
+        this.machine.work(this.#context.now());
+        if (clock.monotonicMs() - sliceMs >= SLICE_MS) break;
+      }
+      this.afterChange();
+    }
+    this.#working = false;
+  }
 }

@@ -7,7 +7,6 @@ import {
   type DescribedGroup,
   type GroupError,
   type GroupResults,
-  type GroupState,
   type Heartbeat,
   type HeartbeatResult,
   type JoinGroup,
@@ -94,6 +93,7 @@ export class GroupCoordinator implements GroupApi {
       createShard: (context) =>
         new GroupCoordinatorShard(ports, context, {
           config,
+          image,
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
           topicIdOf: (topic) => image().topicIds.get(topic),
         }),
@@ -113,6 +113,8 @@ export class GroupCoordinator implements GroupApi {
       if (name === undefined) continue;
       for (const shard of this.#runtime.shards()) shard.onTopicDeleted(name, topicId);
     }
+    if (!changesTopics(delta, this.#options.image())) return;
+    for (const shard of this.#runtime.shards()) shard.onTopicsChanged();
   }
 
   /** The state of each loaded partition. */
@@ -145,7 +147,7 @@ export class GroupCoordinator implements GroupApi {
   }
 
   async joinGroup(request: Omit<JoinGroup, "unique">): Promise<JoinGroupResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkJoin(request) ?? writeRefusal(shard);
     if (error !== undefined || "code" in shard) {
       return REFUSED.join(error as GroupError, request.memberId);
@@ -157,14 +159,14 @@ export class GroupCoordinator implements GroupApi {
   }
 
   async syncGroup(request: SyncGroup): Promise<SyncGroupResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkSync(request) ?? writeRefusal(shard);
     if (error !== undefined || "code" in shard) return REFUSED.sync(error as GroupError);
     return await shard.call("sync", (groups, token, now) => groups.sync(token, request, now));
   }
 
   async heartbeat(request: Heartbeat): Promise<HeartbeatResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkNamedGroupId(request.groupId) ?? readRefusal(shard);
     if (error !== undefined || "code" in shard) return { error };
     return await shard.call("heartbeat", (groups, token, now) =>
@@ -173,14 +175,14 @@ export class GroupCoordinator implements GroupApi {
   }
 
   async leaveGroup(request: LeaveGroup): Promise<LeaveGroupResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkLeave(request) ?? writeRefusal(shard);
     if (error !== undefined || "code" in shard) return REFUSED.leave(error as GroupError);
     return await shard.call("leave", (groups, token, now) => groups.leave(token, request, now));
   }
 
   async offsetCommit(request: OffsetCommit): Promise<PartitionsResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkCommit(request) ?? writeRefusal(shard) ?? unnamedRefusal(shard, request);
     if (error !== undefined || "code" in shard) return REFUSED.commit(error as GroupError);
     const { transaction } = request;
@@ -227,7 +229,7 @@ export class GroupCoordinator implements GroupApi {
   }
 
   async offsetFetch(request: OffsetFetch): Promise<OffsetFetchResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkFetch(request) ?? readRefusal(shard);
     if (error !== undefined || "code" in shard) {
       return { error: error as GroupError, partitions: [] };
@@ -251,11 +253,12 @@ export class GroupCoordinator implements GroupApi {
     return shard.machine.fetch(request, true);
   }
 
-  listGroups({ states }: ListGroups): ListedGroups {
+  listGroups({ states, types = [] }: ListGroups): ListedGroups {
     const groups: ListedGroup[] = [];
-    const wanted: ReadonlySet<GroupState> = new Set(states);
+    const wanted = new Set(states);
     for (const shard of this.shards()) {
       for (const group of shard.list()) {
+        if (types.length > 0 && !types.includes(group.type)) continue;
         if (wanted.size === 0 || wanted.has(group.state)) groups.push(group);
       }
     }
@@ -265,7 +268,7 @@ export class GroupCoordinator implements GroupApi {
   describeGroups(groupIds: readonly string[]): Promise<readonly DescribedGroup[]> {
     return Promise.all(
       groupIds.map((groupId) => {
-        const shard = this.#shardFor(groupId);
+        const shard = this.shardFor(groupId);
         const error = readRefusal(shard);
         if (error !== undefined || "code" in shard) {
           return REFUSED.describe(error as GroupError, groupId);
@@ -278,7 +281,7 @@ export class GroupCoordinator implements GroupApi {
   deleteGroups(groupIds: readonly string[]): Promise<readonly DeletedGroup[]> {
     return Promise.all(
       groupIds.map(async (groupId): Promise<DeletedGroup> => {
-        const shard = this.#shardFor(groupId);
+        const shard = this.shardFor(groupId);
         const error = writeRefusal(shard);
         if (error !== undefined || "code" in shard) return { groupId, error };
         const result = await shard.call("delete-group", (groups, token, now) =>
@@ -290,7 +293,7 @@ export class GroupCoordinator implements GroupApi {
   }
 
   async deleteOffsets(request: DeleteOffsets): Promise<PartitionsResult> {
-    const shard = this.#shardFor(request.groupId);
+    const shard = this.shardFor(request.groupId);
     const error = checkNamedGroupId(request.groupId) ?? checkFetch(request) ?? writeRefusal(shard);
     if (error !== undefined || "code" in shard) {
       return REFUSED["delete-offsets"](error as GroupError);
@@ -315,7 +318,8 @@ export class GroupCoordinator implements GroupApi {
     };
   }
 
-  #shardFor(groupId: string): GroupCoordinatorShard | GroupError {
+  /** The shard of a group, for the calls of other kinds of group. It may still be loading. */
+  shardFor(groupId: string): GroupCoordinatorShard | GroupError {
     return checkGroupId(groupId) ?? this.#runtime.shardFor(groupId);
   }
 
@@ -344,6 +348,15 @@ export class GroupCoordinator implements GroupApi {
   #notifyWatchers(groupId: string): void {
     for (const listener of [...(this.#watchers.get(groupId) ?? [])]) listener();
   }
+}
+
+/** Whether a topic was created or deleted, or got more partitions. */
+function changesTopics(delta: MetadataDelta, { topics }: MetadataImage): boolean {
+  const { base, changedPartitions, deletedTopics } = delta;
+  for (const id of changedPartitions.keys()) {
+    if (base.topics.get(id)?.partitions.length !== topics.get(id)?.partitions.length) return true;
+  }
+  return deletedTopics.size > 0;
 }
 
 function unknownPartition(

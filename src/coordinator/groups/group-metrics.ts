@@ -4,7 +4,7 @@
  * scrape. The work yields to the event loop regularly.
  */
 
-import type { GroupState } from "../../group/calls.ts";
+import type { AnyGroupState } from "../../group/calls.ts";
 import type { MeasuredOffset } from "../../group/classic/describe.ts";
 import { lagRecords, lagSeconds } from "../../group/offsets/lag.ts";
 import type { GroupShard } from "../../group/shard.ts";
@@ -30,7 +30,7 @@ interface MeasuredPartition extends MeasuredOffset {
 
 interface Measured {
   readonly groupId: string;
-  readonly state: GroupState;
+  readonly state: AnyGroupState;
   readonly generation: number;
   readonly membersCount: number;
   readonly partitions: readonly MeasuredPartition[];
@@ -92,7 +92,7 @@ export class GroupMetrics {
   /** Measures groups and their partitions until the series limit is reached. */
   async #measure(set: SetGauge, shards: readonly MeasuredShard[]): Promise<readonly Measured[]> {
     const { topicIds } = this.#options.image();
-    const states = new Map<GroupState, number>();
+    const states = new Map<AnyGroupState, number>();
     const groups: Measured[] = [];
     let seriesCount = 0;
     this.#droppedCount = 0;

@@ -1,10 +1,11 @@
 /** Read-only views of a group, for DescribeGroups and for metrics. */
 import type { Offset, PartitionIndex } from "../../model/ids.ts";
-import type { DescribedGroup, GroupState } from "../calls.ts";
+import type { AnyGroupState, DescribedGroup, GroupType } from "../calls.ts";
 import type { Group, Member } from "./group.ts";
 
 export interface MeasuredGroup {
-  readonly state: GroupState;
+  readonly type: GroupType;
+  readonly state: AnyGroupState;
   readonly generation: number;
   readonly membersCount: number;
   /** The committed offsets, without negative ones, which name no position. */
@@ -45,6 +46,7 @@ export function describeGroup(group: Group): DescribedGroup {
 export function measureGroup(group: Group): MeasuredGroup {
   const { generation, members, state } = group;
   return {
+    type: "classic",
     state,
     generation,
     membersCount: members.size,

@@ -1,0 +1,13 @@
+import type { ServerAssignor } from "./assignor.ts";
+
+/** The `group.consumer.*` settings for one group, with the group's own overrides applied. */
+export interface ConsumerGroupSettings {
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  /** The least time between two runs of the assignor. */
+  readonly assignmentIntervalMs: number;
+  readonly maxSize: number;
+  readonly migrationPolicy: "bidirectional" | "upgrade" | "downgrade" | "disabled";
+  /** At least one. The first is the default. */
+  readonly assignors: readonly ServerAssignor[];
+}

@@ -4,6 +4,7 @@ import { get } from "./api.ts";
 import { commandLine, type Options } from "./command-line.ts";
 import type { Cluster } from "./contract.ts";
 import { type Resource, useResource } from "./resource.ts";
+import { session } from "./session.ts";
 import { type Sample, sampleBetween } from "./throughput.ts";
 
 const HISTORY_MS = 300_000;
@@ -52,5 +53,13 @@ export function ottla(
   names: readonly string[] = [],
   options: Options = {},
 ): string {
-  return commandLine(command, names, { ...options, b: bootstrapServer.value });
+  const { loginRequired, mechanism, principal } = session.value ?? {};
+  // With -b the command uses no profile, so it needs the login.
+  const b = bootstrapServer.value;
+  const login = b !== undefined &&
+    loginRequired && {
+      tls: location.protocol === "https:",
+      username: mechanism === "Basic" && principal?.replace(/^User:/, ""),
+    };
+  return commandLine(command, names, { ...options, b, ...login });
 }

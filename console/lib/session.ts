@@ -4,6 +4,7 @@ import { get, request, send } from "./api.ts";
 
 interface Session {
   readonly principal: string;
+  readonly mechanism: string | null;
   readonly loginRequired: boolean;
 }
 

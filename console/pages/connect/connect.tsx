@@ -6,6 +6,7 @@ import type { Cluster, TopicPage } from "../../lib/contract.ts";
 import type { Token } from "../../lib/json-text.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, hrefWith, param, setParams } from "../../lib/router.ts";
+import { session } from "../../lib/session.ts";
 import { Code, Tokens } from "../../ui/code.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Card, Page, Tabs } from "../../ui/layout.tsx";
@@ -79,6 +80,13 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
             onChange={(name) => setParams({ topic: name })}
           />
         </div>
+        {session.value?.loginRequired && (
+          <Notice tone="info">
+            This cluster needs a login, which the program below leaves out. Add your client's TLS
+            and login settings. <code>ottla security init</code> writes them for Java, librdkafka
+            and Ottla.
+          </Notice>
+        )}
         {missing && (
           <Notice tone="info">
             The topic {topic} does not exist.{" "}

@@ -1,0 +1,24 @@
+/**
+ * A client's connection or stream. A listener makes one for each, and closes it when the client is
+ * gone. That ends the connection's share sessions and releases the records that they hold.
+ */
+export class ShareConnection {
+  readonly #listeners = new Set<() => void>();
+  #closed = false;
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Returns a function that unsubscribes. */
+  onClose(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const listener of [...this.#listeners]) listener();
+    this.#listeners.clear();
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The stored state of a share partition: one share group's progress in one partition. The group's
+ * coordinator stores it, and the partition's leader reads and writes it.
+ */
+import type { ErrorCode } from "./errors.ts";
+import type { LeaderEpoch, Offset, TopicPartition } from "./ids.ts";
+
+export interface SharePartitionId extends TopicPartition {
+  readonly groupId: string;
+}
+
+/** Locks are not stored. An `archiving` record waits for its dead letter to be written. */
+export type StoredDeliveryState = "available" | "acknowledged" | "archiving" | "archived";
+
+export interface StoredRange {
+  readonly firstOffset: Offset;
+  /** Inclusive, as in Kafka's share protocol. */
+  readonly lastOffset: Offset;
+  readonly state: StoredDeliveryState;
+  /** The deliveries that have ended. 0 for `acknowledged` and `archived`, so that ranges merge. */
+  readonly deliveryCount: number;
+  /** Only with `archiving`: the reason for the dead letter. */
+  readonly reason?: string | undefined;
+}
+
+export interface SharePartitionState {
+  /** Every record below it is finished. -1 until a leader has applied `share.auto.offset.reset`. */
+  readonly startOffset: Offset;
+  /** Sorted, disjoint, and at or above `startOffset`. Any other offset has not been delivered. */
+  readonly ranges: readonly StoredRange[];
+}
+
+/** The coordinator refuses a request whose (leaderEpoch, sequence) is below the stored pair. */
+export interface ShareStateRequest extends SharePartitionId {
+  readonly leaderEpoch: LeaderEpoch;
+  /** Rises with each request of a leader, so that a delayed write cannot undo a later one. */
+  readonly sequence: number;
+}
+
+export interface ShareStateWrite extends ShareStateRequest {
+  /** As read. It changes when the group's offsets are reset or deleted. */
+  readonly stateEpoch: number;
+  /** Replaces the stored state. */
+  readonly state: SharePartitionState;
+}
+
+export interface ShareStateResult {
+  /**
+   * FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, GROUP_ID_NOT_FOUND and UNKNOWN_TOPIC_OR_PARTITION are
+   * final. After any other error a write may or may not be stored, and the leader writes again.
+   */
+  readonly error: { readonly code: ErrorCode; readonly message: string } | undefined;
+}
+
+export interface ShareStateReadResult extends ShareStateResult {
+  readonly stateEpoch: number;
+  readonly state: SharePartitionState;
+}
+
+export const NO_SHARE_STATE: SharePartitionState = { startOffset: -1, ranges: [] };

@@ -121,7 +121,7 @@ describe("ApiVersions", () => {
     expect(ranges.get(APIS.Fetch.key)).toEqual([4, 18]);
     expect([...ranges.keys()]).toEqual([...ranges.keys()].sort((left, right) => left - right));
     // Kafka's that nobody answers here.
-    for (const key of [4, 29, 71]) expect(ranges.has(key)).toBe(false);
+    for (const key of [4, 38, 71]) expect(ranges.has(key)).toBe(false);
   });
 
   it("answers a version of tomorrow in the oldest, with what it knows", async () => {

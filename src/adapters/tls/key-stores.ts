@@ -1,6 +1,5 @@
 /** Reads keys and certificates from PEM, PKCS12 and JKS. The content decides the format. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import type * as Jks from "jks-js";
 import { loadPackage } from "../load-package.ts";
 
 export interface StoreContent {
@@ -59,8 +58,21 @@ function readPem(text: string, passwords: StorePasswords, wanted: "keys" | "trus
   return { keys, certificates, trusted: certificates };
 }
 
+interface Encoded {
+  readonly value: Buffer;
+}
+
+type JksEntry =
+  | { readonly cert: Encoded }
+  | { readonly chain: readonly Encoded[]; readonly protectedPrivateKey: Buffer };
+
+interface JksPackage {
+  parseJks(bytes: Buffer, password: string): readonly JksEntry[];
+  decrypt(protectedPrivateKey: Buffer, password: string): string;
+}
+
 function readJks(bytes: Buffer, passwords: StorePasswords, wanted: "keys" | "trust"): StoreContent {
-  const jks = loadPackage<typeof Jks>("jks-js");
+  const jks = loadPackage<JksPackage>("jks-js");
   const entries = jks.parseJks(bytes, passwords.store ?? "");
   const chains = entries.map((entry) =>
     ("chain" in entry ? entry.chain : [entry.cert]).map(({ value }) => new X509Certificate(value)),
@@ -86,7 +98,10 @@ interface Bag {
 type Pkcs12Parser = new (
   bytes: Buffer,
   password: string | undefined,
-) => { parse(): readonly Bag[]; toPem(bags: readonly Bag[]): Jks.JksResult };
+) => {
+  parse(): readonly Bag[];
+  toPem(bags: readonly Bag[]): { readonly entry?: { readonly key?: string; readonly ca?: string } };
+};
 
 /** The library keeps one certificate for each alias and needs an alias, so each bag is converted alone. */
 function readPkcs12(bytes: Buffer, passwords: StorePasswords): StoreContent {

@@ -81,9 +81,13 @@ async function listOnce(
   const topic = known.topics[0];
   // The offsets topic does not exist until the first group is used.
   if (topic?.error?.code === "UNKNOWN_TOPIC_OR_PARTITION") return { groups: [], missing: [] };
-  if (topic?.error)
+  // A user who may not see the topic asks every live broker, as Kafka's clients do.
+  const isHidden = topic?.error?.code === "TOPIC_AUTHORIZATION_FAILED";
+  if (topic?.error && !isHidden)
     return { groups: [], missing: [{ partitions: [], error: errorFrom(topic.error) }] };
-  const byLeader = new Map<BrokerId, PartitionIndex[]>();
+  const byLeader = new Map<BrokerId, PartitionIndex[]>(
+    isHidden ? known.brokers.map(({ id }) => [id, []]) : [],
+  );
   for (const { leader, partition } of topic?.partitions ?? []) {
     const partitions = byLeader.get(leader) ?? [];
     partitions.push(partition);

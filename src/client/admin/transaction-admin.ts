@@ -105,17 +105,22 @@ async function listOnce(
   request: ListTransactionsRequest,
   options: Call,
 ): Promise<readonly TransactionListing[]> {
-  const { topics } = await cluster.refresh([TRANSACTION_STATE_TOPIC], {
+  const { brokers, topics } = await cluster.refresh([TRANSACTION_STATE_TOPIC], {
     ...options,
     allowAutoTopicCreation: false,
   });
   const [topic] = topics;
   // The topic does not exist until the first transactional producer starts.
   if (topic === undefined || topic.error?.code === "UNKNOWN_TOPIC_OR_PARTITION") return [];
-  throwIf(topic.error);
+  // A user who may not see the topic asks every live broker, as Kafka's clients do.
+  const isHidden = topic.error?.code === "TOPIC_AUTHORIZATION_FAILED";
+  if (!isHidden) throwIf(topic.error);
+  const asked = isHidden
+    ? brokers.map(({ id }) => id)
+    : topic.partitions.map(({ leader }) => leader);
   const call = { ...options, timeoutMs: Math.min(options.timeoutMs, QUICK_ATTEMPT_MS) };
   const lists = await Promise.all(
-    [...new Set(topic.partitions.map(({ leader }) => leader))].map(async (leader) => {
+    [...new Set(asked)].map(async (leader) => {
       const connection = leader === NONE ? undefined : cluster.connection(leader);
       if (connection === undefined) {
         const message = `a partition of ${TRANSACTION_STATE_TOPIC} has no leader: its transactions cannot be listed`;

@@ -59,7 +59,7 @@ test("all topics are told to many clients by one answer, until something changes
     const body = { ...more, includeTopicAuthorizedOperations: false, topics: null };
     const at = { api: "Metadata", version, correlationId, clientId: "" } as const;
     const frame = concatBytes(encodeRequest({ ...at, body })).subarray(4);
-    const connection = { stream: {}, listenerName: "PLAINTEXT" } as never;
+    const connection = { stream: { remoteHost: "10.0.0.7" }, listenerName: "PLAINTEXT" } as never;
     const answer = (await requests.serve(frame, connection)) as { chunks: Uint8Array[] };
     const bytes = concatBytes(answer.chunks);
     expect(readInt32(bytes, 0)).toBe(bytes.length - 4);

@@ -3,10 +3,12 @@ import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { Client, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { ROUTES as REGISTRY_ROUTES } from "../../src/api/http/registry/routes.ts";
 import { ROUTES } from "../../src/api/http/v1/api.ts";
 import { Admin } from "../../src/client/index.ts";
+import { ottla } from "../../src/gen/ottla.js";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { aclOf } from "../unit/guard/guard-fixture.ts";
 
@@ -59,7 +61,7 @@ beforeAll(async () => {
     ],
   });
   admin = new Admin(cluster.clientOptions);
-  for (const user of ["none", "ann"]) await admin.createUser(user, PASSWORD);
+  for (const user of ["none", "ann", "bob", "cem"]) await admin.createUser(user, PASSWORD);
   expect(
     (await call("admin", "POST /subjects/secret-value/versions", { schema: '"int"' })).status,
   ).toBe(200);
@@ -88,12 +90,22 @@ const OPEN = new Set([
     "/topics",
   ].map((path) => `GET ${path}`),
 ]);
+const ACL = { principal: "User:x", operation: "read", resourceType: "topic", resourceName: "t" };
+const QUERIES: Record<string, string> = {
+  "DELETE /api/v1/topics/{topic}/records": "?before=end",
+  "DELETE /api/v1/acls": `?${new URLSearchParams(ACL)}`,
+  "GET /api/v1/acls/explain": `?${new URLSearchParams(ACL)}`,
+};
 const BODIES: Record<string, unknown> = {
   "POST /api/v1/topics": { name: "new" },
   "POST /api/v1/topics/{topic}/partitions": { partitions: 9 },
   "PATCH /api/v1/topics/{topic}/configs": { configs: { "retention.ms": "1000" } },
   "POST /api/v1/topics/{topic}/records": RECORDS,
   "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
+  "POST /api/v1/users": { name: "new", password: PASSWORD },
+  "PATCH /api/v1/users/{user}": { password: PASSWORD },
+  "POST /api/v1/acls": { acls: [ACL] },
+  "PATCH /api/v1/quotas": { entity: { user: "x" }, values: { producer_byte_rate: 1 } },
   "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" } },
 };
 const VALUES: Record<string, string> = {
@@ -107,7 +119,7 @@ const VALUES: Record<string, string> = {
 test("every route needs a login, and refuses or filters for a user without rights", async () => {
   const { guid } = JSON.parse((await call("admin", "GET /schemas/ids/1")).text);
   const routes = [
-    ...ROUTES.filter(({ path }) => !/^\/(session|login|logout|users|acls|quotas)/.test(path)).map(
+    ...ROUTES.filter(({ path }) => !/^\/session/.test(path)).map(
       ({ method, path }) => `${method} /api/v1${path}`,
     ),
     ...Object.keys(REGISTRY_ROUTES).filter(
@@ -123,8 +135,7 @@ test("every route needs a login, and refuses or filters for a user without right
       /\{(\w+)\}/g,
       (_, name) => ({ ...VALUES, guid })[name as "guid"] ?? "x",
     );
-    const asked =
-      route === "DELETE /api/v1/topics/{topic}/records" ? `${filled}?before=end` : filled;
+    const asked = filled + (QUERIES[route] ?? "");
     const body = BODIES[route] ?? (/^(GET|DELETE)/.test(route) ? undefined : {});
     const anonymous = await call(undefined, asked, body);
     if (anonymous.status !== 401) wrong.push(`${route}: anonymous ${anonymous.status}`);
@@ -157,3 +168,109 @@ test("reading needs Read, and a revocation ends an event stream", async () => {
   await admin.deleteAcls([{ principal: "User:ann", operation: "read" }]);
   expect(await text(stream)).toMatch(/event: failure\n.*TOPIC_AUTHORIZATION_FAILED/);
 }, 30_000);
+
+test("the REST Proxy's routes need Write and Read", async () => {
+  const json = "application/vnd.kafka.json.v2+json";
+  const produce = (user?: string) =>
+    call(user, "POST /topics/t/partitions/1", { records: [RECORDS] }, { "content-type": json });
+  const read = (user?: string) =>
+    call(user, "GET /topics/t/partitions/1/records?offset=0&timeout=100", undefined, {
+      accept: json,
+    });
+  for (const request of [produce, read]) {
+    const statuses = [];
+    for (const user of [undefined, "none", "admin"]) statuses.push((await request(user)).status);
+    expect(statuses).toEqual([401, 403, 200]);
+  }
+}, 30_000);
+
+const { v1 } = ottla;
+const RECORDS_TYPES = {
+  Send: [v1.SendRequest, v1.SendResponse],
+  SendStream: [v1.SendRequest, v1.SendResponse],
+  Read: [v1.ReadRequest, v1.ReadResponse],
+  Subscribe: [v1.SubscribeRequest, v1.SubscribeResponse],
+} as const;
+
+/** `outcome` has the code of the call's status, and of each record that was not sent. */
+function openRecords(user: string | undefined, method: keyof typeof RECORDS_TYPES, first: object) {
+  const tls = credentials.createSsl(readFileSync(cluster.security.caFile));
+  const address = cluster.bootstrapServers[0]?.replace("127.0.0.1", "localhost") ?? "";
+  const client = new Client(address, tls);
+  const metadata = new Metadata();
+  if (user) metadata.set("authorization", `Basic ${btoa(`${user}:${PASSWORD}`)}`);
+  const [request, response] = RECORDS_TYPES[method];
+  const stream = client.makeBidiStreamRequest(
+    `/ottla.v1.Records/${method}`,
+    (message: object) => Buffer.from(request.encode(message).finish()),
+    (bytes) => response.decode(bytes),
+    metadata,
+  );
+  const codes: string[] = [];
+  const records: unknown[] = [];
+  stream.on("error", () => undefined);
+  stream.on("data", (each) => {
+    records.push(...(each.records ?? []));
+    for (const { error } of each.results ?? []) if (error) codes.push(error.code);
+  });
+  const outcome = new Promise<string>((resolve) =>
+    stream.on("status", ({ details, metadata }: StatusObject) => {
+      const [code = details] = metadata.get("ottla-error-code");
+      setImmediate(() => resolve(codes[0] ?? String(code)));
+    }),
+  );
+  onTestFinished(() => {
+    stream.cancel();
+    client.close();
+  });
+  stream.write(first);
+  if (method !== "Subscribe") stream.end();
+  return { outcome, records };
+}
+
+const SEND = { topic: "t", records: [{ value: Buffer.from("v") }] };
+
+test("the Records service refuses an anonymous caller and one without rights", async () => {
+  const requests = {
+    Send: SEND,
+    SendStream: SEND,
+    Read: { topic: "t" },
+    Subscribe: { start: { groupId: "g", topics: ["t"] } },
+  };
+  for (const [name, first] of Object.entries(requests)) {
+    const method = name as keyof typeof requests;
+    expect(await openRecords(undefined, method, first).outcome).toBe("SASL_AUTHENTICATION_FAILED");
+    expect(await openRecords("none", method, first).outcome, name).toMatch(
+      /_AUTHORIZATION_FAILED$/,
+    );
+  }
+  expect(await openRecords("ann", "Send", SEND).outcome).toBe("OK");
+  expect(await openRecords("ann", "SendStream", SEND).outcome).toBe("OK");
+}, 60_000);
+
+test.each([
+  [
+    "bob",
+    "TOPIC_AUTHORIZATION_FAILED",
+    () => admin.deleteAcls([{ principal: "User:bob", resourceType: "topic" }]),
+  ],
+  ["cem", "SASL_AUTHENTICATION_FAILED", () => admin.deleteUsers(["cem"])],
+])(
+  "the streams of Records that %s has open end with %s",
+  async (user, code, revoke) => {
+    expect(await openRecords("ann", "Send", SEND).outcome).toBe("OK");
+    await admin.createAcls([aclOf(user, `read group ${user}`)]);
+    await grant(user, "read topic t", "GET /api/v1/topics/t/records");
+    const streams = [
+      openRecords(user, "Read", { topic: "t", follow: true }),
+      openRecords(user, "Subscribe", {
+        start: { groupId: user, topics: ["t"], fromBeginning: true },
+      }),
+    ];
+    for (const { records } of streams)
+      await vi.waitFor(() => expect(records).not.toEqual([]), 20_000);
+    await revoke();
+    expect(await Promise.all(streams.map(({ outcome }) => outcome))).toEqual([code, code]);
+  },
+  60_000,
+);

@@ -1,17 +1,18 @@
 /**
- * The configuration keys: every broker and topic key of Kafka 4.3, with Kafka's names, types and
+ * The configuration keys: every broker, topic and group key of Kafka 4.3, with Kafka's names, types and
  * ranges, and a few of Ottla's own. Every key is validated, stored and described. `effect` says whether
  * Ottla also acts on it.
  *
  * The tables are text, one line a key, columns separated by `|`:
  * name, type, default (`~` none), allowed values (`*` any; literals, `low..high`, `low..`, separated
- * by commas; `i:` before them ignores case; `non-empty`), update mode (of a topic key: the broker
- * keys that give its default), effect, documentation.
+ * by commas; `i:` before them ignores case; `non-empty`), update mode (of a topic or group key: the
+ * broker keys that give its default), effect, documentation.
  */
 import { assert } from "../base/assert.ts";
 import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
 import { DEFAULT_DIFFERENCES } from "./keys/default-differences.ts";
+import { GROUP_CONFIGS } from "./keys/group.ts";
 import { BROKER_CONFIGS_GROUPS } from "./keys/groups.ts";
 import { BROKER_CONFIGS_HTTP } from "./keys/http.ts";
 import { BROKER_CONFIGS_LOG } from "./keys/log.ts";
@@ -22,7 +23,7 @@ import { TOPIC_CONFIGS } from "./keys/topic.ts";
 import { refuseProtection } from "./protection.ts";
 import { quoteValue } from "./secrets.ts";
 
-export type ConfigScope = "topic" | "broker";
+export type ConfigScope = "topic" | "broker" | "group";
 export type ConfigType =
   | "int"
   | "long"
@@ -36,7 +37,7 @@ export type ConfigType =
 /** `cluster-wide` may be set for one broker as well; `read-only` needs a restart. */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 
-/** A broker key that gives a topic key its default, with the factor of its coarser unit. */
+/** A broker key that gives a topic or group key its default, with the factor of its coarser unit. */
 export interface ConfigSynonym {
   readonly key: string;
   readonly factor: number;
@@ -51,7 +52,7 @@ export interface ConfigDefinition {
   /** As in the table. */
   readonly allowed: string;
   readonly update: UpdateMode;
-  /** For topic keys only, in order of precedence. */
+  /** For topic and group keys, in order of precedence. */
   readonly synonyms: readonly ConfigSynonym[];
   /** False if the key is validated, stored and described, but otherwise ignored. */
   readonly effect: boolean;
@@ -90,8 +91,12 @@ export const BROKER_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTa
 export const TOPIC_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTables("topic", [
   TOPIC_CONFIGS,
 ]);
+export const GROUP_CONFIG_KEYS: ReadonlyMap<string, ConfigDefinition> = parseTables("group", [
+  GROUP_CONFIGS,
+]);
 
 export function configKeys(scope: ConfigScope): ReadonlyMap<string, ConfigDefinition> {
+  if (scope === "group") return GROUP_CONFIG_KEYS;
   return scope === "topic" ? TOPIC_CONFIG_KEYS : BROKER_CONFIG_KEYS;
 }
 
@@ -113,9 +118,8 @@ export function findConfig(scope: ConfigScope, key: string): ConfigDefinition {
   if (definition !== undefined) return definition;
   const nearest = nearestOf(key, configKeys(scope).keys());
   const hint = nearest === undefined ? "" : `; did you mean ${nearest}?`;
-  const other = configKeys(scope === "topic" ? "broker" : "topic").has(key)
-    ? `; it is a ${scope === "topic" ? "broker" : "topic"} key`
-    : hint;
+  const owner = (["broker", "topic", "group"] as const).find((one) => configKeys(one).has(key));
+  const other = owner === undefined ? hint : `; it is a ${owner} key`;
   throw new OttlaError(
     "INVALID_CONFIG",
     `unknown ${scope} configuration key ${quote(key)}${other}`,
@@ -280,7 +284,7 @@ function parseLine(scope: ConfigScope, line: string): ConfigDefinition {
   assert(TYPES.has(type), `${name}: unknown type ${type}`);
   assert(effect === "yes" || effect === "no", `${name}: effect is yes or no`);
   const kafkaDefault = written === "~" ? null : written;
-  const synonyms = scope === "topic" ? parseSynonyms(fifth) : [];
+  const synonyms = scope === "broker" ? [] : parseSynonyms(fifth);
   const difference = DEFAULT_DIFFERENCES[scope === "broker" ? name : (synonyms[0]?.key ?? "")];
   const definition: ConfigDefinition = {
     name,
@@ -288,7 +292,7 @@ function parseLine(scope: ConfigScope, line: string): ConfigDefinition {
     defaultValue: difference === undefined ? kafkaDefault : difference.value,
     kafkaDefault,
     allowed,
-    update: scope === "topic" ? "cluster-wide" : (fifth as UpdateMode),
+    update: scope === "broker" ? (fifth as UpdateMode) : "cluster-wide",
     synonyms,
     effect: effect === "yes",
     documentation:

@@ -1,7 +1,7 @@
 /**
  * Resolves the effective value of a key. The precedence is Kafka's: topic override, per-broker dynamic
  * value, cluster-wide dynamic value, broker properties, default. A topic key falls back to its broker
- * synonyms, finest unit first.
+ * synonyms, finest unit first, and so does a group key.
  */
 import { assert } from "../base/assert.ts";
 import {
@@ -18,6 +18,8 @@ import type { TopicConfig } from "./topic-config.ts";
 export interface ConfigSources {
   /** The topic's overrides; undefined when resolving a broker key. */
   readonly topic?: ReadonlyMap<string, string> | undefined;
+  /** The group's overrides, when resolving a group key. */
+  readonly group?: ReadonlyMap<string, string> | undefined;
   /** Dynamic values of one broker. */
   readonly broker?: ReadonlyMap<string, string> | undefined;
   /** Dynamic values of all brokers. */
@@ -28,6 +30,7 @@ export interface ConfigSources {
 
 export type ConfigSource =
   | "DYNAMIC_TOPIC_CONFIG"
+  | "DYNAMIC_GROUP_CONFIG"
   | "DYNAMIC_BROKER_CONFIG"
   | "DYNAMIC_DEFAULT_BROKER_CONFIG"
   | "STATIC_BROKER_CONFIG"
@@ -73,8 +76,8 @@ export function resolveConfig(
   if (scope === "broker") {
     return brokerValue(key, sources) ?? byDefault(definition.defaultValue);
   }
-  const own = sources.topic?.get(key);
-  if (own !== undefined) return { value: own, source: "DYNAMIC_TOPIC_CONFIG" };
+  const own = overrideOf(scope, key, sources);
+  if (own !== undefined) return own;
   for (const synonym of definition.synonyms) {
     const found = brokerValue(synonym.key, sources);
     if (found !== undefined) return scaled(found, synonym.factor);
@@ -87,28 +90,38 @@ export function resolveConfig(
 }
 
 /** Every value of the key, in the precedence order of `resolveConfig`. */
-function fallbacksOf(definition: ConfigDefinition, sources: ConfigSources): ConfigFallback[] {
+function fallbacksOf(
+  scope: ConfigScope,
+  definition: ConfigDefinition,
+  sources: ConfigSources,
+): ConfigFallback[] {
   const { name, synonyms } = definition;
   const out: ConfigFallback[] = [];
   const add = (key: string, { value, source }: ConfigValue): void => {
     if (value !== null) out.push({ key, value, source });
   };
-  const own = sources.topic?.get(name);
-  if (own !== undefined) add(name, { value: own, source: "DYNAMIC_TOPIC_CONFIG" });
-  const isTopics = isTopicKey(definition);
-  const keys = isTopics ? synonyms : [{ key: name, factor: 1 }];
+  const own = overrideOf(scope, name, sources);
+  if (own !== undefined) add(name, own);
+  const inherits = scope !== "broker";
+  const keys = inherits ? synonyms : [{ key: name, factor: 1 }];
   for (const { key, factor } of keys) {
     for (const found of brokerValues(key, sources)) add(key, scaled(found, factor));
   }
   for (const { key, factor } of keys) {
     add(key, scaled(byDefault(knownConfig("broker", key).defaultValue), factor));
   }
-  if (isTopics && synonyms.length === 0) add(name, byDefault(definition.defaultValue));
+  if (inherits && synonyms.length === 0) add(name, byDefault(definition.defaultValue));
   return out;
 }
 
-function isTopicKey(definition: ConfigDefinition): boolean {
-  return configKeys("topic").get(definition.name) === definition;
+function overrideOf(
+  scope: ConfigScope,
+  key: string,
+  sources: ConfigSources,
+): ConfigValue | undefined {
+  const value = scope === "broker" ? undefined : sources[scope]?.get(key);
+  if (value === undefined) return undefined;
+  return { value, source: scope === "topic" ? "DYNAMIC_TOPIC_CONFIG" : "DYNAMIC_GROUP_CONFIG" };
 }
 
 function byDefault(value: string | null): ConfigValue {
@@ -191,14 +204,14 @@ export function effectiveTopicConfig(sources: ConfigSources): TopicConfig {
   };
 }
 
-/** Every key of a topic or of a broker, in the order of the table. */
+/** Every key of a topic, a group or a broker, in the order of the table. */
 export function describeConfigs(
   scope: ConfigScope,
   sources: ConfigSources,
 ): readonly DescribedConfig[] {
   return [...configKeys(scope).values()].map((definition) => {
     const found = resolveConfig(scope, definition.name, sources);
-    const fallbacks = definition.type === "password" ? [] : fallbacksOf(definition, sources);
+    const fallbacks = definition.type === "password" ? [] : fallbacksOf(scope, definition, sources);
     return describeOne(definition, found, fallbacks);
   });
 }

@@ -95,8 +95,8 @@ export const REQUEST_SHAPES: {
   "alter-configs": object({
     resources: list(
       object({
-        resource: oneOf("topic", "broker"),
-        name,
+        resource: oneOf("topic", "broker", "group"),
+        name: string(32_767),
         operations: list(
           object({
             key: name,

@@ -51,7 +51,7 @@ export interface MetadataImage {
   readonly lastBrokerEpoch: BrokerEpoch;
   readonly topics: ReadonlyMap<TopicId, TopicImage>;
   readonly topicIds: ReadonlyMap<string, TopicId>;
-  /** Overrides by `topic:<name>`, `broker:<id>` and `broker:` (all brokers). */
+  /** Overrides by `topic:<name>`, `group:<id>`, `broker:<id>` and `broker:` (all brokers). */
   readonly configs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** This map and the next two keep their identity until their content changes or a snapshot loads. */
   readonly acls: Acls;

@@ -7,7 +7,11 @@
 
 import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
-import { requireMetadataVersion, SECURITY_METADATA_VERSION } from "../model/metadata-version.ts";
+import {
+  CONSUMER_GROUPS_METADATA_VERSION,
+  requireMetadataVersion,
+  SECURITY_METADATA_VERSION,
+} from "../model/metadata-version.ts";
 import type { MetadataRecord } from "./records.ts";
 
 type RecordType = MetadataRecord["type"];
@@ -104,7 +108,9 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
   let level = current;
   for (const record of records) {
     if (record.type === "feature-level") level = record.level;
-    const { since } = LAYOUTS[record.type];
+    // An older release would store a group's settings without knowing what they are.
+    const isGroups = record.type === "config" && record.resource === "group";
+    const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
   }
 }

@@ -135,7 +135,7 @@ export interface PartitionChangeRecord {
   readonly unclean?: true;
 }
 
-/** `name` is a topic's name, a broker's id in digits, or "" for all brokers. */
+/** `name` is a topic's name, a group's id, a broker's id in digits, or "" for all brokers. */
 export interface ConfigRecord {
   readonly type: "config";
   readonly resource: ConfigResourceType;
@@ -144,7 +144,7 @@ export interface ConfigRecord {
   /** Null: back to the default. */
   readonly value: string | null;
 }
-export type ConfigResourceType = "topic" | "broker";
+export type ConfigResourceType = "topic" | "broker" | "group";
 
 /** Producer ids below `nextProducerId` have been allocated. */
 export interface ProducerIdsRecord {

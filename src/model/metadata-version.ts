@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 4];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 6];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -18,6 +18,12 @@ export const JOURNAL_METADATA_VERSION = 3;
 
 /** ACLs, SCRAM credentials and client quotas in the metadata log. */
 export const SECURITY_METADATA_VERSION = 4;
+
+/** Consumer groups (KIP-848) in `__consumer_offsets`, and the settings of groups. */
+export const CONSUMER_GROUPS_METADATA_VERSION = 5;
+
+/** Share groups (KIP-932) and the state of their partitions in `__consumer_offsets`. */
+export const SHARE_GROUPS_METADATA_VERSION = 6;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

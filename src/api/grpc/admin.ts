@@ -170,6 +170,7 @@ async function createPartitions(
 const RESOURCE_TYPES: Readonly<Record<ConfigResourceType, ottla.v1.ConfigResourceType>> = {
   topic: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_TOPIC,
   broker: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_BROKER,
+  group: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_GROUP,
 };
 
 function resourceOf(
@@ -184,7 +185,15 @@ function resourceOf(
     if (/^\d{0,10}$/.test(name)) return { resource: "broker", name };
     throw invalid("resource.name", name, 'it must be a broker\'s id, or "" for all brokers');
   }
-  throw invalid("resource.type", type, "it must be 2 (topic) or 4 (broker)");
+  if (type === RESOURCE_TYPES.group) {
+    if (name !== "" && name.length <= LIMITS.groupIdCharacters) return { resource: "group", name };
+    throw invalid(
+      "resource.name",
+      name,
+      `it must be a group id of 1 to ${LIMITS.groupIdCharacters} characters`,
+    );
+  }
+  throw invalid("resource.type", type, "it must be 2 (topic), 4 (broker) or 32 (group)");
 }
 
 function resourceMessage({

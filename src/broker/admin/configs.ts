@@ -1,6 +1,7 @@
 /** Effective configuration values, and their description. */
 
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { ConfigScope } from "../../config/definitions.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import {
   type ConfigSources,
@@ -10,6 +11,8 @@ import {
   effectiveTopicConfig,
 } from "../../config/values.ts";
 import { unsupportedSettings } from "../../config/warnings.ts";
+import { checkGroupResource } from "../../metadata/decide/group-settings.ts";
+import { groupSources } from "../../metadata/group-configs.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
@@ -87,7 +90,11 @@ export class Configs {
     return resources.map(({ resource, name, overrides }) => {
       try {
         const entries =
-          resource === "topic" ? this.#describeTopic(name, overrides) : this.#describeBroker(name);
+          resource === "topic"
+            ? this.#describeTopic(name, overrides)
+            : resource === "group"
+              ? this.#describeGroup(name)
+              : this.#describeBroker(name);
         return { resource, name, error: undefined, entries };
       } catch (thrown) {
         return { resource, name, error: itemError(toOttlaError(thrown)), entries: [] };
@@ -99,7 +106,7 @@ export class Configs {
     for (const [resource, settings] of configs) {
       if (this.#checked.has(settings)) continue;
       this.#checked.add(settings);
-      const scope = resource.startsWith("topic:") ? "topic" : "broker";
+      const scope = resource.slice(0, resource.indexOf(":")) as ConfigScope;
       for (const { message, fields } of unsupportedSettings(scope, settings)) {
         this.#logger?.warn(message, { resource, ...fields });
       }
@@ -118,6 +125,12 @@ export class Configs {
       throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} is not known`);
     }
     return describe("topic", this.#topicSources(image, name));
+  }
+
+  #describeGroup(groupId: string): DescribedConfigs["entries"] {
+    const image = this.#image();
+    checkGroupResource(image, groupId);
+    return describe("group", groupSources(image, groupId, this.#config));
   }
 
   /** The name "" stands for the cluster-wide defaults. */

@@ -25,6 +25,7 @@ import { describeConfigs, describeLogDirs, type LogDirDescription } from "./brok
 import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
 import * as groups from "./group-admin.ts";
+import { parseGroupConfigs, parseGroupId } from "./group-config-arguments.ts";
 import {
   type GroupListing,
   type GroupListings,
@@ -269,6 +270,41 @@ export class Admin implements AsyncDisposable {
     };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
     for (const { error, resource } of response.resources) throwItem(error, resource?.name ?? "");
+  }
+
+  /** Every setting of a consumer or share group. The group need not exist. */
+  async describeGroupConfigs(
+    groupId: string,
+    options: CallOptions = {},
+  ): Promise<readonly ConfigEntry[]> {
+    const name = parseGroupId(groupId);
+    const request = { resources: [{ type: CONFIG_RESOURCE_TYPE.group, name }] };
+    const { resources } = await this.#run(parse.callOptions(options), (call) =>
+      describeConfigs(this.#cluster, request, call),
+    );
+    for (const { error } of resources) throwItem(error, name);
+    return resources.flatMap(({ entries }) => entries.map(configEntry));
+  }
+
+  /** Changes the named settings of a group, which need not exist yet. Null restores a default. */
+  async alterGroupConfigs(
+    groupId: string,
+    configs: Readonly<Record<string, string | number | boolean | null>>,
+    options: ChangeOptions = {},
+  ): Promise<void> {
+    const name = parseGroupId(groupId);
+    const operations = Object.entries(parseGroupConfigs(configs, "configs")).map(
+      ([key, value]) => ({
+        key,
+        operation: CONFIG_OPERATION[value === null ? "delete" : "set"],
+        value: String(value ?? ""),
+      }),
+    );
+    const { validateOnly = false, ...call } = parse.changeOptions(options);
+    const resource = { type: CONFIG_RESOURCE_TYPE.group, name };
+    const request = { resources: [{ resource, operations }], validateOnly };
+    const response = await this.#change("IncrementalAlterConfigs", request, call);
+    for (const { error } of response.resources) throwItem(error, name);
   }
 
   async listOffsets(

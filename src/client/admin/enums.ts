@@ -5,7 +5,8 @@ const { ConfigResourceType } = ottla.v1;
 const { Operation } = ottla.v1.ConfigOperation;
 const { ElectionType } = ottla.v1.ElectLeadersRequest;
 
-export const CONFIG_RESOURCE_TYPE: Readonly<Record<"topic" | "broker", number>> = {
+export const CONFIG_RESOURCE_TYPE: Readonly<Record<"topic" | "broker" | "group", number>> = {
+  group: ConfigResourceType.CONFIG_RESOURCE_TYPE_GROUP,
   topic: ConfigResourceType.CONFIG_RESOURCE_TYPE_TOPIC,
   broker: ConfigResourceType.CONFIG_RESOURCE_TYPE_BROKER,
 };

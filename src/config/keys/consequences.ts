@@ -14,7 +14,8 @@ const HARMLESS = `
   controller.quorum.fetch.snapshot.max.bytes internal.metadata.* metadata.log.segment.*
   metadata.max.idle.interval.ms metrics.num.samples metrics.sample.window.ms
   kafka.metrics.polling.interval.secs unstable.* *ssl.keystore.type *ssl.truststore.type
-  *ssl.protocol *ssl.keymanager.algorithm *ssl.trustmanager.algorithm *ssl.allow.*.changes`;
+  *ssl.protocol *ssl.keymanager.algorithm *ssl.trustmanager.algorithm *ssl.allow.*.changes
+  group.consumer.regex.refresh.interval.ms group.share.initialize.retry.interval.ms`;
 
 /** The first match counts. */
 const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[] = [
@@ -60,12 +61,16 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "The coordinator holds a request until the previous transaction has completed, so brokers do not back off.",
   ],
   [
-    "group.consumer.* group.coordinator.rebalance.protocols",
-    "Only the classic group protocol is served: a consumer with group.protocol=consumer fails.",
+    "group.coordinator.rebalance.protocols",
+    "The cluster's metadata.version decides: classic groups always work, consumer groups from level 5 and share groups from level 6.",
   ],
-  ["group.share.* share.*", "There are no share groups: a share consumer fails."],
+  ["group.share.assignors", "Share groups always use the simple assignor."],
   [
-    "group.streams.*",
+    "share.coordinator.* group.share.persister.class.name",
+    "The state of share groups is stored in __consumer_offsets, under the offsets.* settings.",
+  ],
+  [
+    "group.streams.* streams.*",
     "There are no streams groups: an application with group.protocol=streams fails.",
   ],
   ["client.quota.callback.class", "Java plug-ins are not loaded."],

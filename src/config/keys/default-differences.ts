@@ -1,4 +1,4 @@
-/** Defaults in which Ottla differs from Kafka 4.3, each with its reason. Topic keys inherit them. */
+/** Defaults in which Ottla differs from Kafka 4.3, each with its reason. Topic and group keys inherit them. */
 export const DEFAULT_DIFFERENCES: Readonly<
   Record<string, { readonly value: string | null; readonly reason: string }>
 > = {
@@ -28,6 +28,24 @@ export const DEFAULT_DIFFERENCES: Readonly<
     value: "4194304",
     reason:
       "a new coordinator reads the whole active segment, so small segments keep a failover short.",
+  },
+  "group.consumer.heartbeat.interval.ms": {
+    value: "1500",
+    reason:
+      "a member learns from a heartbeat that it must give up a partition, so the interval bounds a rebalance.",
+  },
+  "group.consumer.min.heartbeat.interval.ms": {
+    value: "500",
+    reason: "the bound must allow the default of group.consumer.heartbeat.interval.ms.",
+  },
+  "group.share.heartbeat.interval.ms": {
+    value: "1500",
+    reason:
+      "a member learns of new partitions from a heartbeat, so the interval bounds how long they wait.",
+  },
+  "group.share.min.heartbeat.interval.ms": {
+    value: "500",
+    reason: "the bound must allow the default of group.share.heartbeat.interval.ms.",
   },
   "socket.listen.backlog.size": {
     value: "1024",

@@ -4,19 +4,19 @@
 export const BROKER_CONFIGS_GROUPS = `
 add.partitions.to.txn.retry.backoff.max.ms | int | 100 | 0.. | read-only | no | Maximum wait between a broker's attempts to add a partition to a transaction.
 add.partitions.to.txn.retry.backoff.ms | int | 20 | 1.. | read-only | no | Initial wait between a broker's attempts to add a partition to a transaction.
-group.consumer.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a consumer group.
-group.consumer.assignors | list | uniform,range | * | read-only | no | Server-side assignors for consumer groups; the first is the default.
-group.consumer.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Heartbeat interval given to members of consumer groups.
-group.consumer.max.assignment.interval.ms | int | 15000 | 0.. | read-only | no | Upper bound for the group-level consumer.assignment.interval.ms.
-group.consumer.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | no | Upper bound for the group-level consumer.heartbeat.interval.ms.
-group.consumer.max.session.timeout.ms | int | 60000 | 1.. | read-only | no | Upper bound for the group-level consumer.session.timeout.ms.
-group.consumer.max.size | int | 2147483647 | 1.. | read-only | no | Maximum members per consumer group.
-group.consumer.migration.policy | string | bidirectional | i:DISABLED,DOWNGRADE,UPGRADE,BIDIRECTIONAL | read-only | no | Which changes between the classic and the consumer protocol are allowed.
-group.consumer.min.assignment.interval.ms | int | 0 | 0.. | read-only | no | Lower bound for the group-level consumer.assignment.interval.ms.
-group.consumer.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Lower bound for the group-level consumer.heartbeat.interval.ms.
-group.consumer.min.session.timeout.ms | int | 45000 | 1.. | read-only | no | Lower bound for the group-level consumer.session.timeout.ms.
+group.consumer.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | yes | Minimum interval between assignments of a consumer group.
+group.consumer.assignors | list | uniform,range | * | read-only | yes | Server-side assignors for consumer groups; the first is the default.
+group.consumer.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of consumer groups.
+group.consumer.max.assignment.interval.ms | int | 15000 | 0.. | read-only | yes | Upper bound for the group-level consumer.assignment.interval.ms.
+group.consumer.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | yes | Upper bound for the group-level consumer.heartbeat.interval.ms.
+group.consumer.max.session.timeout.ms | int | 60000 | 1.. | read-only | yes | Upper bound for the group-level consumer.session.timeout.ms.
+group.consumer.max.size | int | 2147483647 | 1.. | read-only | yes | Maximum members per consumer group.
+group.consumer.migration.policy | string | bidirectional | i:DISABLED,DOWNGRADE,UPGRADE,BIDIRECTIONAL | read-only | yes | Which changes between the classic and the consumer protocol are allowed.
+group.consumer.min.assignment.interval.ms | int | 0 | 0.. | read-only | yes | Lower bound for the group-level consumer.assignment.interval.ms.
+group.consumer.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Lower bound for the group-level consumer.heartbeat.interval.ms.
+group.consumer.min.session.timeout.ms | int | 45000 | 1.. | read-only | yes | Lower bound for the group-level consumer.session.timeout.ms.
 group.consumer.regex.refresh.interval.ms | int | 600000 | 10000.. | read-only | no | Interval between evaluations of regular expressions in subscriptions.
-group.consumer.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a consumer group is removed after this long without a heartbeat.
+group.consumer.session.timeout.ms | int | 45000 | 1.. | read-only | yes | A member of a consumer group is removed after this long without a heartbeat.
 group.coordinator.append.linger.ms | int | -1 | -1.. | read-only | yes | How long the group coordinator batches records before writing them; -1 means adaptive.
 group.coordinator.background.threads | int | 2 | 1.. | read-only | no | Background threads of the group coordinator.
 group.coordinator.cached.buffer.max.bytes | int | 1048588 | 524288.. | cluster-wide | no | Maximum size of the write buffer that the group coordinator keeps for reuse.
@@ -26,29 +26,29 @@ group.initial.rebalance.delay.ms | int | 3000 | * | read-only | yes | How long a
 group.max.session.timeout.ms | int | 1800000 | * | read-only | yes | Maximum session timeout that a classic member may request.
 group.max.size | int | 2147483647 | 1.. | read-only | yes | Maximum members per classic group.
 group.min.session.timeout.ms | int | 6000 | * | read-only | yes | Minimum session timeout that a classic member may request.
-group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a share group.
+group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | yes | Minimum interval between assignments of a share group.
 group.share.assignors | list | simple | * | read-only | no | Server-side assignors for share groups.
-group.share.delivery.count.limit | int | 5 | 2..10 | read-only | no | Delivery attempts for a record in a share group before it is abandoned.
-group.share.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Heartbeat interval given to members of share groups.
+group.share.delivery.count.limit | int | 5 | 2..10 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
+group.share.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of share groups.
 group.share.initialize.retry.interval.ms | int | 30000 | 1.. | read-only | no | Wait before the state of a share partition is initialized again.
-group.share.max.assignment.interval.ms | int | 15000 | 0.. | read-only | no | Upper bound for the group-level share.assignment.interval.ms.
-group.share.max.delivery.count.limit | int | 10 | 5..25 | read-only | no | Upper bound for the group-level share.delivery.count.limit.
-group.share.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | no | Upper bound for the group-level share.heartbeat.interval.ms.
-group.share.max.partition.max.record.locks | int | 4000 | 2000..10000 | read-only | no | Upper bound for the group-level share.partition.max.record.locks.
-group.share.max.record.lock.duration.ms | int | 60000 | 30000..3600000 | read-only | no | Upper bound for the group-level share.record.lock.duration.ms.
-group.share.max.session.timeout.ms | int | 60000 | 1.. | read-only | no | Upper bound for the group-level share.session.timeout.ms.
-group.share.max.share.sessions | int | 2000 | 1.. | read-only | no | Maximum share sessions per broker.
-group.share.max.size | int | 200 | 1..1000 | read-only | no | Maximum members per share group.
-group.share.min.assignment.interval.ms | int | 0 | 0.. | read-only | no | Lower bound for the group-level share.assignment.interval.ms.
-group.share.min.delivery.count.limit | int | 2 | 2..5 | read-only | no | Lower bound for the group-level share.delivery.count.limit.
-group.share.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Lower bound for the group-level share.heartbeat.interval.ms.
-group.share.min.partition.max.record.locks | int | 100 | 100..2000 | read-only | no | Lower bound for the group-level share.partition.max.record.locks.
-group.share.min.record.lock.duration.ms | int | 15000 | 1000..30000 | read-only | no | Lower bound for the group-level share.record.lock.duration.ms.
-group.share.min.session.timeout.ms | int | 45000 | 1.. | read-only | no | Lower bound for the group-level share.session.timeout.ms.
-group.share.partition.max.record.locks | int | 2000 | 100..10000 | read-only | no | Records of one share partition that may be acquired at a time.
+group.share.max.assignment.interval.ms | int | 15000 | 0.. | read-only | yes | Upper bound for the group-level share.assignment.interval.ms.
+group.share.max.delivery.count.limit | int | 10 | 5..25 | read-only | yes | Upper bound for the group-level share.delivery.count.limit.
+group.share.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | yes | Upper bound for the group-level share.heartbeat.interval.ms.
+group.share.max.partition.max.record.locks | int | 4000 | 2000..10000 | read-only | yes | Upper bound for the group-level share.partition.max.record.locks.
+group.share.max.record.lock.duration.ms | int | 60000 | 30000..3600000 | read-only | yes | Upper bound for the group-level share.record.lock.duration.ms.
+group.share.max.session.timeout.ms | int | 60000 | 1.. | read-only | yes | Upper bound for the group-level share.session.timeout.ms.
+group.share.max.share.sessions | int | 2000 | 1.. | read-only | yes | Maximum share sessions per broker.
+group.share.max.size | int | 200 | 1..1000 | read-only | yes | Maximum members per share group.
+group.share.min.assignment.interval.ms | int | 0 | 0.. | read-only | yes | Lower bound for the group-level share.assignment.interval.ms.
+group.share.min.delivery.count.limit | int | 2 | 2..5 | read-only | yes | Lower bound for the group-level share.delivery.count.limit.
+group.share.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Lower bound for the group-level share.heartbeat.interval.ms.
+group.share.min.partition.max.record.locks | int | 100 | 100..2000 | read-only | yes | Lower bound for the group-level share.partition.max.record.locks.
+group.share.min.record.lock.duration.ms | int | 15000 | 1000..30000 | read-only | yes | Lower bound for the group-level share.record.lock.duration.ms.
+group.share.min.session.timeout.ms | int | 45000 | 1.. | read-only | yes | Lower bound for the group-level share.session.timeout.ms.
+group.share.partition.max.record.locks | int | 2000 | 100..10000 | read-only | yes | Records of one share partition that may be acquired at a time.
 group.share.persister.class.name | string | org.apache.kafka.server.share.persister.DefaultStatePersister | * | read-only | no | Class that keeps the state of share groups.
-group.share.record.lock.duration.ms | int | 30000 | 1000..3600000 | read-only | no | How long a share consumer holds the lock on an acquired record.
-group.share.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a share group is removed after this long without a heartbeat.
+group.share.record.lock.duration.ms | int | 30000 | 1000..3600000 | read-only | yes | How long a share consumer holds the lock on an acquired record.
+group.share.session.timeout.ms | int | 45000 | 1.. | read-only | yes | A member of a share group is removed after this long without a heartbeat.
 group.streams.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a streams group.
 group.streams.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Heartbeat interval given to members of streams groups.
 group.streams.initial.rebalance.delay.ms | int | 3000 | 0.. | read-only | no | How long a new streams group waits for more members.

@@ -23,6 +23,7 @@ import type {
 } from "../records.ts";
 import { withoutSecrets } from "../secret-configs.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
+import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
 
 type Resource = AlterConfigs["resources"][number];
 type ChangedKey = Pick<ConfigRecord, "key" | "name" | "resource">;
@@ -61,6 +62,10 @@ export function decideAlterConfigs(
 }
 
 function checkResource(image: MetadataImage, { resource, name }: Resource): void {
+  if (resource === "group") {
+    checkGroupResource(image, name);
+    return;
+  }
   if (resource === "topic") {
     if (!image.topicIds.has(name)) {
       throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
@@ -103,6 +108,7 @@ function changesOf(
     if (value === (present ?? null)) continue;
     changes.push({ type: "config", resource, name, key, value });
   }
+  if (resource === "group") checkGroupChanges(image, name, changes, context.properties);
   return changes;
 }
 
@@ -120,7 +126,7 @@ function others(
 function checkMutable(resource: ConfigResourceType, name: string, key: string): void {
   if (isOpenKey(resource, key)) return;
   const { update } = findConfig(resource, key);
-  if (resource === "topic") return;
+  if (resource !== "broker") return;
   const refuse = (why: string): never => {
     throw new OttlaError("INVALID_CONFIG", `${key} ${why}`, { field: key });
   };

@@ -2,6 +2,7 @@
 import type { DescribedConfigEntry } from "../../../broker/admin/admin-api.ts";
 import type { ConfigType } from "../../../config/definitions.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ErrorFields } from "./shared/admin-requests.ts";
 import { errorFields, inPieces, refusalOf, withFewRepeats } from "./shared/admin-requests.ts";
@@ -20,7 +21,6 @@ const NO_ERROR: ErrorFields = { errorCode: 0, errorMessage: "" };
 const WITHOUT_CONFIGS: ReadonlySet<number> = new Set([
   RESOURCE_TYPES.brokerLogger,
   RESOURCE_TYPES.clientMetrics,
-  RESOURCE_TYPES.group,
 ]);
 
 export async function describeConfigs(
@@ -31,7 +31,11 @@ export async function describeConfigs(
     const { resourceType, resourceName, configurationKeys } = asked;
     const identity = { resourceType, resourceName };
     try {
-      if (WITHOUT_CONFIGS.has(resourceType) && resourceName !== "") {
+      const isEmpty =
+        resourceType === RESOURCE_TYPES.group
+          ? broker.image().metadataVersion < CONSUMER_GROUPS_METADATA_VERSION
+          : WITHOUT_CONFIGS.has(resourceType);
+      if (isEmpty && resourceName !== "") {
         return { ...identity, ...NO_ERROR, configs: [] };
       }
       const resource = resourceOf(resourceType);

@@ -1,5 +1,6 @@
 /** ListConfigResources (KIP-1142). */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { configuredGroups } from "../../../metadata/group-configs.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { RESOURCE_TYPES } from "./shared/config-numbers.ts";
@@ -22,6 +23,7 @@ export function listConfigResources(
   const { brokers, topicIds } = broker.image();
   const names = (type: number): Iterable<string> => {
     if (type === RESOURCE_TYPES.topic) return topicIds.keys();
+    if (type === RESOURCE_TYPES.group) return configuredGroups(broker.image());
     if (type === RESOURCE_TYPES.broker || type === RESOURCE_TYPES.brokerLogger) {
       return [...brokers.keys()].map(String);
     }

@@ -1,5 +1,6 @@
 /** The rules for topics and settings. */
-import type { DeleteTopics, ItemError } from "../../../metadata/commands.ts";
+import { DEAD_LETTER_TOPIC } from "../../../config/group-config.ts";
+import type { AlterConfigs, DeleteTopics, ItemError } from "../../../metadata/commands.ts";
 import type { ConfigResourceType } from "../../../metadata/records.ts";
 import { NONE } from "../../../model/ids.ts";
 import type { AclOperation, ResourceType } from "../../../security/acl/binding.ts";
@@ -17,7 +18,11 @@ import {
 } from "./rule.ts";
 
 /** The resource whose ACLs guard each kind of settings. */
-const GUARDED_BY: Record<ConfigResourceType, ResourceType> = { topic: "topic", broker: "cluster" };
+const GUARDED_BY: Record<ConfigResourceType, ResourceType> = {
+  topic: "topic",
+  broker: "cluster",
+  group: "group",
+};
 
 function configRefusal(
   rights: Rights,
@@ -166,10 +171,27 @@ export const createPartitions: AdminRule<"create-partitions"> = async (call, ask
   return await audited(call, { request, resources, validateOnly }, send(asked));
 };
 
+/** The broker writes dead letters with its own rights, so the caller that names the topic needs Write. */
+function deadLetterRefusal(
+  rights: Rights,
+  { operations, resource }: AlterConfigs["resources"][number],
+): ItemError | undefined {
+  if (resource !== "group") return undefined;
+  for (const { key, operation, value } of operations) {
+    const topic = key === DEAD_LETTER_TOPIC && operation !== "delete" ? (value?.trim() ?? "") : "";
+    const error =
+      topic === "" ? undefined : rights.refusal("AlterConfigs", "write", "topic", topic);
+    if (error !== undefined) return error;
+  }
+  return undefined;
+}
+
 export const alterConfigs: AdminRule<"alter-configs"> = async (call, asked, send) => ({
   resources: await perItem(
     asked.resources,
-    (one) => configRefusal(call.rights, "AlterConfigs", "alter-configs", one),
+    (one) =>
+      configRefusal(call.rights, "AlterConfigs", "alter-configs", one) ??
+      deadLetterRefusal(call.rights, one),
     (allowed) => {
       const { validateOnly } = asked;
       const resources = allowed.map(

@@ -18,6 +18,7 @@ export const CONFIG_SOURCES: Readonly<Record<ConfigSource, number>> = {
   DYNAMIC_DEFAULT_BROKER_CONFIG: 3,
   STATIC_BROKER_CONFIG: 4,
   DEFAULT_CONFIG: 5,
+  DYNAMIC_GROUP_CONFIG: 8,
 };
 
 /** DescribeConfigsResponse.java, ConfigType */

@@ -7,8 +7,9 @@ import { RESOURCE_TYPES } from "./config-numbers.ts";
 export function resourceOf(type: number): ConfigResourceType {
   if (type === RESOURCE_TYPES.topic) return "topic";
   if (type === RESOURCE_TYPES.broker) return "broker";
+  if (type === RESOURCE_TYPES.group) return "group";
   throw invalidRequest(
-    `resource_type is ${type}; expected ${RESOURCE_TYPES.topic} (topic) or ${RESOURCE_TYPES.broker} (broker)`,
+    `resource_type is ${type}; expected ${RESOURCE_TYPES.topic} (topic), ${RESOURCE_TYPES.broker} (broker) or ${RESOURCE_TYPES.group} (group)`,
   );
 }
 

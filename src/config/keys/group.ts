@@ -1,0 +1,25 @@
+/**
+ * The keys of one group, from Kafka 4.3, and the dead-letter keys of Kafka 4.4 (KIP-1191). Columns: see
+ * `definitions.ts`. A key with a broker synonym is also bounded by the broker's `min` and `max` keys.
+ */
+export const GROUP_CONFIGS = `
+consumer.assignment.interval.ms | int | 1000 | 0.. | group.consumer.assignment.interval.ms | yes | Minimum interval between assignments of the consumer group.
+consumer.heartbeat.interval.ms | int | 5000 | 1.. | group.consumer.heartbeat.interval.ms | yes | Heartbeat interval given to members of the consumer group.
+consumer.session.timeout.ms | int | 45000 | 1.. | group.consumer.session.timeout.ms | yes | A member of the consumer group is removed after this long without a heartbeat.
+errors.deadletterqueue.copy.record.enable | boolean | true | * |  | yes | Whether a dead letter holds the record's key and value, besides the headers that say where it came from.
+errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records that are rejected or reach the delivery limit. Without one they are skipped.
+share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | yes | Minimum interval between assignments of the share group.
+share.auto.offset.reset | string | latest | * |  | yes | Where the share group starts in a partition that is new to it: earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H.
+share.delivery.count.limit | int | 5 | 2.. | group.share.delivery.count.limit | yes | Delivery attempts for a record before it is abandoned.
+share.heartbeat.interval.ms | int | 5000 | 1.. | group.share.heartbeat.interval.ms | yes | Heartbeat interval given to members of the share group.
+share.isolation.level | string | read_uncommitted | read_committed,read_uncommitted |  | yes | With read_committed, records of open and aborted transactions are not delivered.
+share.partition.max.record.locks | int | 2000 | 100.. | group.share.partition.max.record.locks | yes | Records of one partition that may be in flight at a time.
+share.record.lock.duration.ms | int | 30000 | 1000.. | group.share.record.lock.duration.ms | yes | How long a member holds the lock on an acquired record.
+share.renew.acknowledge.enable | boolean | true | * |  | yes | Whether members may renew their locks.
+share.session.timeout.ms | int | 45000 | 1.. | group.share.session.timeout.ms | yes | A member of the share group is removed after this long without a heartbeat.
+streams.assignment.interval.ms | int | 1000 | 0.. | group.streams.assignment.interval.ms | no | Minimum interval between assignments of the streams group.
+streams.heartbeat.interval.ms | int | 5000 | 1.. | group.streams.heartbeat.interval.ms | no | Heartbeat interval given to members of the streams group.
+streams.initial.rebalance.delay.ms | int | 3000 | 0.. | group.streams.initial.rebalance.delay.ms | no | How long the new streams group waits for more members.
+streams.num.standby.replicas | int | 0 | 0.. | group.streams.num.standby.replicas | no | Standby replicas of each task of the streams group.
+streams.session.timeout.ms | int | 45000 | 1.. | group.streams.session.timeout.ms | no | A member of the streams group is removed after this long without a heartbeat.
+`;

@@ -49,7 +49,7 @@ const program = new Command("bench")
   .option("--seconds <n>", "with rows: length of a sample (default: 4)")
   .option(
     "--warm-seconds <n>",
-    "with rows: warm-up (default: 12); with --peers: cap on Kafka's warm-up (default: 240)",
+    "with rows: warm-up (default: 12); with --peers: cap on each cluster's warm-up (default: 200)",
   )
   .option("--set <key=value...>", "with rows: broker settings for this build")
   .option(

@@ -26,7 +26,7 @@ export interface ComparisonFlags {
 
 const WRONG_USAGE = 2;
 const SAMPLE_SECONDS = 4;
-const WARM_SECONDS = { paired: 12, peers: 240 } as const;
+const WARM_SECONDS = { paired: 12, peers: 200 } as const;
 /** Names that stand for several rows with `--peers`. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   idle: ["start"],

@@ -23,7 +23,6 @@ import { killCoordinator, killLeader } from "./kills.ts";
 import type { LoadName } from "./loads.ts";
 import {
   busyShare,
-  compilerSeconds,
   endOnSignals,
   processorSeconds,
   residentMegabytes,
@@ -31,7 +30,14 @@ import {
   settle,
   wait,
 } from "./programs.ts";
-import { loadsOf, sampleAll, warmJvm, warmOnce } from "./rounds.ts";
+import {
+  compilerSecondsOf,
+  hasJit,
+  loadsOf,
+  sampleAll,
+  warmOnce,
+  warmUntilCompiled,
+} from "./rounds.ts";
 import { FRESH_ROWS, LOAD_NAMES, needsJava, PAIRED_ROWS } from "./rows.ts";
 import { type Generators, Subject } from "./subject.ts";
 import { curvesTable, jsonOf, markdownOf, ratiosTable, withSection } from "./tables.ts";
@@ -43,7 +49,7 @@ export interface PeersOptions {
   readonly rounds: number;
   /** Length of a sample. */
   readonly seconds: number;
-  /** The cap on Kafka's warm-up. */
+  /** The cap on the warm-up of Kafka, and on that of Ottla. */
   readonly warmSeconds: number;
   readonly scale: number;
   /** `host:port` of a running cluster. */
@@ -162,7 +168,10 @@ function estimateSeconds(
   for (const [side] of starts) {
     const count = loadsOf({ side }, names).length;
     const pass = count * (Math.min(seconds, WARM_SAMPLE_SECONDS) + SAMPLE_OVERHEAD_SECONDS);
-    total += side === "kafka" ? 20 + (count === 0 ? 0 : Math.max(pass, warmSeconds)) : 3 + pass;
+    // Kafka's compilers take about as long as the cap, and Ottla's about two passes.
+    const expected = side === "kafka" ? warmSeconds : Math.min(warmSeconds, 2 * pass);
+    total += side === "kafka" ? 20 : 3;
+    total += count > 0 && hasJit({ side }) ? Math.max(pass, expected) : pass;
     total += rounds * count * (seconds + SAMPLE_OVERHEAD_SECONDS);
   }
   for (const [name, row] of Object.entries(FRESH_ROWS)) {
@@ -197,25 +206,25 @@ async function sampleLoads(
   for (const subject of new Set([kafka, ...subjects])) {
     if (subject === undefined) continue;
     journal.say(`warming up ${SIDES[subject.side]}`);
-    if (subject !== kafka) await warmOnce(subject, names, warmUp);
-    else await warmJvm(subject, names, { ...warmUp, capSeconds: options.warmSeconds });
-    // V8 needs about 15 s of single records to compile their path.
-    if (subject.side === "ottla" && names.includes("latency-1000")) {
-      await warmOnce(subject, ["latency-1000"], { ...warmUp, seconds: 4 * warmUp.seconds });
-    }
+    if (!hasJit(subject)) await warmOnce(subject, names, warmUp);
+    else await warmUntilCompiled(subject, names, { ...warmUp, capSeconds: options.warmSeconds });
   }
   await journal.attempt("idle CPU", () => noteIdleCpu(subjects, journal));
   const began = performance.now();
-  const compiled = compilerSeconds(kafka?.pids ?? []);
+  const compiled = subjects
+    .filter((subject) => hasJit(subject) && subject.pids.length > 0)
+    .map((subject) => [subject, compilerSecondsOf(subject)] as const);
   for (let round = 1; round <= rounds; round++) {
     journal.say(`round ${round} of ${rounds}`);
     for (const name of names) await sampleAll(subjects, name, { ...options, round });
     const left = (((performance.now() - began) / round) * (rounds - round)) / 1e3;
     if (round < rounds) journal.say(`about ${Math.round(left)} s of rounds to go`);
   }
-  if (kafka === undefined || kafka.pids.length === 0) return;
-  const cores = (compilerSeconds(kafka.pids) - compiled) / ((performance.now() - began) / 1e3);
-  journal.note(`During the rounds, Kafka's compilers used ${Math.round(cores * 100)}% of a core.`);
+  const seconds = (performance.now() - began) / 1e3;
+  for (const [subject, before] of compiled) {
+    const share = Math.round((100 * (compilerSecondsOf(subject) - before)) / seconds);
+    journal.note(`During the rounds, ${SIDES[subject.side]}'s compilers used ${share}% of a core.`);
+  }
 }
 
 async function noteIdleCpu(subjects: readonly Subject[], journal: Journal): Promise<void> {

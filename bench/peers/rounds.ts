@@ -5,7 +5,7 @@ import { LOADS, type Load, type LoadName, type SampleOptions } from "./loads.ts"
 import { compilerSeconds } from "./programs.ts";
 import type { Subject } from "./subject.ts";
 
-/** A JVM cluster is warm when its compiler threads together use less of a core than this. */
+/** A cluster is warm when its compiler threads together use less of a core than this. */
 const IDLE_COMPILER_CORES = 0.05;
 /** A shorter pass says too little about the compilers. */
 const MIN_PASS_SECONDS = 15;
@@ -17,6 +17,15 @@ export function orderOf<Item>(items: readonly Item[], round: number): readonly I
 
 export function loadsOf({ side }: Pick<Subject, "side">, names: readonly LoadName[]): LoadName[] {
   return names.filter((name) => (LOADS[name] as Load).sides.includes(side));
+}
+
+/** NATS is compiled ahead of time. */
+export function hasJit({ side }: Pick<Subject, "side">): boolean {
+  return side !== "nats" && side !== "natsSync";
+}
+
+export function compilerSecondsOf({ side, pids }: Subject): number {
+  return compilerSeconds(pids, side === "kafka" ? "jvm" : "v8");
 }
 
 /** Takes one sample of the load from each cluster that supports it. */
@@ -49,7 +58,7 @@ export async function warmOnce(
 }
 
 /** Repeats the loads until the JIT compilers are nearly idle for a whole pass, or up to the cap. */
-export async function warmJvm(
+export async function warmUntilCompiled(
   subject: Subject,
   names: readonly LoadName[],
   options: SampleOptions & { readonly journal: Journal; readonly capSeconds: number },
@@ -60,7 +69,7 @@ export async function warmJvm(
   const began = performance.now();
   const mark = () => ({
     at: (performance.now() - began) / 1e3,
-    used: compilerSeconds(subject.pids),
+    used: compilerSecondsOf(subject),
   });
   const marks = [mark()];
   const failuresCount = journal.failures.length;

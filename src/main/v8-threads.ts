@@ -16,19 +16,19 @@ export function lowerV8ThreadPriority(): void {
   if (process.platform !== "linux" || /v8[-_]pool[-_]size/.test(options)) return;
   try {
     const nice = Math.min(getPriority() + NICE_INCREMENT, constants.priority.PRIORITY_LOW);
-    const [main, ...others] = threadsByAge();
-    // The ids are of no use if /proc belongs to another PID namespace.
-    if (main !== process.pid) return;
-    for (const id of others.slice(0, V8_THREADS_COUNT)) setPriority(id, nice);
+    for (const id of v8Threads(process.pid, "self")) setPriority(id, nice);
   } catch {
     // A sandbox may hide /proc or forbid the call. The broker works without it.
   }
 }
 
-/** `readdirSync` sorts ids as text, and the kernel's ids wrap around. */
-function threadsByAge(): number[] {
-  const rank = (id: number): number => (id >= process.pid ? id : id + 2 ** 32);
-  return readdirSync("/proc/self/task")
+/** The ids of V8's background threads in a Node process on Linux. `entry` is its name in /proc. */
+export function v8Threads(pid: number, entry = String(pid)): number[] {
+  // `readdirSync` sorts ids as text, and the kernel's ids wrap around.
+  const rank = (id: number): number => (id >= pid ? id : id + 2 ** 32);
+  const [main, ...others] = readdirSync(`/proc/${entry}/task`)
     .map(Number)
     .sort((a, b) => rank(a) - rank(b));
+  // The ids are of no use if /proc belongs to another PID namespace.
+  return main === pid ? others.slice(0, V8_THREADS_COUNT) : [];
 }

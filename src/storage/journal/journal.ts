@@ -11,13 +11,14 @@ import { toOttlaError } from "../../model/errors.ts";
 import type { Offset } from "../../model/ids.ts";
 import type { JournalFile } from "../../ports/files.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { type Batch, lastOffset } from "../../record/batch.ts";
+import type { Batch } from "../../record/batch.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
 import { cost } from "../log/tail-cache.ts";
 import { observeWrite } from "../log/write-times.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import { segmentName } from "../segments/keys.ts";
 import { encodeFrame, type JournalEntry } from "./frames.ts";
+import { PackedBatches } from "./packed-batches.ts";
 import { readJournal } from "./replay.ts";
 
 /** The journal's limit is divided into this many files. */
@@ -42,17 +43,6 @@ export interface JournaledBatch {
   timeIndex: number | undefined;
 }
 
-interface HeldBatch extends JournaledBatch {
-  readonly file: FileUse;
-}
-
-interface HeldReplica {
-  readonly journalId: number;
-  /** In offset order. */
-  readonly batches: HeldBatch[];
-  memoryBytes: number;
-}
-
 interface FileUse {
   readonly path: string;
   readonly sinceMs: number;
@@ -72,7 +62,7 @@ export class Journal {
   readonly #ports: Ports;
   readonly #options: JournalOptions;
   readonly #fileBytes: number;
-  readonly #replicas = new Map<string, HeldReplica>();
+  readonly #replicas = new Map<string, PackedBatches<FileUse>>();
   /** Oldest first. */
   readonly #files = new Set<FileUse>();
   readonly #background = new Set<Promise<void>>();
@@ -112,12 +102,7 @@ export class Journal {
       // After a crash or a failed sync, a frame may be readable although it is not on disk.
       if (entries.length > 0) await ports.files.replace(path, intact);
       const use = journal.#addFile(path, intact.length);
-      for (const { replica, journalId, batch } of entries) {
-        // A view would keep the whole file in memory.
-        const copy = { header: batch.header, bytes: new Uint8Array(batch.bytes) };
-        journal.#memoryBytes += cost(copy);
-        journal.#hold({ replica, journalId, batch: copy, timeIndex: undefined }, use);
-      }
+      for (const entry of entries) journal.#hold({ ...entry, timeIndex: undefined }, use);
       journal.#removeIfUnused(use);
     }
     return journal;
@@ -158,7 +143,12 @@ export class Journal {
 
   /** The replica's durable batches that are not released, in offset order. */
   batchesOf(replica: string): readonly JournaledBatch[] {
-    return this.#replicas.get(replica)?.batches ?? NO_BATCHES;
+    return this.#replicas.get(replica)?.entries ?? NO_BATCHES;
+  }
+
+  /** The base offset of the replica's first batch that is not released. */
+  startOf(replica: string): Offset | undefined {
+    return this.#replicas.get(replica)?.entries[0]?.baseOffset;
   }
 
   memoryBytesOf(replica: string): number {
@@ -171,16 +161,15 @@ export class Journal {
 
   /** As `PartitionLog.read`; undefined if `from` lies before the replica's journaled batches. */
   read(replica: string, from: Offset, maxBytes: number, upTo: Offset): Batch[] | undefined {
-    const held = this.batchesOf(replica);
-    if (held[0] === undefined || from < held[0].batch.header.baseOffset) return undefined;
+    const held = this.#replicas.get(replica)?.entries;
+    if (held?.[0] === undefined || from < held[0].baseOffset) return undefined;
     const out: Batch[] = [];
     let bytes = 0;
-    for (const { batch } of held) {
-      const last = lastOffset(batch.header);
-      if (last < from) continue;
-      if (last >= upTo || (out.length > 0 && bytes + batch.bytes.length > maxBytes)) break;
-      out.push(batch);
-      bytes += batch.bytes.length;
+    for (const entry of held) {
+      if (entry.lastOffset < from) continue;
+      if (entry.lastOffset >= upTo || (out.length > 0 && bytes + entry.sizeBytes > maxBytes)) break;
+      out.push(entry.batch);
+      bytes += entry.sizeBytes;
     }
     return out;
   }
@@ -202,10 +191,8 @@ export class Journal {
   release(replica: string, end: Offset = Number.POSITIVE_INFINITY): void {
     const held = this.#replicas.get(replica);
     if (held === undefined) return;
-    const kept = held.batches.findIndex(({ batch }) => lastOffset(batch.header) >= end);
-    for (const { batch, file } of held.batches.splice(0, kept < 0 ? held.batches.length : kept)) {
-      held.memoryBytes -= cost(batch);
-      this.#memoryBytes -= cost(batch);
+    this.#memoryBytes -= held.memoryBytes;
+    for (const { file } of held.removeBelow(end)) {
       const count = (file.counts.get(replica) as number) - 1;
       if (count > 0) file.counts.set(replica, count);
       else {
@@ -213,7 +200,8 @@ export class Journal {
         this.#removeIfUnused(file);
       }
     }
-    if (held.batches.length === 0) this.#replicas.delete(replica);
+    this.#memoryBytes += held.memoryBytes;
+    if (held.entries.length === 0) this.#replicas.delete(replica);
   }
 
   /** Forgets the replica's batches unless they have this journal id. */
@@ -286,10 +274,11 @@ export class Journal {
       if (2 * use.bytes >= this.#fileBytes) this.#spare ??= this.#allocate();
       if (use.bytes >= this.#fileBytes) this.#endFile();
     } catch (error) {
-      for (const { batch } of entries) this.#memoryBytes -= cost(batch);
       // Recovery stops at a torn frame, so nothing may follow it in this file.
       this.#endFile();
       throw error;
+    } finally {
+      for (const { batch } of entries) this.#memoryBytes -= cost(batch);
     }
   }
 
@@ -297,11 +286,12 @@ export class Journal {
     const { replica, journalId, batch, timeIndex } = entry;
     let held = this.#replicas.get(replica);
     if (held === undefined) {
-      held = { journalId, batches: [], memoryBytes: 0 };
+      held = new PackedBatches(journalId);
       this.#replicas.set(replica, held);
     }
-    held.batches.push({ batch, timeIndex, file });
-    held.memoryBytes += cost(batch);
+    this.#memoryBytes -= held.memoryBytes;
+    held.add(batch, timeIndex, file);
+    this.#memoryBytes += held.memoryBytes;
     file.counts.set(replica, (file.counts.get(replica) ?? 0) + 1);
   }
 

@@ -39,6 +39,8 @@ const WRITE_BYTES = 2 * 1024 * 1024;
 const JOURNAL_WRITE_BYTES = 64 * 1024;
 /** With this much memory in the journal, a log's next write goes to its segment. */
 const JOURNALED_BYTES_MAX = 512 * 1024;
+/** The same for this many batches, because building that write blocks the event loop. */
+const JOURNALED_BATCHES_MAX = 384;
 /** After this long without an append, a log is marked clean and its cache is released. */
 const IDLE_MS = 60_000;
 
@@ -95,7 +97,7 @@ export class LogWriter {
   /** The end of the batches in the segments. Those from here to the written end are journaled. */
   get storedEnd(): Offset {
     const { directory, key } = this.#context;
-    return directory.journal.batchesOf(key)[0]?.batch.header.baseOffset ?? this.#writtenEnd;
+    return directory.journal.startOf(key) ?? this.#writtenEnd;
   }
 
   get queuedBytes(): number {
@@ -297,6 +299,7 @@ export class LogWriter {
       this.flushedEnd === this.#writtenEnd &&
       this.#queue.bytes < JOURNAL_WRITE_BYTES &&
       journal.memoryBytesOf(key) < JOURNALED_BYTES_MAX &&
+      journal.batchesOf(key).length < JOURNALED_BATCHES_MAX &&
       journal.hasSpace
     );
   }

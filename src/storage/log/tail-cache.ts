@@ -8,9 +8,9 @@ import { LIMITS } from "../../model/limits.ts";
 import { type Batch, lastOffset } from "../../record/batch.ts";
 
 /**
- * The memory for a batch's header object and views. Without it, tiny batches would count as free.
+ * The memory for a batch's header, view and buffer objects: about 500 bytes of V8's heap and 200 outside it.
  */
-const BATCH_OVERHEAD_BYTES = 400;
+const BATCH_OVERHEAD_BYTES = 700;
 /** A view is copied if it and its neighbours use less than this part of the buffer they pin. */
 const PINNED_RATIO = 4;
 

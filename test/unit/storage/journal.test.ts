@@ -130,13 +130,23 @@ describe("writing", () => {
 
   test("the journal stays within its limit, and closes the databases that it fills", async () => {
     const logs = await start(20_000);
-    for (const partition of upTo(30)) await written(logs, 1, { partition });
+    for (const partition of upTo(15)) await written(logs, 1, { partition });
     expect(segmentsCount()).toBe(0);
     await memory.ports.timers.sleep(TICKS_MS);
     expect(segmentsCount()).toBeGreaterThan(0);
     expect(logs.openDatabasesCount()).toBe(1);
     for (const partition of upTo(300)) await written(logs, 1, { partition: partition % 30 });
     expect(memory.node.disk.sizeBytes(JOURNAL)).toBeLessThan(21_000);
+  });
+
+  test("a log moves its batches to the segment once it has 384 in the journal", async () => {
+    const logs = await start();
+    const log = await written(logs, 384);
+    expect(segmentsCount()).toBe(0);
+    appendRecords(log, 1);
+    await log.flush();
+    expect(segmentsCount()).toBe(1);
+    expect(await offsetsOf(await restart())).toEqual(upTo(385));
   });
 
   test("a batch leaves the journal after half an hour", async () => {

@@ -109,7 +109,7 @@ const failedWrite = scenario(
 const fillsUp = scenario(
   "journal-fills-up",
   "a small journal moves its records to the segment and removes its files: they survive a power loss",
-  { ...SHAPE, overrides: { journalMaxBytes: 8_000 } },
+  { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
   async (story) => {
     const values = Array.from({ length: 12 }, (_, index) => `m${index}`);
     await story.produce(...values);

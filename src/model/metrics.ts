@@ -151,6 +151,10 @@ export const COUNTERS = {
     help: "Produced batches and fetch responses that left a client above its quota.",
     labels: ["quota"],
   },
+  ottla_share_records_total: {
+    help: "Records of share groups, by event: acquired, accepted, released, rejected, renewed, expired (the lock), exhausted (the delivery count limit) or dead_lettered.",
+    labels: ["event"],
+  },
   ottla_registry_requests_total: {
     help: "Requests to the schema registry, by operation.",
     labels: ["operation"],
@@ -430,6 +434,18 @@ export const GAUGES = {
     labels: ["state"],
   },
   ottla_transactional_ids: { help: "Transactional ids that this broker coordinates.", labels: [] },
+  ottla_share_sessions: {
+    help: "Open share sessions. The limit is group.share.max.share.sessions.",
+    labels: [],
+  },
+  ottla_share_locked_records: {
+    help: "Records that members of share groups have acquired and not yet acknowledged.",
+    labels: [],
+  },
+  ottla_share_pending_dead_letters: {
+    help: "Records that wait for their dead letter to be written.",
+    labels: [],
+  },
   ottla_transactions_open: {
     help: "Transactions that are ongoing, or decided and waiting for their markers.",
     labels: [],

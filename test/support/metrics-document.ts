@@ -32,6 +32,11 @@ const SECTIONS: readonly Section[] = [
     ),
   },
   {
+    title: "Share groups",
+    intro: "A broker counts the partitions that it leads, so these can be summed over brokers.",
+    holds: begins("ottla_share_"),
+  },
+  {
     title: "Transactions",
     intro: "Only a transaction's coordinator exports these, so they can be summed over brokers.",
     holds: begins("ottla_transaction"),

@@ -12,11 +12,11 @@ function layer(kind: "pure" | "types" | "host" | "edge", modules: string, outsid
 }
 
 const COMMON = "base model config security";
-const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction`;
+const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction share`;
 const DATA = `${PURE} ports scheduling storage`;
 const BROKER = `${DATA} quorum replication controller coordinator broker`;
 const PROCESS = `${BROKER} adapters api/kafka gateway registry-host api/grpc api/http`;
-const API = `${COMMON} record metadata group transaction ports broker`;
+const API = `${COMMON} record metadata group transaction share ports broker`;
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
 
@@ -34,6 +34,7 @@ const LAYERS = {
   "coordinator-core": layer("pure", `${COMMON} record`),
   group: layer("pure", `${COMMON} record kafka-wire coordinator-core`),
   transaction: layer("pure", `${COMMON} kafka-wire coordinator-core`),
+  share: layer("pure", COMMON),
   ports: layer("types", `${COMMON} record raft metadata replica`),
   scheduling: layer("host", "ports"),
   storage: layer("host", `${COMMON} record raft replica ports scheduling`),
@@ -57,7 +58,7 @@ const LAYERS = {
   "api/kafka": layer("host", `${API} kafka-wire`),
   client: layer(
     "edge",
-    `${COMMON} record kafka-wire group transaction ports adapters gen`,
+    `${COMMON} record kafka-wire group transaction share ports adapters gen`,
     "@grpc/grpc-js",
   ),
   "schema-client": layer("edge", `${COMMON} client schema`, "node:"),

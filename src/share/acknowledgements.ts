@@ -21,3 +21,51 @@ export interface AcquiredRange {
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
 }
+
+/** Why the batches of one partition are an invalid request, or undefined. */
+export function acknowledgementsProblem(
+  batches: readonly AcknowledgementBatch[],
+  mayRenew: boolean,
+): string | undefined {
+  let previous = -1;
+  for (const { firstOffset, lastOffset, types } of batches) {
+    const name = `the acknowledgement of offsets ${firstOffset} to ${lastOffset}`;
+    const isRange = Number.isSafeInteger(firstOffset) && Number.isSafeInteger(lastOffset);
+    if (!isRange || firstOffset <= previous || lastOffset < firstOffset) {
+      return `${name} is out of order; expected ascending ranges that do not overlap`;
+    }
+    const count = lastOffset - firstOffset + 1;
+    if (types.length !== 1 && types.length !== count) {
+      return `${name} has ${types.length} types; expected 1 or ${count}`;
+    }
+    const highest = mayRenew ? ACKNOWLEDGE.renew : ACKNOWLEDGE.reject;
+    for (let at = 0; at < types.length; at++) {
+      const type = types[at] as number;
+      if (type < 0 || type > highest) return `${name} has type ${type}; expected 0 to ${highest}`;
+    }
+    previous = lastOffset;
+  }
+  return undefined;
+}
+
+/** Consecutive offsets with the same type. */
+export interface AcknowledgementRun {
+  readonly first: Offset;
+  readonly last: Offset;
+  readonly type: number;
+  readonly reason: string | undefined;
+}
+
+export function runsOf(batches: readonly AcknowledgementBatch[]): AcknowledgementRun[] {
+  const runs: AcknowledgementRun[] = [];
+  for (const { firstOffset, lastOffset, types, reason } of batches) {
+    let from = 0;
+    for (let at = 1; at <= types.length; at++) {
+      if (at < types.length && types[at] === types[from]) continue;
+      const last = at === types.length ? lastOffset : firstOffset + at - 1;
+      runs.push({ first: firstOffset + from, last, type: types[from] as number, reason });
+      from = at;
+    }
+  }
+  return runs;
+}

@@ -14,7 +14,9 @@ import type {
   FetchSink,
   FetchStreamControl,
   PendingFetch,
+  StreamedPartition,
 } from "../fetch/fetch-api.ts";
+import type { PendingShareFetch, ShareFetchRequest } from "../share/share-api.ts";
 
 /** For each direction. Clients choose their ids freely, so the number of buckets needs a bound. */
 export const BUCKETS_COUNT = 10_000;
@@ -85,6 +87,22 @@ export class QuotaMeter {
     return { done, finish: () => pending.finish(), cancel: () => pending.cancel() };
   }
 
+  shareFetch(
+    caller: Caller,
+    request: ShareFetchRequest,
+    fetch: (request: ShareFetchRequest) => PendingShareFetch,
+  ): PendingShareFetch {
+    const quota = this.#find(caller, "consumer_byte_rate");
+    if (quota === undefined) return fetch(request);
+    const burstBytes = Math.ceil((quota.bytesPerSecond * this.#burstMs) / 1_000);
+    const pending = fetch({ ...request, maxBytes: Math.min(request.maxBytes, burstBytes) });
+    const done = pending.done.then((result) => {
+      this.record(caller, "consumer_byte_rate", bytesOf(result.partitions));
+      return result;
+    });
+    return { done, finish: () => pending.finish() };
+  }
+
   /** After each response, the stream waits until the caller is within its quota. */
   openFetch(
     caller: Caller,
@@ -145,7 +163,7 @@ export class QuotaMeter {
   }
 }
 
-function bytesOf(results: Parameters<FetchSink>[0] | Awaited<PendingFetch["done"]>): number {
+function bytesOf(results: readonly Pick<StreamedPartition, "batches">[]): number {
   let bytes = 0;
   for (const { batches } of results) for (const batch of batches) bytes += batch.bytes.length;
   return bytes;

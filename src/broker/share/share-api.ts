@@ -30,6 +30,8 @@ export interface ShareAcknowledgeRequest {
   readonly connection: ShareConnection;
   /** Set by `CallerApi`. A session serves only the principal that opened it. */
   readonly principal?: string | undefined;
+  /** Set by the guard: why the caller may not read a topic. A waiting fetch asks before it acquires. */
+  readonly checkTopic?: ((topic: string) => ItemError | undefined) | undefined;
   readonly groupId: string;
   readonly memberId: string;
   /**
@@ -89,6 +91,10 @@ export interface SharePartitionResult extends TopicPartition {
 
 export function refusedShare(error: ItemError): ShareResult {
   return { error, lockDurationMs: 0, partitions: [] };
+}
+
+export function refusedShareFetch(error: ItemError): PendingShareFetch {
+  return { done: Promise.resolve(refusedShare(error)), finish: () => undefined };
 }
 
 export function emptySharePartition({ topicId, partition }: TopicPartition): SharePartitionResult {

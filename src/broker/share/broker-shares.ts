@@ -1,0 +1,43 @@
+/** Builds the share service from the parts of a broker. */
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { configNumber } from "../../config/values.ts";
+import { GroupConfigs } from "../../metadata/group-configs.ts";
+import type { MetadataImage } from "../../metadata/image.ts";
+import { SHARE_GROUPS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { Traffic } from "../metrics/traffic.ts";
+import type { Partitions } from "../partitions.ts";
+import { ShareService } from "./share-service.ts";
+import type { ShareStore } from "./share-store.ts";
+
+export interface BrokerSharesOptions {
+  readonly config: BrokerConfig;
+  readonly image: () => MetadataImage;
+  readonly partitions: Partitions;
+  readonly traffic: Traffic;
+  readonly store: ShareStore;
+}
+
+export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareService {
+  const { config, image, partitions, traffic, store } = options;
+  const configs = new GroupConfigs(config);
+  return new ShareService(ports, {
+    image,
+    partitions,
+    store,
+    settingsOf: (groupId) => configs.of(image(), groupId).share,
+    maxSessions: configNumber("broker", "group.share.max.share.sessions", {
+      properties: config.properties,
+    }),
+    countBytesOut: (topic, bytesCount) => {
+      traffic.of(topic).bytesOut += bytesCount;
+    },
+    unavailable: () => {
+      const { metadataVersion, topics } = image();
+      // A starting broker has no metadata yet. Its clients get errors that they retry.
+      if (metadataVersion >= SHARE_GROUPS_METADATA_VERSION || topics.size === 0) return undefined;
+      const message = `share groups need metadata.version ${SHARE_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}`;
+      return { code: "UNSUPPORTED_VERSION", message };
+    },
+  });
+}

@@ -1,0 +1,112 @@
+/**
+ * Reads the log for one share partition. Its members all want the same next offset, so they share
+ * one read, and the page that it brings serves several fetches.
+ */
+import type { Offset } from "../../model/ids.ts";
+import { LIMITS } from "../../model/limits.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import {
+  type Batch,
+  compressionOf,
+  isCompacted,
+  isControl,
+  lastOffset,
+  recordsSection,
+} from "../../record/batch.ts";
+import { RecordCursor } from "../../record/record-cursor.ts";
+import type { ReadableReplica } from "../../replication/readable-replica.ts";
+import type { LogBatch, Span } from "../../share/window.ts";
+import type { FetchMemory, IsolationLevel } from "../fetch/fetch-api.ts";
+
+export interface PageBatch extends LogBatch {
+  readonly batch: Batch;
+}
+
+const PAGE_BYTES = 512 * 1024;
+
+export class LogPages {
+  readonly #codecs: Codecs;
+  readonly #replica: ReadableReplica;
+  #page: readonly PageBatch[] = [];
+  #isolationLevel: IsolationLevel | undefined;
+  #reading: Promise<void> | undefined;
+
+  constructor(codecs: Codecs, replica: ReadableReplica) {
+    this.#codecs = codecs;
+    this.#replica = replica;
+  }
+
+  /** The group may read the offsets below this one. */
+  endOffset(isolationLevel: IsolationLevel): Offset {
+    const { highWatermark, log } = this.#replica;
+    return isolationLevel === "read_committed"
+      ? log.lastStableOffset(highWatermark)
+      : highWatermark;
+  }
+
+  /** The page's batches from the one that holds `offset`, or undefined if `load` is needed. */
+  from(offset: Offset, isolationLevel: IsolationLevel): readonly PageBatch[] | undefined {
+    const page = this.#page;
+    if (isolationLevel !== this.#isolationLevel || offset < (page[0]?.first ?? 0)) return undefined;
+    const at = page.findIndex(({ last }) => last >= offset);
+    return at < 0 ? undefined : page.slice(at);
+  }
+
+  /** Joins the read that is in flight, which may be of another offset. Rejects as the log does. */
+  load(
+    offset: Offset,
+    isolationLevel: IsolationLevel,
+    memory: FetchMemory | undefined,
+  ): Promise<void> {
+    if (this.#reading !== undefined) return this.#reading.catch(() => undefined);
+    memory?.hold(PAGE_BYTES);
+    const maxBytes = Math.min(PAGE_BYTES, memory?.freeBytes() ?? PAGE_BYTES);
+    this.#reading = this.#read(offset, isolationLevel, maxBytes).finally(() => {
+      memory?.hold(-PAGE_BYTES);
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
+  drop(): void {
+    this.#page = [];
+  }
+
+  async #read(offset: Offset, isolationLevel: IsolationLevel, maxBytes: number): Promise<void> {
+    const { log } = this.#replica;
+    const index = isolationLevel === "read_committed" ? log.aborted : undefined;
+    const batches = await log.read(offset, { maxBytes, upTo: this.endOffset(isolationLevel) });
+    const aborted = index?.match(batches.map(({ header }) => header));
+    const page: PageBatch[] = [];
+    for (const batch of batches) {
+      const { header } = batch;
+      const first = header.baseOffset;
+      const last = lastOffset(header);
+      let records: readonly Span[] = [{ first, last }];
+      if (header.recordsCount === 0 || isControl(header) || aborted?.has(header)) records = [];
+      else if (isCompacted(header)) records = await this.#recordsOf(batch);
+      page.push({ first, last, sizeBytes: header.sizeBytes, records, batch });
+    }
+    this.#page = page;
+    this.#isolationLevel = isolationLevel;
+  }
+
+  /** A compacted batch may span a million offsets, and clients make an object for each acquired one. */
+  async #recordsOf(batch: Batch): Promise<Span[]> {
+    const spans: { first: Offset; last: Offset }[] = [];
+    const cursor = new RecordCursor(batch.header, await openBatch(this.#codecs, batch));
+    while (cursor.next()) {
+      const previous = spans.at(-1);
+      if (previous?.last === cursor.offset - 1) previous.last = cursor.offset;
+      else spans.push({ first: cursor.offset, last: cursor.offset });
+    }
+    return spans;
+  }
+}
+
+/** The batch's records section, decompressed. */
+export async function openBatch(codecs: Codecs, batch: Batch): Promise<Uint8Array> {
+  const compression = compressionOf(batch.header) ?? "none";
+  if (compression === "none") return recordsSection(batch);
+  return await codecs.decompress(compression, recordsSection(batch), LIMITS.decompressedBatchBytes);
+}

@@ -1,0 +1,384 @@
+/**
+ * One share group's view of one partition on its leader: which records are available, locked or
+ * finished. It is ahead of the stored state, and `version` says when it must be stored again.
+ */
+import type { Offset } from "../model/ids.ts";
+import type { SharePartitionState, StoredRange } from "../model/share-state.ts";
+import {
+  ACKNOWLEDGE,
+  type AcknowledgementBatch,
+  type AcknowledgementRun,
+  type AcquiredRange,
+  runsOf,
+} from "./acknowledgements.ts";
+import type { Claim } from "./claim.ts";
+import { isFinished, type Range, Ranges, sizeOf } from "./ranges.ts";
+import type { SharePartitionSettings } from "./settings.ts";
+
+export type WindowSettings = Pick<
+  SharePartitionSettings,
+  "lockDurationMs" | "deliveryCountLimit" | "maxRecordLocks" | "deadLetterTopic"
+>;
+
+/** Offsets from `first` to `last`, inclusive. */
+export interface Span {
+  readonly first: Offset;
+  readonly last: Offset;
+}
+
+/** A batch of the log. Its offsets outside `records` are holes, markers or aborted. */
+export interface LogBatch extends Span {
+  readonly sizeBytes: number;
+  readonly records: readonly Span[];
+}
+
+export interface Acquisition<Batch> {
+  readonly batches: Batch[];
+  readonly acquired: { -readonly [Key in keyof AcquiredRange]: AcquiredRange[Key] }[];
+}
+
+export interface DeadRange extends Span {
+  readonly deliveryCount: number;
+  readonly reason: string;
+}
+
+/** Counts of records, which the host adds to its metrics. */
+export type WindowEvent =
+  | "acquired"
+  | "accepted"
+  | "released"
+  | "rejected"
+  | "renewed"
+  | "expired"
+  | "exhausted";
+
+/** Characters of a member's reason that are kept. Reasons are part of the stored state. */
+export const REASON_LENGTH = 256;
+
+export class ShareWindow {
+  settings: WindowSettings;
+  readonly #ranges: Ranges;
+  readonly #count: (event: WindowEvent, recordsCount: number) => void;
+  #version = 0;
+  #unfinishedCount = 0;
+  #lockedCount = 0;
+  #archivingCount = 0;
+  #nextDeadlineMs = Infinity;
+
+  /** State at or past `logEndOffset` is dropped: an unclean election has removed those records. */
+  constructor(
+    stored: SharePartitionState,
+    logEndOffset: Offset,
+    settings: WindowSettings,
+    count: (event: WindowEvent, recordsCount: number) => void,
+  ) {
+    this.settings = settings;
+    this.#count = count;
+    const ranges = new Ranges(Math.min(stored.startOffset, logEndOffset));
+    this.#ranges = ranges;
+    for (const { firstOffset, lastOffset, state, deliveryCount, reason } of stored.ranges) {
+      if (firstOffset >= logEndOffset) break;
+      if (firstOffset > ranges.end) ranges.extend(firstOffset - 1, "available");
+      const range = ranges.extend(Math.min(lastOffset, logEndOffset - 1), state);
+      range.deliveryCount = deliveryCount;
+      range.reason = reason ?? "";
+    }
+    const storedEnd = (stored.ranges.at(-1)?.lastOffset ?? stored.startOffset - 1) + 1;
+    if (storedEnd > logEndOffset) this.#version++;
+    this.#tidy();
+  }
+
+  /** Rises with each change that must be stored. 0 is the state that the window was made from. */
+  get version(): number {
+    return this.#version;
+  }
+
+  get startOffset(): Offset {
+    return this.#ranges.start;
+  }
+
+  get lockedCount(): number {
+    return this.#lockedCount;
+  }
+
+  get archivingCount(): number {
+    return this.#archivingCount;
+  }
+
+  /** When the first lock expires, or Infinity. */
+  get nextDeadlineMs(): number {
+    return this.#nextDeadlineMs;
+  }
+
+  /** Demands a write although nothing has changed. */
+  touch(): void {
+    this.#version++;
+  }
+
+  /** A lock is stored as the state before it, so a new leader delivers the record again. */
+  stored(): SharePartitionState {
+    const ranges: StoredRange[] = [];
+    for (const range of this.#ranges.all) {
+      const isLocked = range.state === "acquired";
+      const state = range.state === "acquired" ? "available" : range.state;
+      const deliveryCount = isFinished(range) ? 0 : range.deliveryCount - (isLocked ? 1 : 0);
+      if (state === "available" && deliveryCount === 0) continue;
+      const one = { firstOffset: range.first, lastOffset: range.last, state, deliveryCount };
+      ranges.push(state === "archiving" ? { ...one, reason: range.reason } : one);
+    }
+    return { startOffset: this.#ranges.start, ranges };
+  }
+
+  /** The lowest offset from `floor` on that `claim` may acquire, if the log has it. */
+  nextOffset(claim: Claim, floor: Offset): Offset | undefined {
+    const { all, end } = this.#ranges;
+    if (this.#unfinishedCount > this.#lockedCount + this.#archivingCount) {
+      for (const { first, last, state, deliveryCount } of all) {
+        if (state !== "available" || last < floor) continue;
+        if (claim.allowance(deliveryCount) > 0) return Math.max(first, floor);
+      }
+    }
+    return end >= floor && this.#room() > 0 && claim.allowance(0) > 0 ? end : undefined;
+  }
+
+  /**
+   * Locks records of `batches` and adds them to `into`. The batches are contiguous, and the first
+   * one holds `nextOffset`.
+   */
+  acquire<Batch extends LogBatch>(
+    batches: readonly Batch[],
+    claim: Claim,
+    nowMs: number,
+    into: Acquisition<Batch>,
+  ): void {
+    const ranges = this.#ranges;
+    const { owner, batchSize = Infinity } = claim.options;
+    let takenCount = 0;
+    let isBatchTaken = false;
+    const lock = (range: Range): void => {
+      claim.addRecords(sizeOf(range), range.deliveryCount);
+      takenCount += sizeOf(range);
+      range.state = "acquired";
+      range.deliveryCount++;
+      range.owner = owner;
+      range.deadlineMs = nowMs + this.settings.lockDurationMs;
+      addAcquired(into.acquired, range, isBatchTaken ? Infinity : batchSize);
+      isBatchTaken = true;
+    };
+    for (const batch of batches) {
+      if (claim.isFull || batch.first > ranges.end) break;
+      if (batch.records.length > 0) {
+        if (!claim.admits(batch.sizeBytes)) break;
+        // A batch that is cut is sent twice, so it is left whole for a fetch that has more room.
+        if (!claim.isEmpty && batch.first === ranges.end && sizeOf(batch) > this.#room()) break;
+      }
+      isBatchTaken = false;
+      let next = batch.first;
+      for (const records of batch.records) {
+        if (records.first > next) this.#skip(next, records.first - 1);
+        this.#take(records, claim, lock);
+        next = records.last + 1;
+      }
+      if (next <= batch.last) this.#skip(next, batch.last);
+      if (!isBatchTaken) continue;
+      claim.addBytes(batch.sizeBytes);
+      into.batches.push(batch);
+    }
+    if (takenCount > 0) this.#count("acquired", takenCount);
+    this.#tidy();
+  }
+
+  /** Applies valid batches, all or none. Returns the first offset that `owner` does not hold. */
+  acknowledge(
+    owner: string,
+    batches: readonly AcknowledgementBatch[],
+    nowMs: number,
+  ): Offset | undefined {
+    const runs = runsOf(batches);
+    for (const run of runs) {
+      const notHeld = this.#firstNotHeld(owner, run);
+      if (notHeld !== undefined) return notHeld;
+    }
+    for (const run of runs) {
+      for (const range of this.#ranges.overlapping(run.first, run.last)) {
+        if (range.state !== "acquired") continue;
+        this.#apply(this.#ranges.cut(range, run.first, run.last), run, nowMs);
+      }
+    }
+    this.#tidy();
+    return undefined;
+  }
+
+  expire(nowMs: number): void {
+    if (nowMs < this.#nextDeadlineMs) return;
+    for (const range of this.#ranges.all) {
+      if (range.state !== "acquired" || range.deadlineMs > nowMs) continue;
+      this.#count("expired", sizeOf(range));
+      this.#release(range, "its lock expired");
+    }
+    this.#tidy();
+  }
+
+  releaseAll(owner: string): void {
+    for (const range of this.#ranges.all) {
+      if (range.state !== "acquired" || range.owner !== owner) continue;
+      this.#count("released", sizeOf(range));
+      this.#release(range, "its consumer disconnected or closed");
+    }
+    this.#tidy();
+  }
+
+  holdsLastDelivery(owner: string): boolean {
+    const limit = this.settings.deliveryCountLimit;
+    return this.#ranges.all.some(
+      (range) =>
+        range.state === "acquired" && range.owner === owner && range.deliveryCount >= limit,
+    );
+  }
+
+  /** Archives what retention has removed. Locked records can still be acknowledged. */
+  removeBelow(logStartOffset: Offset): void {
+    if (logStartOffset <= this.#ranges.start) return;
+    this.#skip(this.#ranges.start, logStartOffset - 1);
+    this.#tidy();
+  }
+
+  /**
+   * The records whose dead letters may be written. Until `archiving` is committed, a new leader
+   * could deliver the record again and have it accepted.
+   */
+  deadRanges(committedVersion: number): DeadRange[] {
+    if (this.#archivingCount === 0) return [];
+    return this.#ranges.all
+      .filter((range) => range.state === "archiving" && range.sinceVersion <= committedVersion)
+      .map(({ first, last, deliveryCount, reason }) => ({ first, last, deliveryCount, reason }));
+  }
+
+  /** Finishes records of `deadRanges` whose dead letters are committed. */
+  archive(spans: readonly Span[]): void {
+    for (const { first, last } of spans) {
+      for (const range of this.#ranges.overlapping(first, last)) {
+        this.#ranges.cut(range, first, last).state = "archived";
+      }
+    }
+    this.#version++;
+    this.#tidy();
+  }
+
+  /** Finished records do not count, so one slow record does not stop the partition. */
+  #room(): number {
+    return this.settings.maxRecordLocks - this.#unfinishedCount;
+  }
+
+  #take({ first, last }: Span, claim: Claim, lock: (range: Range) => void): void {
+    const ranges = this.#ranges;
+    for (const range of ranges.overlapping(first, last)) {
+      if (range.state !== "available") continue;
+      const from = Math.max(first, range.first);
+      const allowance = claim.allowance(range.deliveryCount);
+      if (allowance > 0) lock(ranges.cut(range, from, Math.min(last, from + allowance - 1)));
+    }
+    if (first > ranges.end) return;
+    const count = Math.min(last - ranges.end + 1, this.#room(), claim.allowance(0));
+    if (count <= 0) return;
+    this.#unfinishedCount += count;
+    lock(ranges.extend(ranges.end + count - 1, "available"));
+  }
+
+  /** Archives offsets that hold nothing to deliver. */
+  #skip(first: Offset, last: Offset): void {
+    const ranges = this.#ranges;
+    for (const range of ranges.overlapping(first, last)) {
+      if (range.state !== "available") continue;
+      ranges.cut(range, first, last).state = "archived";
+      this.#version++;
+    }
+    if (first > ranges.end || last < ranges.end) return;
+    ranges.extend(last, "archived");
+    this.#version++;
+  }
+
+  /** A gap may also name finished offsets, since the client cannot know that they were skipped. */
+  #firstNotHeld(owner: string, { first, last, type }: AcknowledgementRun): Offset | undefined {
+    const { start, end } = this.#ranges;
+    const isGap = type === ACKNOWLEDGE.gap;
+    if (first < start && !isGap) return first;
+    for (const range of this.#ranges.overlapping(first, last)) {
+      const isHeld = range.state === "acquired" && range.owner === owner;
+      if (!isHeld && !(isGap && isFinished(range))) return Math.max(first, range.first);
+    }
+    return last >= end ? Math.max(first, end) : undefined;
+  }
+
+  #apply(range: Range, { type, reason }: AcknowledgementRun, nowMs: number): void {
+    switch (type) {
+      case ACKNOWLEDGE.renew:
+        this.#count("renewed", sizeOf(range));
+        range.deadlineMs = nowMs + this.settings.lockDurationMs;
+        return;
+      case ACKNOWLEDGE.release:
+        this.#count("released", sizeOf(range));
+        this.#release(range, reason || "its consumer released it");
+        return;
+      case ACKNOWLEDGE.reject:
+        this.#count("rejected", sizeOf(range));
+        this.#giveUp(range, reason || "rejected by the consumer");
+        return;
+      case ACKNOWLEDGE.accept:
+        this.#count("accepted", sizeOf(range));
+        range.state = "acknowledged";
+        break;
+      default:
+        range.state = "archived";
+    }
+    this.#version++;
+  }
+
+  #release(range: Range, cause: string): void {
+    if (range.deliveryCount >= this.settings.deliveryCountLimit) {
+      this.#count("exhausted", sizeOf(range));
+      this.#giveUp(range, `delivery count limit reached: ${cause}`);
+      return;
+    }
+    range.state = "available";
+    this.#version++;
+  }
+
+  #giveUp(range: Range, reason: string): void {
+    range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
+    range.reason = reason.slice(0, REASON_LENGTH);
+    range.sinceVersion = ++this.#version;
+  }
+
+  #tidy(): void {
+    this.#ranges.tidy();
+    this.#unfinishedCount = 0;
+    this.#lockedCount = 0;
+    this.#archivingCount = 0;
+    this.#nextDeadlineMs = Infinity;
+    for (const range of this.#ranges.all) {
+      if (isFinished(range)) continue;
+      this.#unfinishedCount += sizeOf(range);
+      if (range.state === "archiving") this.#archivingCount += sizeOf(range);
+      if (range.state !== "acquired") continue;
+      this.#lockedCount += sizeOf(range);
+      this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, range.deadlineMs);
+    }
+  }
+}
+
+/** Joins `range` to the previous one, unless that has `maxSize` records already. */
+function addAcquired(
+  acquired: Acquisition<unknown>["acquired"],
+  range: Range,
+  maxSize: number,
+): void {
+  const { first, last, deliveryCount } = range;
+  const previous = acquired.at(-1);
+  const joins =
+    previous?.lastOffset === first - 1 &&
+    previous.deliveryCount === deliveryCount &&
+    first - previous.firstOffset < maxSize;
+  if (joins) previous.lastOffset = last;
+  else acquired.push({ firstOffset: first, lastOffset: last, deliveryCount });
+}

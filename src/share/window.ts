@@ -52,8 +52,8 @@ export type WindowEvent =
   | "expired"
   | "exhausted";
 
-/** Characters of a member's reason that are kept. Reasons are part of the stored state. */
-export const REASON_LENGTH = 256;
+/** Reasons are part of the stored state, which must fit into one record with 10,000 of them. */
+export const REASON_BYTES = 256;
 
 export class ShareWindow {
   settings: WindowSettings;
@@ -346,7 +346,7 @@ export class ShareWindow {
 
   #giveUp(range: Range, reason: string): void {
     range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
-    range.reason = reason.slice(0, REASON_LENGTH);
+    range.reason = shortened(reason);
     range.sinceVersion = ++this.#version;
   }
 
@@ -365,6 +365,11 @@ export class ShareWindow {
       this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, range.deadlineMs);
     }
   }
+}
+
+function shortened(reason: string): string {
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES));
+  return reason.slice(0, read);
 }
 
 /** Joins `range` to the previous one, unless that has `maxSize` records already. */

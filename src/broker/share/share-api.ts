@@ -73,6 +73,8 @@ export interface ShareResult {
   readonly error: ItemError | undefined;
   /** How long a lock lasts from its acquisition or renewal. */
   readonly lockDurationMs: number;
+  /** A record with this delivery count is on its last delivery. */
+  readonly deliveryCountLimit: number;
   /** The request's partitions, and the session's other partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[];
 }
@@ -90,7 +92,7 @@ export interface SharePartitionResult extends TopicPartition {
 }
 
 export function refusedShare(error: ItemError): ShareResult {
-  return { error, lockDurationMs: 0, partitions: [] };
+  return { error, lockDurationMs: 0, deliveryCountLimit: 0, partitions: [] };
 }
 
 export function refusedShareFetch(error: ItemError): PendingShareFetch {

@@ -195,10 +195,11 @@ export class ShareService implements ShareApi {
   }
 
   async #acknowledge(session: Session, request: ShareAcknowledgeRequest): Promise<ShareResult> {
-    const { lockDurationMs } = this.#options.settingsOf(session.groupId);
+    const { lockDurationMs, deliveryCountLimit } = this.#options.settingsOf(session.groupId);
     const results = request.partitions.map((one) => this.#acknowledgeOne(session, request, one));
     if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
-    return { error: undefined, lockDurationMs, partitions: await Promise.all(results) };
+    const partitions = await Promise.all(results);
+    return { error: undefined, lockDurationMs, deliveryCountLimit, partitions };
   }
 
   async #acknowledgeOne(

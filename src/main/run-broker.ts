@@ -13,11 +13,10 @@ import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
 import type { ApiContext } from "../api/http/exchange.ts";
 import { HTTP_LIMITS } from "../api/http/limits.ts";
-import { httpLoginOf } from "../api/http/login.ts";
 import { startHttpServer } from "../api/http/server.ts";
 import { KafkaServer } from "../api/kafka/server.ts";
 import { Broker } from "../broker/broker.ts";
-import type { Authenticator } from "../broker/login/authenticator.ts";
+import { type Authenticator, loginOf } from "../broker/login/authenticator.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
 import { auditSettingsOf } from "../config/security/access-config.ts";
@@ -217,12 +216,12 @@ async function openListener(options: ListenerParts): Promise<OpenListener | unde
       return options.kafka.listen(options.listener);
     case "GRPC":
       return startGrpcServer(options);
-    case "HTTP":
-      return startHttpServer({
-        ...options,
-        apis: apiContextOf(options),
-        login: httpLoginOf(options),
-      });
+    case "HTTP": {
+      const login =
+        loginOf(options.authenticator, options.listener) &&
+        (await import("../api/http/login.ts")).httpLoginOf(options);
+      return startHttpServer({ ...options, apis: apiContextOf(options), login });
+    }
     case "INTERNAL":
       return undefined;
   }

@@ -23,6 +23,12 @@ import {
   encodeReplicationDown,
   type OutgoingMessage,
 } from "./replication-frames.ts";
+import {
+  decodeSharesDown,
+  decodeSharesUp,
+  encodeSharesDown,
+  encodeSharesUp,
+} from "./share-frames.ts";
 
 const { internal } = ottla;
 const v1 = internal.v1;
@@ -72,6 +78,11 @@ export const PEER_CODECS: PeerCodecs = {
     path: "/ottla.internal.v1.Peer/Transactions",
     up: { encode: encodeTransactionsUp, decode: decodeTransactionsUp },
     down: { encode: encodeTransactionAnswers, decode: decodeTransactionAnswers },
+  },
+  shares: {
+    path: "/ottla.internal.v1.Peer/Shares",
+    up: { encode: encodeSharesUp, decode: decodeSharesUp },
+    down: { encode: encodeSharesDown, decode: decodeSharesDown },
   },
 };
 

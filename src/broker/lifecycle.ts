@@ -66,6 +66,7 @@ export class Lifecycle {
   onLeaderStarted: (leader: LeaderReplica) => void = () => undefined;
   /** Until this is set, streams are closed, and their senders retry. */
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
+  onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
   readonly #ports: Ports;
   readonly #discovery: VoterDiscovery;
   #listener: PeerListener | undefined;
@@ -254,6 +255,7 @@ export class Lifecycle {
       replication: (stream) => this.replicas.accept(stream),
       offsets: (stream) => serveOffsets(this.#ports, stream, this.leaderHere),
       transactions: (stream) => this.onTransactionsStream(stream),
+      shares: (stream) => this.onSharesStream(stream),
     });
     this.#discovery.start();
     // The quorum forms meanwhile; the broker registers once it knows which replicas it has lost.

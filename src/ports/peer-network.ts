@@ -8,6 +8,7 @@ import type { ControllerChannel } from "../metadata/session-messages.ts";
 import type { RaftStreamMessage } from "../raft/messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
+import type { SharesDown, SharesUp } from "../replica/share-messages.ts";
 import type { TransactionAnswers } from "../replica/transaction-messages.ts";
 import type { TransactionsUp } from "../replica/transaction-stream.ts";
 import type { GatewayDown, GatewayUp } from "./gateway-messages.ts";
@@ -24,6 +25,8 @@ export interface PeerChannels {
   readonly offsets: { readonly up: OffsetsQuestion; readonly down: OffsetsAnswer };
   /** Opened by a leader to verify a transaction's first write, or by a coordinator to send markers. */
   readonly transactions: { readonly up: TransactionsUp; readonly down: TransactionAnswers };
+  /** Opened by the leader of a share partition, to store its state and to produce dead letters. */
+  readonly shares: { readonly up: SharesUp; readonly down: SharesDown };
   /** One call on behalf of a client. It has its own connections, so that it cannot delay Raft. */
   readonly gateway: { readonly up: GatewayUp; readonly down: GatewayDown };
 }

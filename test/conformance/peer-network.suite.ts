@@ -31,6 +31,7 @@ const REFUSE: PeerHandlers = {
   controller: (stream) => stream.close(),
   offsets: (stream) => stream.close(),
   transactions: (stream) => stream.close(),
+  shares: (stream) => stream.close(),
 };
 
 function vote(term: number): RaftStreamMessage {

@@ -123,6 +123,7 @@ async function startNode(ports: Ports, config: BrokerConfig): Promise<QuorumNode
       controller: (stream) => stream.close(),
       offsets: (stream) => stream.close(),
       transactions: (stream) => stream.close(),
+      shares: (stream) => stream.close(),
     },
   );
   const api = { image: () => machine.image } as ListenerApi;

@@ -15,6 +15,7 @@ const REFUSE: PeerHandlers = {
   controller: (stream) => stream.close(),
   offsets: (stream) => stream.close(),
   transactions: (stream) => stream.close(),
+  shares: (stream) => stream.close(),
 };
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 

@@ -65,6 +65,7 @@ export async function twoMachines(
         controller: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         offsets: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         transactions: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
+        shares: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
       },
     ),
   );

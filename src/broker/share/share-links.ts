@@ -1,0 +1,135 @@
+/**
+ * Carries share state to coordinators and dead letters to leaders, and serves the same calls for other
+ * brokers. It keeps one stream to each broker, and calls this broker directly. Each call looks up the
+ * coordinator, so a retry follows a failover.
+ */
+import type { GroupApi } from "../../coordinator/groups/group-api.ts";
+import {
+  type ShareGroupCoordinator,
+  shareLevelRefusal,
+} from "../../coordinator/groups/share-group-coordinator.ts";
+import { refusedState } from "../../group/share/states.ts";
+import type { ItemError } from "../../metadata/commands.ts";
+import type { MetadataImage } from "../../metadata/image.ts";
+import { type BrokerId, NONE } from "../../model/ids.ts";
+import {
+  NO_SHARE_STATE,
+  type ShareStateReadResult,
+  type ShareStateRequest,
+  type ShareStateResult,
+  type ShareStateWrite,
+} from "../../model/share-state.ts";
+import type { PeerStream } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { ShareCall, SharesDown, SharesUp } from "../../replica/share-messages.ts";
+import type { ProduceOne, ProduceResult } from "../produce/produce-api.ts";
+import { unreachable } from "../transactions/peer-link.ts";
+import { ShareLink } from "./share-link.ts";
+import { ShareMessageBatch } from "./share-message-batch.ts";
+import type { DeadLetterBatch, ShareStore } from "./share-store.ts";
+
+export interface ShareLinksOptions {
+  readonly self: BrokerId;
+  readonly image: () => MetadataImage;
+  readonly interBrokerListenerName: string;
+  readonly groups: Pick<GroupApi, "findCoordinator">;
+  readonly coordinator: Pick<ShareGroupCoordinator, "accessState">;
+  readonly produce: (one: ProduceOne) => Promise<Pick<ProduceResult, "error">>;
+}
+
+/** How long a dead letter waits for the in-sync replicas. */
+const PRODUCE_TIMEOUT_MS = 10_000;
+
+export class ShareLinks implements ShareStore {
+  readonly #ports: Ports;
+  readonly #options: ShareLinksOptions;
+  readonly #links = new Map<BrokerId, ShareLink>();
+  #closed = false;
+
+  constructor(ports: Ports, options: ShareLinksOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  read(request: ShareStateRequest): Promise<ShareStateReadResult> {
+    const { groupId, leaderEpoch, partition, sequence, topicId } = request;
+    return this.#callCoordinator({ groupId, topicId, partition, leaderEpoch, sequence });
+  }
+
+  write(request: ShareStateWrite): Promise<ShareStateResult> {
+    return this.#callCoordinator(request);
+  }
+
+  produce(leader: BrokerId, letters: DeadLetterBatch): Promise<{ error: ItemError | undefined }> {
+    return this.#call(leader, letters);
+  }
+
+  /** Serves a stream that another broker opened. */
+  accept(stream: PeerStream<SharesDown, SharesUp>): void {
+    const outgoing = new ShareMessageBatch<SharesDown["answers"][number]>((answers) =>
+      stream.send({ answers }),
+    );
+    stream.onMessage = ({ calls }) => {
+      for (const { call, id } of calls) {
+        void this.#serve(call).then((result) => outgoing.add({ id, result }, result));
+      }
+    };
+  }
+
+  /** A fenced broker may never answer, and its partitions have other leaders by then. */
+  onMetadata(): void {
+    const { brokers } = this.#options.image();
+    for (const [brokerId, link] of [...this.#links]) {
+      if (brokers.get(brokerId)?.fenced !== false) link.end("it is fenced");
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const link of [...this.#links.values()]) link.end("this broker is shutting down");
+  }
+
+  async #callCoordinator(request: ShareStateRequest): Promise<ShareStateReadResult> {
+    const { coordinator, error } = await this.#options.groups.findCoordinator(request.groupId);
+    if (coordinator === undefined) return refusedState(error as ItemError);
+    return await this.#call(coordinator.brokerId, request);
+  }
+
+  #call(brokerId: BrokerId, call: ShareCall): Promise<ShareStateReadResult> {
+    const { image, self } = this.#options;
+    if (brokerId === self) return this.#serve(call);
+    // A broker of an older release does not know the channel.
+    const link = shareLevelRefusal(image().metadataVersion) ?? this.#linkTo(brokerId);
+    return link instanceof ShareLink ? link.call(call) : Promise.resolve(refusedState(link));
+  }
+
+  async #serve(call: ShareCall): Promise<ShareStateReadResult> {
+    const { coordinator, produce } = this.#options;
+    if (!("batch" in call)) return await coordinator.accessState(call);
+    const { partition, topic } = call;
+    // The log keeps and patches the bytes, and the caller may send them again.
+    const batch = new Uint8Array(call.batch);
+    const one = { topic, partition, batch, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS } as const;
+    return { error: (await produce(one)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
+  }
+
+  #linkTo(brokerId: BrokerId): ShareLink | ItemError {
+    const known = this.#links.get(brokerId);
+    if (known !== undefined) return known;
+    if (this.#closed) return unreachable(brokerId, "this broker is shutting down");
+    const { image, interBrokerListenerName } = this.#options;
+    const endpoint = image()
+      .brokers.get(brokerId)
+      ?.endpoints.find(({ name }) => name === interBrokerListenerName);
+    if (endpoint === undefined) {
+      return unreachable(brokerId, `it has no listener ${interBrokerListenerName}`);
+    }
+    const link = new ShareLink(this.#ports, {
+      brokerId,
+      address: { host: endpoint.host, port: endpoint.port },
+      onEnd: () => this.#links.delete(brokerId),
+    });
+    this.#links.set(brokerId, link);
+    return link;
+  }
+}

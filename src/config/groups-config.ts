@@ -26,6 +26,8 @@ export interface GroupsConfig {
   /** An explicitly set replication factor is never lowered to fit a small cluster. */
   readonly offsetsTopicReplicationFactorIsSet?: boolean;
   readonly offsetsTopicSegmentBytes: number;
+  /** For the settings that can change at run time, or be set on a group. */
+  readonly properties: ReadonlyMap<string, string>;
 }
 
 const MINUTE_MS = 60_000;
@@ -61,6 +63,7 @@ export function groupsConfig(properties: ReadonlyMap<string, string>): GroupsCon
     offsetsTopicReplicationFactor: number("offsets.topic.replication.factor", 1),
     offsetsTopicReplicationFactorIsSet: properties.has("offsets.topic.replication.factor"),
     offsetsTopicSegmentBytes: number("offsets.topic.segment.bytes", 1),
+    properties,
   };
 }
 

@@ -6,6 +6,7 @@
 import type { ProposalQueue, ProposedRecord } from "../coordinator-core/proposal-queue.ts";
 import type { TopicId } from "../model/ids.ts";
 import type { AnyGroupState, GroupError, GroupType, Now, Token } from "./calls.ts";
+import type { MeasuredGroup } from "./classic/describe.ts";
 
 export interface KnownTopic {
   readonly id: TopicId;
@@ -45,6 +46,8 @@ export interface GroupSummary {
   readonly state: AnyGroupState;
   readonly epoch: number;
   readonly membersCount: number;
+  /** The positions that lag is measured from. Default: the committed offsets. */
+  readonly offsets?: MeasuredGroup["offsets"];
 }
 
 export interface GroupKind {

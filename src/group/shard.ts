@@ -32,21 +32,26 @@ import {
   type SyncGroup,
   type Token,
 } from "./calls.ts";
-import type { MembershipConfig } from "./classic/admission.ts";
+import { type MembershipConfig, sessionRefusal } from "./classic/admission.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "./classic/consumer-protocol.ts";
 import { describeGroup, type MeasuredGroup, measureGroup } from "./classic/describe.ts";
 import type { Group, Session } from "./classic/group.ts";
 import { type GroupEffects, Membership } from "./classic/membership.ts";
+import { type ClassicGroups, ConsumerGroups } from "./consumer/consumer-groups.ts";
+import type { ConsumerEnvironment } from "./consumer/environment.ts";
+import type { ConsumerGroup } from "./consumer/group.ts";
+import { commitRefusal, fetchRefusal, offsetOwner } from "./consumer/offsets.ts";
 import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import {
   OffsetManager,
+  type OffsetOwner,
   type OffsetsConfig,
   proposeOffsetRecords,
 } from "./offsets/offset-manager.ts";
-import { latestValue } from "./offsets/offset-table.ts";
+import { latestValue, OffsetTable } from "./offsets/offset-table.ts";
 import {
   BARRIER,
   encodeDepartureKey,
@@ -64,6 +69,8 @@ export interface ShardConfig extends MembershipConfig, OffsetsConfig {
 
 export class GroupShard implements StateMachine {
   readonly proposals: ProposalQueue<Answer>;
+  readonly #config: ShardConfig;
+  readonly #consumers: ConsumerGroups | undefined;
   readonly #membership: Membership;
   readonly #offsets: OffsetManager;
   readonly #groups = new GroupTable();
@@ -72,7 +79,9 @@ export class GroupShard implements StateMachine {
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
 
-  constructor(config: ShardConfig) {
+  /** Without an `environment`, the shard has no consumer groups. */
+  constructor(config: ShardConfig, environment?: ConsumerEnvironment) {
+    this.#config = config;
     const { commitTimeoutMs } = config;
     const timeout: GroupError = {
       code: "COORDINATOR_NOT_AVAILABLE",
@@ -107,6 +116,21 @@ export class GroupShard implements StateMachine {
       },
     };
     this.#membership = new Membership(config, effects);
+    const classic: ClassicGroups = {
+      get: (groupId) => this.#groups.get(groupId),
+      release: (group) => {
+        this.#membership.release(group);
+        this.#groups.removeIfUnused(group);
+      },
+      adopt: (groupId, value, sequence, now) => {
+        const group = this.#groups.get(groupId) ?? this.#groups.create(groupId);
+        group.replay(value);
+        group.proposedSequence = sequence;
+        this.#membership.converted(group, now);
+      },
+    };
+    this.#consumers =
+      environment && this.addKind((context) => new ConsumerGroups(context, environment, classic));
   }
 
   /** Adds a kind of group. This must happen before the first `replay`. */
@@ -207,6 +231,17 @@ export class GroupShard implements StateMachine {
 
   join(token: Token, request: JoinGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const consumer = this.#consumers?.get(request.groupId);
+    if (consumer !== undefined) {
+      const invalid = sessionRefusal(this.#config, request);
+      const result = invalid
+        ? REFUSED.join(invalid, request.memberId)
+        : this.#consumers?.classicJoin(consumer, request, now);
+      if (result !== undefined) {
+        this.#answer(consumer.proposedSequence, "join", token, result);
+        return;
+      }
+    }
     const kind = this.#kindOf(request.groupId);
     if (kind !== undefined) {
       const error = wrongType(request.groupId, kind.type, "classic");
@@ -229,6 +264,12 @@ export class GroupShard implements StateMachine {
 
   sync(token: Token, request: SyncGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const consumer = this.#consumers?.get(request.groupId);
+    if (consumer !== undefined) {
+      const result = this.kind(ConsumerGroups).classicSync(consumer, request, now);
+      this.#answer(consumer.proposedSequence, "sync", token, result);
+      return;
+    }
     const group = this.#groups.get(request.groupId);
     if (group === undefined) {
       const error = noGroup("UNKNOWN_MEMBER_ID", request.groupId);
@@ -238,6 +279,12 @@ export class GroupShard implements StateMachine {
 
   heartbeat(token: Token, request: Heartbeat, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const consumer = this.#consumers?.get(request.groupId);
+    if (consumer !== undefined) {
+      const result = this.kind(ConsumerGroups).classicMembers(now).heartbeat(consumer, request);
+      this.#answer(consumer.proposedSequence, "heartbeat", token, result);
+      return;
+    }
     const group = this.#groups.get(request.groupId);
     if (group === undefined) {
       const error = noGroup("UNKNOWN_MEMBER_ID", request.groupId);
@@ -247,6 +294,12 @@ export class GroupShard implements StateMachine {
 
   leave(token: Token, request: LeaveGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const consumer = this.#consumers?.get(request.groupId);
+    if (consumer !== undefined) {
+      const result = this.kind(ConsumerGroups).classicMembers(now).leave(consumer, request);
+      this.#answer(consumer.proposedSequence, "leave", token, result);
+      return;
+    }
     const group = this.#groups.get(request.groupId);
     if (group === undefined) {
       const error = noGroup("UNKNOWN_MEMBER_ID", request.groupId);
@@ -272,18 +325,22 @@ export class GroupShard implements StateMachine {
       this.#answer(0, "commit", token, REFUSED.commit(fenced));
       return;
     }
+    const consumer = this.#consumers?.get(request.groupId);
     let group = this.#groups.get(request.groupId);
     if (group === undefined) {
-      if (request.generationId >= 0) {
+      if (request.generationId >= 0 && consumer === undefined) {
         const error = noGroup("ILLEGAL_GENERATION", request.groupId);
         this.#answer(0, "commit", token, REFUSED.commit(error));
         return;
       }
       group = this.#groups.create(request.groupId);
     }
-    const refusal = this.#commitRefusal(group, request, now);
+    const refusal = consumer
+      ? commitRefusal(consumer, request, this.kind(ConsumerGroups).topics)
+      : this.#commitRefusal(group, request, now);
     if (refusal !== undefined) {
-      this.#answer(group.proposedSequence, "commit", token, REFUSED.commit(refusal));
+      this.#answer((consumer ?? group).proposedSequence, "commit", token, REFUSED.commit(refusal));
+      this.#groups.removeIfUnused(group);
       return;
     }
     const { partitions, sequence } = this.#offsets.commit(
@@ -325,7 +382,10 @@ export class GroupShard implements StateMachine {
 
   /** Returns the committed offsets without waiting. See `fetchOffsets`. */
   fetch(request: OffsetFetch, ignoresInFlight = false): OffsetFetchResult {
-    const error = this.#offsetsRefusal(request.groupId);
+    const consumer = this.#consumers?.get(request.groupId);
+    const error = consumer
+      ? fetchRefusal(consumer, request)
+      : this.#offsetsRefusal(request.groupId);
     if (error !== undefined) return { error, partitions: [] };
     return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
   }
@@ -345,8 +405,10 @@ export class GroupShard implements StateMachine {
   /** KIP-496: deletes offsets of topics that the group does not subscribe to. */
   deleteOffsets(token: Token, request: DeleteOffsets, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
-    const group = this.#groups.get(request.groupId);
-    const refusal = deleteOffsetsRefusal(group, request.groupId);
+    const consumer = this.#consumers?.get(request.groupId);
+    const classic = this.#groups.get(request.groupId);
+    const group = consumer ? this.#offsetOwner(consumer) : classic;
+    const refusal = consumer ? undefined : deleteOffsetsRefusal(classic, request.groupId);
     if (group === undefined || refusal !== undefined) {
       const error = refusal ?? noGroup("GROUP_ID_NOT_FOUND", request.groupId);
       const after = group?.proposedSequence ?? 0;
@@ -429,8 +491,8 @@ export class GroupShard implements StateMachine {
     const classic = group && measureGroup(group);
     const kind = this.#kindOf(groupId);
     if (kind === undefined) return classic;
-    const { epoch, membersCount, state } = kind.summary(groupId);
-    const offsets = classic?.offsets ?? (() => []);
+    const { epoch, membersCount, state, offsets: own } = kind.summary(groupId);
+    const offsets = own ?? classic?.offsets ?? (() => []);
     return { type: kind.type, state, generation: epoch, membersCount, offsets };
   }
 
@@ -447,6 +509,12 @@ export class GroupShard implements StateMachine {
   /** Deletes the group's expired offsets, and the group itself if it is empty and keeps none. */
   expire(groupId: string, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    const consumer = this.#consumers?.get(groupId);
+    if (consumer !== undefined) {
+      const isUnused = this.#offsets.expire(this.#offsetOwner(consumer), now.wallMs);
+      if (isUnused) this.#deleteOfKind(this.kind(ConsumerGroups), groupId);
+      return;
+    }
     const group = this.#groups.get(groupId);
     if (group !== undefined && this.#offsets.expire(group, now.wallMs)) this.#delete(group);
   }
@@ -486,6 +554,10 @@ export class GroupShard implements StateMachine {
   #kindOf(groupId: string): GroupKind | undefined {
     for (const kind of this.#kinds) if (kind.has(groupId)) return kind;
     return undefined;
+  }
+
+  #offsetOwner(consumer: ConsumerGroup): OffsetOwner {
+    return offsetOwner(consumer, this.#groups.get(consumer.id)?.offsets ?? new OffsetTable());
   }
 
   /** A share group has no committed offsets. */

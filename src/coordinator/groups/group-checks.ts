@@ -132,18 +132,18 @@ function checkTransaction({ transaction }: OffsetCommit): GroupError | undefined
   return checkLength("transactional.id", transactionalId);
 }
 
-function checkLength(field: string, value: string): GroupError | undefined {
+export function checkLength(field: string, value: string): GroupError | undefined {
   if (value.length * UTF8_LONGEST <= STRING_MAX_BYTES) return undefined;
   const bytes = utf8(value).length;
   if (bytes <= STRING_MAX_BYTES) return undefined;
   return invalid(field, `${bytes} bytes long`, `at most ${STRING_MAX_BYTES} bytes`);
 }
 
-function isIndex(value: number): boolean {
+export function isIndex(value: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= LARGEST_INDEX;
 }
 
-function invalid(field: string, value: string | number, allowed: string): GroupError {
+export function invalid(field: string, value: string | number, allowed: string): GroupError {
   return { code: "INVALID_REQUEST", message: `${field} is ${value}; expected ${allowed}`, field };
 }
 

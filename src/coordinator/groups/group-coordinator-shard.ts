@@ -2,7 +2,6 @@
  * Runs the groups of one partition of `__consumer_offsets`. It adds to the generic shard what only
  * groups need: offset expiry, cleanup after deleted topics, and rebalance notifications.
  */
-import type { GroupsConfig } from "../../config/groups-config.ts";
 import {
   type DeleteOffsets,
   type GroupCall,
@@ -12,16 +11,13 @@ import {
   type Token,
 } from "../../group/calls.ts";
 import type { GroupShard } from "../../group/shard.ts";
-import type { MetadataImage } from "../../metadata/image.ts";
 import type { TopicId } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
-import { createGroups } from "./group-kinds.ts";
+import { createGroups, type GroupKindsOptions } from "./group-kinds.ts";
 
-export interface GroupCoordinatorShardOptions {
-  readonly config: GroupsConfig;
-  readonly image: () => MetadataImage;
+export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
   readonly onRebalancing: (groupId: string) => void;
   /** Returns undefined if the topic does not exist. */
   readonly topicIdOf: (topic: string) => TopicId | undefined;

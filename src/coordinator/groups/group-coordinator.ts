@@ -24,6 +24,16 @@ import {
   type SyncGroup,
   type SyncGroupResult,
 } from "../../group/calls.ts";
+import {
+  type ConsumerGroupHeartbeat,
+  type ConsumerGroupHeartbeatResult,
+  type DescribedConsumerGroup,
+  JOIN_EPOCH,
+  refusedDescription,
+  refusedHeartbeat,
+} from "../../group/consumer/calls.ts";
+import { ConsumerGroups } from "../../group/consumer/consumer-groups.ts";
+import type { ConsumerEnvironment } from "../../group/consumer/environment.ts";
 import { partitionOfGroup } from "../../group/offsets-topic/partition-of.ts";
 import type { GroupShard } from "../../group/shard.ts";
 import type { NewTopic } from "../../metadata/commands.ts";
@@ -32,13 +42,17 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../metadata
 import { toOttlaError } from "../../model/errors.ts";
 import { type BrokerId, uuidFrom } from "../../model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import {
+  CONSUMER_GROUPS_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { WriteMarker } from "../../replica/transaction-messages.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { newInternalTopic } from "../new-internal-topic.ts";
 import { CoordinatorRuntime } from "../runtime.ts";
+import { checkConsumerHeartbeat } from "./consumer-checks.ts";
 import type {
   DeletedGroup,
   FoundCoordinator,
@@ -56,6 +70,7 @@ import {
   checkSync,
 } from "./group-checks.ts";
 import { GroupCoordinatorShard } from "./group-coordinator-shard.ts";
+import { consumerEnvironment } from "./group-kinds.ts";
 import { type AskPermission, obtainPermission } from "./offsets-permission.ts";
 
 export interface GroupCoordinatorOptions {
@@ -79,11 +94,13 @@ export class GroupCoordinator implements GroupApi {
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
   readonly #watchers = new Map<string, Set<() => void>>();
   readonly #expiry: Timer;
+  readonly #environment: ConsumerEnvironment;
 
   constructor(ports: Ports, options: GroupCoordinatorOptions) {
     const { config, image, self } = options;
     this.#ports = ports;
     this.#options = options;
+    this.#environment = consumerEnvironment(ports, options);
     this.#runtime = new CoordinatorRuntime(ports, {
       self,
       image,
@@ -92,6 +109,7 @@ export class GroupCoordinator implements GroupApi {
       partitionOf: partitionOfGroup,
       createShard: (context) =>
         new GroupCoordinatorShard(ports, context, {
+          self,
           config,
           image,
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
@@ -179,6 +197,39 @@ export class GroupCoordinator implements GroupApi {
     const error = checkLeave(request) ?? writeRefusal(shard);
     if (error !== undefined || "code" in shard) return REFUSED.leave(error as GroupError);
     return await shard.call("leave", (groups, token, now) => groups.leave(token, request, now));
+  }
+
+  async consumerGroupHeartbeat(
+    sent: ConsumerGroupHeartbeat,
+  ): Promise<ConsumerGroupHeartbeatResult> {
+    const needsId = sent.memberId === "" && sent.memberEpoch === JOIN_EPOCH;
+    const request = needsId ? { ...sent, memberId: uuidFrom(this.#ports.random.bytes(16)) } : sent;
+    const shard = this.shardFor(request.groupId);
+    const error =
+      levelRefusal(this.#options.image()) ??
+      checkConsumerHeartbeat(request, this.#environment) ??
+      readRefusal(shard);
+    if (error !== undefined || "code" in shard) return refusedHeartbeat(error as GroupError);
+    return await shard.submit(
+      (groups, token, now) =>
+        groups.kind(ConsumerGroups).heartbeat(token, request, now, shard.writeRefusal),
+      refusedHeartbeat,
+    );
+  }
+
+  consumerGroupDescribe(groupIds: readonly string[]): Promise<readonly DescribedConsumerGroup[]> {
+    return Promise.all(
+      groupIds.map((groupId) => {
+        const shard = this.shardFor(groupId);
+        const refuse = (error: GroupError) => refusedDescription(error, groupId);
+        const error = readRefusal(shard);
+        if (error !== undefined || "code" in shard) return refuse(error as GroupError);
+        return shard.submit(
+          (groups, token) => groups.kind(ConsumerGroups).describe(token, groupId),
+          refuse,
+        );
+      }),
+    );
   }
 
   async offsetCommit(request: OffsetCommit): Promise<PartitionsResult> {
@@ -401,6 +452,13 @@ function unnamedRefusal(
 ): GroupError | undefined {
   if (groupId !== "" || acceptsAnyValue === true || "code" in shard) return undefined;
   return shard.machine.has(groupId) ? undefined : checkNamedGroupId(groupId);
+}
+
+/** An older coordinator skips the records of consumer groups, and would take them for empty groups. */
+function levelRefusal({ metadataVersion }: MetadataImage): GroupError | undefined {
+  if (metadataVersion >= CONSUMER_GROUPS_METADATA_VERSION) return undefined;
+  const message = `the consumer group protocol needs metadata.version ${CONSUMER_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\``;
+  return { code: "UNSUPPORTED_VERSION", message, field: "metadata.version" };
 }
 
 function readRefusal(shard: GroupCoordinatorShard | GroupError): GroupError | undefined {

@@ -1,26 +1,50 @@
 /** Builds the state machine of one partition of `__consumer_offsets`, with every kind of group. */
 import type { GroupsConfig } from "../../config/groups-config.ts";
+import { serverAssignors } from "../../group/consumer/assignors/all.ts";
+import type { ConsumerEnvironment } from "../../group/consumer/environment.ts";
 import type { KnownTopic, TopicCatalog } from "../../group/kind.ts";
 import { GroupShard } from "../../group/shard.ts";
+import { GroupConfigs } from "../../metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../metadata/image.ts";
+import type { BrokerId } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 
 export interface GroupKindsOptions {
+  readonly self: BrokerId;
   readonly config: GroupsConfig;
   readonly image: () => MetadataImage;
 }
 
-export function createGroups(_ports: Ports, { config }: GroupKindsOptions): GroupShard {
-  const shard = new GroupShard({
-    initialRebalanceDelayMs: config.initialRebalanceDelayMs,
-    minSessionTimeoutMs: config.minSessionTimeoutMs,
-    maxSessionTimeoutMs: config.maxSessionTimeoutMs,
-    maxSize: config.maxSize,
-    offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
-    offsetsRetentionMs: config.offsetsRetentionMs,
-    commitTimeoutMs: config.offsetsCommitTimeoutMs,
-  });
+export function createGroups(ports: Ports, options: GroupKindsOptions): GroupShard {
+  const { config } = options;
+  const shard = new GroupShard(
+    {
+      initialRebalanceDelayMs: config.initialRebalanceDelayMs,
+      minSessionTimeoutMs: config.minSessionTimeoutMs,
+      maxSessionTimeoutMs: config.maxSessionTimeoutMs,
+      maxSize: config.maxSize,
+      offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
+      offsetsRetentionMs: config.offsetsRetentionMs,
+      commitTimeoutMs: config.offsetsCommitTimeoutMs,
+    },
+    consumerEnvironment(ports, options),
+  );
   return shard;
+}
+
+export function consumerEnvironment(
+  { patterns }: Ports,
+  { config, image, self }: GroupKindsOptions,
+): ConsumerEnvironment {
+  const configs = new GroupConfigs({ nodeId: self, properties: config.properties });
+  return {
+    topics: topicCatalog(image),
+    settingsOf(groupId) {
+      const { consumer } = configs.of(image(), groupId);
+      return { ...consumer, assignors: serverAssignors(consumer.assignorNames) };
+    },
+    compilePattern: (pattern) => patterns.compile(pattern),
+  };
 }
 
 export function topicCatalog(image: () => MetadataImage): TopicCatalog {

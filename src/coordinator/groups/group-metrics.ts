@@ -22,7 +22,7 @@ export interface GroupMetricsOptions {
   readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp" | "skippedCount">;
 }
 
-type MeasuredShard = Pick<GroupShard, "groupsCount" | "groupIds" | "measure">;
+type MeasuredShard = Pick<GroupShard, "groupsCount" | "groupIds" | "measure" | "typeOf">;
 
 interface MeasuredPartition extends MeasuredOffset {
   readonly topicId: TopicId;
@@ -63,11 +63,14 @@ export class GroupMetrics {
   /** Without groups nothing has to be waited for. */
   #collect(set: SetGauge): void | Promise<void> {
     const shards = [...this.#options.shards()].filter(({ groupsCount }) => groupsCount > 0);
-    const protocol = "classic";
-    let count = 0;
-    for (const { groupsCount } of shards) count += groupsCount;
-    set("kafka_server_group_coordinator_metrics_group_count", { protocol }, count);
-    if (count > 0) return this.#collectGroups(set, shards);
+    const counts = { classic: 0, consumer: 0, share: 0 };
+    for (const shard of shards) {
+      for (const groupId of shard.groupIds()) counts[shard.typeOf(groupId) ?? "classic"]++;
+    }
+    for (const [protocol, count] of Object.entries(counts)) {
+      set("kafka_server_group_coordinator_metrics_group_count", { protocol }, count);
+    }
+    if (shards.length > 0) return this.#collectGroups(set, shards);
   }
 
   async #collectGroups(set: SetGauge, shards: readonly MeasuredShard[]): Promise<void> {

@@ -17,13 +17,11 @@ export interface MembershipConfig {
 /** A member id starts with the client or instance id, cut to this length to fit a record. */
 const ID_PREFIX_CHARACTERS = 10_000;
 
-export function joinRefusal(
+export function sessionRefusal(
   config: MembershipConfig,
-  group: Group,
-  request: JoinGroup,
+  { sessionTimeoutMs }: JoinGroup,
 ): GroupError | undefined {
-  const { minSessionTimeoutMs: least, maxSessionTimeoutMs: most, maxSize } = config;
-  const { sessionTimeoutMs } = request;
+  const { minSessionTimeoutMs: least, maxSessionTimeoutMs: most } = config;
   if (sessionTimeoutMs < least || sessionTimeoutMs > most) {
     return {
       code: "INVALID_SESSION_TIMEOUT",
@@ -31,6 +29,17 @@ export function joinRefusal(
       field: "session.timeout.ms",
     };
   }
+  return undefined;
+}
+
+export function joinRefusal(
+  config: MembershipConfig,
+  group: Group,
+  request: JoinGroup,
+): GroupError | undefined {
+  const { maxSize } = config;
+  const invalid = sessionRefusal(config, request);
+  if (invalid !== undefined) return invalid;
   if (group.state === "Dead") return deadGroup(group.id);
   // A returning static member reuses its own slot.
   const { groupInstanceId } = request;

@@ -34,6 +34,13 @@ export interface ConsumerAssignment {
 
 const VERSION = 3;
 
+/** The first two bytes of the notes that the SDK's group leader puts into user data. */
+export const LEADER_NOTES_MARK = 0x07a1;
+
+export function isLeaderNotes(userData: Uint8Array): boolean {
+  return userData.length >= 8 && new WireReader(userData).int16() === LEADER_NOTES_MARK;
+}
+
 export function encodeSubscription(subscription: ConsumerSubscription): Uint8Array {
   const writer = new WireWriter();
   writer.int16(VERSION);

@@ -16,6 +16,8 @@ export interface MeasuredOffset {
   readonly topic: string;
   readonly partition: PartitionIndex;
   readonly offset: Offset;
+  /** In a share group: the records above the offset that are finished. */
+  readonly finishedCount?: number;
 }
 
 export function describeGroup(group: Group): DescribedGroup {

@@ -239,6 +239,22 @@ export class Membership {
     else if (group.state === "CompletingRebalance") this.#startStep(group, now);
   }
 
+  /** Starts a group that was a consumer group. It rebalances, so that a member becomes its leader. */
+  converted(group: Group, now: Now): void {
+    for (const member of group.members.values()) this.#touch(member, now);
+    if (group.members.size > 0) this.#prepareRebalance(group, now);
+  }
+
+  /** Forgets the members of a group that becomes a consumer group. None has a waiting request. */
+  release(group: Group): void {
+    for (const timed of [group, ...group.members.values(), ...group.pending.values()]) {
+      this.#effects.setDeadline(timed, NEVER);
+    }
+    group.pending.clear();
+    group.pendingSync.clear();
+    group.replayRemoval();
+  }
+
   #evictRefused(group: Group, memberId: string, now: Now): void {
     const pending = group.pending.get(memberId);
     const member = group.members.get(memberId);

@@ -54,6 +54,8 @@ export interface ConsumerGroupHeartbeatResult {
    * topics are left out.
    */
   readonly assignment: readonly NamedTopicPartitions[] | null;
+  /** The member does not have its whole target yet, or the target is out of date. */
+  readonly isPending?: boolean;
 }
 
 export interface DescribedConsumerGroup {

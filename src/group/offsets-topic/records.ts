@@ -289,7 +289,8 @@ function versionOf(reader: WireReader, what: string): number {
   );
 }
 
-function guarded<Value>(what: string, decode: () => Value): Value {
+/** Turns a decoding failure into CORRUPT_MESSAGE. */
+export function guarded<Value>(what: string, decode: () => Value): Value {
   try {
     return decode();
   } catch (error) {

@@ -13,15 +13,20 @@ import {
 import { STRING_MAX_BYTES } from "../../kafka-wire/reader.ts";
 import { NONE, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
-import type { CommitOffset, DeleteOffsets, GroupError, PartitionResult } from "../calls.ts";
-import type { Group } from "../classic/group.ts";
+import type {
+  AnyGroupState,
+  CommitOffset,
+  DeleteOffsets,
+  GroupError,
+  PartitionResult,
+} from "../calls.ts";
 import {
   encodeOffsetKey,
   encodeOffsetValue,
   type GroupRecord,
   type OffsetValue,
 } from "../offsets-topic/records.ts";
-import { isStable, latestValue, type OffsetChange } from "./offset-table.ts";
+import { isStable, latestValue, type OffsetChange, type OffsetTable } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
 export interface OffsetsConfig {
@@ -29,6 +34,21 @@ export interface OffsetsConfig {
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in ms. */
   readonly offsetsRetentionMs: number;
+}
+
+/** A classic group or a consumer group. */
+export interface OffsetOwner {
+  readonly id: string;
+  readonly offsets: OffsetTable;
+  readonly proposedSequence: number;
+  readonly state: AnyGroupState;
+  readonly stateTimestampMs: number;
+  readonly members: { readonly size: number };
+  /** Clients that have a member id and have not joined with it yet. */
+  readonly pending: { readonly size: number };
+  /** Undefined if the subscriptions are not known. */
+  readonly subscribedTopics: ReadonlySet<string> | undefined;
+  isSubscribedTo(topic: string): boolean;
 }
 
 export interface ProposedOffsets {
@@ -53,7 +73,7 @@ export class OffsetManager {
 
   /** With a `producer`, the offsets become visible only when its transaction commits. */
   commit(
-    group: Group,
+    group: OffsetOwner,
     offsets: readonly CommitOffset[],
     wallMs: number,
     producer?: ProposingProducer,
@@ -79,7 +99,7 @@ export class OffsetManager {
   }
 
   /** KIP-496: deletes only offsets of topics that the group does not subscribe to. */
-  delete(group: Group, request: DeleteOffsets): ProposedOffsets {
+  delete(group: OffsetOwner, request: DeleteOffsets): ProposedOffsets {
     const changes: OffsetChange[] = [];
     const partitions = request.partitions.map(({ topic, partition }): PartitionResult => {
       if (group.members.size > 0 && group.isSubscribedTo(topic)) {
@@ -96,7 +116,7 @@ export class OffsetManager {
   }
 
   /** Deletes a deleted topic's offsets, but not those of a newer topic with the same name. */
-  onTopicDeleted(group: Group, topic: string, topicId: TopicId): void {
+  onTopicDeleted(group: OffsetOwner, topic: string, topicId: TopicId): void {
     const changes: OffsetChange[] = [];
     for (const [partition, entry] of group.offsets.entriesOf(topic)) {
       if ((latestValue(entry)?.topicId ?? topicId) !== topicId) continue;
@@ -106,7 +126,7 @@ export class OffsetManager {
   }
 
   /** Deletes the offsets regardless of the group's subscriptions. */
-  drop(group: Group, partitions: DeleteOffsets["partitions"]): void {
+  drop(group: OffsetOwner, partitions: DeleteOffsets["partitions"]): void {
     this.#propose(
       group,
       partitions.map(({ partition, topic }) => ({ topic, partition, value: undefined })),
@@ -121,7 +141,7 @@ export class OffsetManager {
    * Returns true, and proposes nothing, if the group is empty and keeps no offset. The caller then
    * deletes the whole group.
    */
-  expire(group: Group, wallMs: number): boolean {
+  expire(group: OffsetOwner, wallMs: number): boolean {
     const isEmpty = group.state === "Empty" && group.pending.size === 0;
     const knowsTopics = group.state === "Stable" && group.subscribedTopics !== undefined;
     if (!isEmpty && !knowsTopics) return false;
@@ -142,7 +162,11 @@ export class OffsetManager {
    * Returns what an answer has to wait for. A group that loses its last offset stays until `expire`, as
    * in Kafka: tools delete a topic or offsets first and then the group, and expect to find it.
    */
-  #propose(group: Group, changes: readonly OffsetChange[], producer?: ProposingProducer): number {
+  #propose(
+    group: OffsetOwner,
+    changes: readonly OffsetChange[],
+    producer?: ProposingProducer,
+  ): number {
     if (changes.length === 0) return group.proposedSequence;
     const { id, offsets } = group;
     const records = changes.map(({ topic, partition, value }): GroupRecord => {
@@ -158,7 +182,7 @@ export class OffsetManager {
     return proposeOffsetRecords(this.#proposals, records, finish, producer);
   }
 
-  #isExpired(group: Group, value: OffsetValue, wallMs: number): boolean {
+  #isExpired(group: OffsetOwner, value: OffsetValue, wallMs: number): boolean {
     if (value.expireTimestampMs !== NONE) return wallMs >= value.expireTimestampMs;
     const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : NONE;
     const sinceMs = Math.max(value.commitTimestampMs, emptySinceMs);

@@ -4,6 +4,7 @@
  * leader would not know the partition counts that it assigned, and the group would not learn that a
  * restart released partitions that were being revoked.
  */
+import { LEADER_NOTES_MARK } from "../../../../group/classic/consumer-protocol.ts";
 import { MalformedFrame, WireReader } from "../../../../kafka-wire/reader.ts";
 import { WireWriter } from "../../../../kafka-wire/writer.ts";
 
@@ -14,13 +15,11 @@ export interface LeaderNotes {
   readonly counts: ReadonlyMap<string, number>;
 }
 
-/** Distinguishes these notes from the user data of other assignors. */
-const MARK = 0x07a1;
 const NO_NOTES: LeaderNotes = { partial: false, counts: new Map() };
 
 export function encodeNotes({ counts, partial }: LeaderNotes): Uint8Array {
   const writer = new WireWriter();
-  writer.int16(MARK);
+  writer.int16(LEADER_NOTES_MARK);
   writer.int16(partial ? 1 : 0);
   writer.list([...counts], ([topic, count]) => {
     writer.string(topic);
@@ -34,7 +33,7 @@ export function decodeNotes(bytes: Uint8Array | null): LeaderNotes {
   if (bytes === null || bytes.length < 4) return NO_NOTES;
   try {
     const reader = new WireReader(bytes);
-    if (reader.int16() !== MARK) return NO_NOTES;
+    if (reader.int16() !== LEADER_NOTES_MARK) return NO_NOTES;
     const partial = reader.int16() === 1;
     const counts = reader.list(() => [reader.string(), reader.int32()] as const);
     return { partial, counts: new Map(counts) };

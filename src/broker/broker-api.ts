@@ -38,6 +38,7 @@ import type {
   ListOffsetResult,
 } from "./fetch/offsets-api.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import type { ShareApi } from "./share/share-api.ts";
 import type { AbortPartitionTransaction } from "./transactions/marker-writer.ts";
 
 export interface BrokerHealth {
@@ -49,7 +50,7 @@ export interface BrokerHealth {
 }
 
 /** All operations for listeners, which reach them through a `CallerApi`. */
-export type ListenerApi = BrokerApi & GroupApi & TransactionApi;
+export type ListenerApi = BrokerApi & GroupApi & TransactionApi & ShareApi;
 
 export interface BrokerApi {
   readonly brokerId: BrokerId;

@@ -75,6 +75,9 @@ import { ProduceService } from "./produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import { ProducerIds } from "./produce/producer-ids.ts";
 import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
+import { brokerShares } from "./share/broker-shares.ts";
+import type { ShareApi } from "./share/share-api.ts";
+import type { ShareService } from "./share/share-service.ts";
 import { type FoundTopic, Topics } from "./topics.ts";
 import { PartitionTransactions } from "./transactions/partition-transactions.ts";
 
@@ -100,6 +103,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #groups: GroupCoordinator;
   readonly #transactions: TransactionCoordinator;
   readonly #partitionTransactions: PartitionTransactions;
+  readonly #shares: ShareService;
   readonly #fetches = new Set<StreamingFetch>();
   readonly #onceFetches = new Set<DelayedFetch>();
   readonly #caughtUp = new CaughtUp(this);
@@ -178,6 +182,18 @@ export class Broker implements ListenerApi, BrokerAccess {
       markers: links,
     });
     const { interBrokerListenerName } = config;
+    const error = { code: "COORDINATOR_NOT_AVAILABLE", message: "no share coordinator" } as const;
+    this.#shares = brokerShares(ports, {
+      config,
+      image,
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+      store: {
+        read: async () => ({ error, stateEpoch: NONE, state: { startOffset: NONE, ranges: [] } }),
+        write: async () => ({ error }),
+        produce: async () => ({ error }),
+      },
+    });
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
@@ -233,6 +249,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     await stopped;
     this.#stopped = true;
     this.#guard.close();
+    this.#shares.close();
     this.#groups.close();
     this.#transactions.close();
     this.#partitionTransactions.links.close();
@@ -295,6 +312,16 @@ export class Broker implements ListenerApi, BrokerAccess {
     });
     if (!fetch.settled) this.#onceFetches.add(fetch);
     return fetch;
+  }
+
+  shareFetch(...call: Parameters<ShareApi["shareFetch"]>): ReturnType<ShareApi["shareFetch"]> {
+    return this.#shares.shareFetch(...call);
+  }
+
+  shareAcknowledge(
+    ...call: Parameters<ShareApi["shareAcknowledge"]>
+  ): ReturnType<ShareApi["shareAcknowledge"]> {
+    return this.#shares.shareAcknowledge(...call);
   }
 
   listOffsets(items: readonly ListOffsetOne[]): Promise<readonly ListOffsetResult[]> {

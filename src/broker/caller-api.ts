@@ -225,6 +225,17 @@ export class CallerApi implements Operations {
     return this.#quotas?.fetchOnce(this.caller, options, fetch) ?? fetch(options);
   }
 
+  shareFetch(request: Args<"shareFetch">[0]): Result<"shareFetch"> {
+    const { principal } = this.caller;
+    const fetch = (limited: typeof request): Result<"shareFetch"> =>
+      this.#broker.shareFetch({ ...limited, principal });
+    return this.#quotas?.shareFetch(this.caller, request, fetch) ?? fetch(request);
+  }
+
+  shareAcknowledge(request: Args<"shareAcknowledge">[0]): Result<"shareAcknowledge"> {
+    return this.#broker.shareAcknowledge({ ...request, principal: this.caller.principal });
+  }
+
   listOffsets(...args: Args<"listOffsets">): Result<"listOffsets"> {
     return this.#broker.listOffsets(...args);
   }

@@ -76,6 +76,8 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     listTransactions: (request) => api.listTransactions(request),
     abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
     abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
+    shareFetch: (request) => api.shareFetch(request),
+    shareAcknowledge: (request) => api.shareAcknowledge(request),
     brokerId: api.brokerId,
     image: () => api.image(),
     controllerId: () => api.controllerId(),

@@ -62,6 +62,8 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
     listTransactions: (request) => api.listTransactions(request),
     abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
     abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
+    shareFetch: (request) => api.shareFetch(request),
+    shareAcknowledge: (request) => api.shareAcknowledge(request),
     brokerId: api.brokerId,
     image: () => api.image(),
     controllerId: () => api.controllerId(),

@@ -3,6 +3,7 @@ import { CLUSTER_RULES } from "./cluster.ts";
 import { GROUP_RULES } from "./groups.ts";
 import { RECORD_RULES } from "./records.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
+import { SHARE_RECORD_RULES } from "./share-records.ts";
 import { TOPIC_RULES } from "./topics.ts";
 import { TRANSACTION_RULES } from "./transactions.ts";
 
@@ -10,6 +11,7 @@ export const RULES: Rules = {
   ...CLUSTER_RULES,
   ...TOPIC_RULES,
   ...RECORD_RULES,
+  ...SHARE_RECORD_RULES,
   ...GROUP_RULES,
   ...TRANSACTION_RULES,
 };

@@ -424,6 +424,18 @@ export class Broker implements ListenerApi, BrokerAccess {
     return this.#groups.heartbeat(...call);
   }
 
+  consumerGroupHeartbeat(
+    ...call: Parameters<GroupCoordinator["consumerGroupHeartbeat"]>
+  ): ReturnType<GroupCoordinator["consumerGroupHeartbeat"]> {
+    return this.#groups.consumerGroupHeartbeat(...call);
+  }
+
+  consumerGroupDescribe(
+    ...call: Parameters<GroupCoordinator["consumerGroupDescribe"]>
+  ): ReturnType<GroupCoordinator["consumerGroupDescribe"]> {
+    return this.#groups.consumerGroupDescribe(...call);
+  }
+
   leaveGroup(...call: Parameters<GroupApi["leaveGroup"]>): ReturnType<GroupApi["leaveGroup"]> {
     return this.#groups.leaveGroup(...call);
   }

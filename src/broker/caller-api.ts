@@ -299,6 +299,16 @@ export class CallerApi implements Operations {
     return this.#broker.heartbeat(...args);
   }
 
+  consumerGroupHeartbeat(
+    ...args: Args<"consumerGroupHeartbeat">
+  ): Result<"consumerGroupHeartbeat"> {
+    return this.#broker.consumerGroupHeartbeat(...args);
+  }
+
+  consumerGroupDescribe(...args: Args<"consumerGroupDescribe">): Result<"consumerGroupDescribe"> {
+    return this.#broker.consumerGroupDescribe(...args);
+  }
+
   leaveGroup(...args: Args<"leaveGroup">): Result<"leaveGroup"> {
     return this.#broker.leaveGroup(...args);
   }

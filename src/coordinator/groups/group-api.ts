@@ -24,6 +24,11 @@ import type {
   SyncGroup,
   SyncGroupResult,
 } from "../../group/calls.ts";
+import type {
+  ConsumerGroupHeartbeat,
+  ConsumerGroupHeartbeatResult,
+  DescribedConsumerGroup,
+} from "../../group/consumer/calls.ts";
 import type { CoordinatorAddress } from "../runtime.ts";
 
 export interface FoundCoordinator {
@@ -59,6 +64,9 @@ export interface GroupApi {
   syncGroup(request: SyncGroup): Promise<SyncGroupResult>;
   heartbeat(request: Heartbeat): Promise<HeartbeatResult>;
   leaveGroup(request: LeaveGroup): Promise<LeaveGroupResult>;
+  /** KIP-848. Fails with UNSUPPORTED_VERSION below `metadata.version` 5. */
+  consumerGroupHeartbeat(request: ConsumerGroupHeartbeat): Promise<ConsumerGroupHeartbeatResult>;
+  consumerGroupDescribe(groupIds: readonly string[]): Promise<readonly DescribedConsumerGroup[]>;
   /**
    * Settles when the in-sync replicas have it. With `transaction`, it may also fail with the
    * transaction coordinator's errors, such as INVALID_PRODUCER_EPOCH and TRANSACTION_ABORTABLE.
@@ -71,7 +79,8 @@ export interface GroupApi {
   deleteOffsets(request: DeleteOffsets): Promise<PartitionsResult>;
   /**
    * Calls `listener` when the group begins to rebalance, so that members can rejoin before their
-   * next heartbeat. This is only a hint: it may come late, twice or not at all. Returns a function
+   * next heartbeat. In a consumer group, that is at a new target and when partitions are released.
+   * This is only a hint: it may come late, twice or not at all. Returns a function
    * that unsubscribes.
    */
   watchGroup(groupId: string, listener: () => void): () => void;

@@ -65,6 +65,8 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     describeGroups: (groupIds) => api.describeGroups(groupIds),
     deleteGroups: (groupIds) => api.deleteGroups(groupIds),
     deleteOffsets: (request) => api.deleteOffsets(request),
+    consumerGroupHeartbeat: (request) => api.consumerGroupHeartbeat(request),
+    consumerGroupDescribe: (groupIds) => api.consumerGroupDescribe(groupIds),
     watchGroup: (groupId, listener) => api.watchGroup(groupId, listener),
     findTransactionCoordinator: (transactionalId) =>
       api.findTransactionCoordinator(transactionalId),

@@ -1,5 +1,6 @@
 /** One rule for every operation of the broker. An operation without a rule does not compile. */
 import { CLUSTER_RULES } from "./cluster.ts";
+import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
 import { GROUP_RULES } from "./groups.ts";
 import { RECORD_RULES } from "./records.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
@@ -13,6 +14,7 @@ export const RULES: Rules = {
   ...RECORD_RULES,
   ...SHARE_RECORD_RULES,
   ...GROUP_RULES,
+  ...CONSUMER_GROUP_RULES,
   ...TRANSACTION_RULES,
 };
 

@@ -4,6 +4,7 @@ import { serverAssignors } from "../../group/consumer/assignors/all.ts";
 import type { ConsumerEnvironment } from "../../group/consumer/environment.ts";
 import type { KnownTopic, TopicCatalog } from "../../group/kind.ts";
 import { GroupShard } from "../../group/shard.ts";
+import { ShareGroups, type ShareGroupsOptions } from "../../group/share/share-groups.ts";
 import { GroupConfigs } from "../../metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../metadata/image.ts";
 import type { BrokerId } from "../../model/ids.ts";
@@ -29,6 +30,14 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
     },
     consumerEnvironment(ports, options),
   );
+  const { image, self } = options;
+  const configs = new GroupConfigs({ nodeId: self, properties: config.properties });
+  const shares: ShareGroupsOptions = {
+    topics: topicCatalog(image),
+    settingsOf: (groupId) => configs.of(image(), groupId).share,
+    retentionMs: config.offsetsRetentionMs,
+  };
+  shard.addKind((context) => new ShareGroups(context, shares));
   return shard;
 }
 

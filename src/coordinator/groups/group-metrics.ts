@@ -177,13 +177,15 @@ export class GroupMetrics {
 
   /** A value is undefined until the leader has reported what it needs. */
   #lagOf(
-    { offset, partition, topicId }: MeasuredPartition,
+    { finishedCount = 0, offset, partition, topicId }: MeasuredPartition,
     nowMs: number,
   ): { readonly records: number | undefined; readonly seconds: number | undefined } {
     const { ends } = this.#options;
     const end = ends.highWatermark(topicId, partition);
     if (end === undefined) return { records: undefined, seconds: undefined };
-    const records = lagRecords(offset + ends.skippedCount(topicId, partition, offset), end);
+    // A share group may have finished the markers that follow its start offset.
+    const skippedCount = Math.max(finishedCount, ends.skippedCount(topicId, partition, offset));
+    const records = lagRecords(offset + skippedCount, end);
     if (records === 0) return { records, seconds: 0 };
     return { records, seconds: lagSeconds(ends.timestamp(topicId, partition, offset), nowMs) };
   }

@@ -7,7 +7,6 @@ import type { ProposedRecord } from "../../coordinator-core/proposal-queue.ts";
 import { NONE } from "../../model/ids.ts";
 import type { ShareStateRequest, ShareStateWrite } from "../../model/share-state.ts";
 import type { GroupError, Now, Token } from "../calls.ts";
-import type { MeasuredGroup } from "../classic/describe.ts";
 import { JOIN_EPOCH } from "../consumer/calls.ts";
 import { noGroup, wrongType } from "../errors.ts";
 import type { GroupKind, GroupSummary, KindContext, TopicCatalog } from "../kind.ts";
@@ -72,7 +71,7 @@ export class ShareGroups implements GroupKind {
     return this.#groups.keys();
   }
 
-  summary(groupId: string): GroupSummary & Pick<MeasuredGroup, "offsets"> {
+  summary(groupId: string): GroupSummary {
     const group = this.#groups.get(groupId) as ShareGroup;
     const membersCount = group.members.size;
     const state = membersCount === 0 ? "Empty" : "Stable";

@@ -4,6 +4,7 @@
  */
 
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
+import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import type {
   ControllerRequests,
@@ -50,7 +51,7 @@ export interface BrokerHealth {
 }
 
 /** All operations for listeners, which reach them through a `CallerApi`. */
-export type ListenerApi = BrokerApi & GroupApi & TransactionApi & ShareApi;
+export type ListenerApi = BrokerApi & GroupApi & TransactionApi & ShareApi & ShareGroupApi;
 
 export interface BrokerApi {
   readonly brokerId: BrokerId;

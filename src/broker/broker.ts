@@ -8,6 +8,7 @@ import type { GroupApi } from "../coordinator/groups/group-api.ts";
 import { GroupCoordinator } from "../coordinator/groups/group-coordinator.ts";
 import { GroupMetrics } from "../coordinator/groups/group-metrics.ts";
 import { LogEnds } from "../coordinator/groups/log-ends.ts";
+import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
@@ -77,6 +78,7 @@ import { ProducerIds } from "./produce/producer-ids.ts";
 import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
 import { brokerShares } from "./share/broker-shares.ts";
 import type { ShareApi } from "./share/share-api.ts";
+import { ShareCoordination } from "./share/share-coordination.ts";
 import type { ShareService } from "./share/share-service.ts";
 import { type FoundTopic, Topics } from "./topics.ts";
 import { PartitionTransactions } from "./transactions/partition-transactions.ts";
@@ -104,6 +106,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #transactions: TransactionCoordinator;
   readonly #partitionTransactions: PartitionTransactions;
   readonly #shares: ShareService;
+  readonly #shareGroups: ShareCoordination;
   readonly #fetches = new Set<StreamingFetch>();
   readonly #onceFetches = new Set<DelayedFetch>();
   readonly #caughtUp = new CaughtUp(this);
@@ -182,17 +185,17 @@ export class Broker implements ListenerApi, BrokerAccess {
       markers: links,
     });
     const { interBrokerListenerName } = config;
-    const error = { code: "COORDINATOR_NOT_AVAILABLE", message: "no share coordinator" } as const;
+    this.#shareGroups = new ShareCoordination(ports, {
+      lifecycle,
+      groups: this.#groups,
+      produce: (one) => this.produce(one),
+    });
     this.#shares = brokerShares(ports, {
       config,
       image,
       partitions: this.#partitions,
       traffic: this.#traffic,
-      store: {
-        read: async () => ({ error, stateEpoch: NONE, state: { startOffset: NONE, ranges: [] } }),
-        write: async () => ({ error }),
-        produce: async () => ({ error }),
-      },
+      store: this.#shareGroups.links,
     });
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
@@ -250,6 +253,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#stopped = true;
     this.#guard.close();
     this.#shares.close();
+    this.#shareGroups.links.close();
     this.#groups.close();
     this.#transactions.close();
     this.#partitionTransactions.links.close();
@@ -474,6 +478,36 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   watchGroup(...call: Parameters<GroupApi["watchGroup"]>): ReturnType<GroupApi["watchGroup"]> {
     return this.#groups.watchGroup(...call);
+  }
+
+  shareGroupHeartbeat(
+    ...call: Parameters<ShareGroupApi["shareGroupHeartbeat"]>
+  ): ReturnType<ShareGroupApi["shareGroupHeartbeat"]> {
+    return this.#shareGroups.coordinator.shareGroupHeartbeat(...call);
+  }
+
+  shareGroupDescribe(
+    ...call: Parameters<ShareGroupApi["shareGroupDescribe"]>
+  ): ReturnType<ShareGroupApi["shareGroupDescribe"]> {
+    return this.#shareGroups.coordinator.shareGroupDescribe(...call);
+  }
+
+  describeShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["describeShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["describeShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.describeShareGroupOffsets(...call);
+  }
+
+  alterShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["alterShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["alterShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.alterShareGroupOffsets(...call);
+  }
+
+  deleteShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["deleteShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["deleteShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.deleteShareGroupOffsets(...call);
   }
 
   findTransactionCoordinator(

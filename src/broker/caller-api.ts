@@ -341,6 +341,32 @@ export class CallerApi implements Operations {
     return this.#broker.watchGroup(...args);
   }
 
+  shareGroupHeartbeat(...args: Args<"shareGroupHeartbeat">): Result<"shareGroupHeartbeat"> {
+    return this.#broker.shareGroupHeartbeat(...args);
+  }
+
+  shareGroupDescribe(...args: Args<"shareGroupDescribe">): Result<"shareGroupDescribe"> {
+    return this.#broker.shareGroupDescribe(...args);
+  }
+
+  describeShareGroupOffsets(
+    ...args: Args<"describeShareGroupOffsets">
+  ): Result<"describeShareGroupOffsets"> {
+    return this.#broker.describeShareGroupOffsets(...args);
+  }
+
+  alterShareGroupOffsets(
+    ...args: Args<"alterShareGroupOffsets">
+  ): Result<"alterShareGroupOffsets"> {
+    return this.#broker.alterShareGroupOffsets(...args);
+  }
+
+  deleteShareGroupOffsets(
+    ...args: Args<"deleteShareGroupOffsets">
+  ): Result<"deleteShareGroupOffsets"> {
+    return this.#broker.deleteShareGroupOffsets(...args);
+  }
+
   findTransactionCoordinator(
     ...args: Args<"findTransactionCoordinator">
   ): Result<"findTransactionCoordinator"> {

@@ -4,6 +4,7 @@ import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
 import { GROUP_RULES } from "./groups.ts";
 import { RECORD_RULES } from "./records.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
+import { SHARE_GROUP_RULES } from "./share-groups.ts";
 import { SHARE_RECORD_RULES } from "./share-records.ts";
 import { TOPIC_RULES } from "./topics.ts";
 import { TRANSACTION_RULES } from "./transactions.ts";
@@ -15,6 +16,7 @@ export const RULES: Rules = {
   ...SHARE_RECORD_RULES,
   ...GROUP_RULES,
   ...CONSUMER_GROUP_RULES,
+  ...SHARE_GROUP_RULES,
   ...TRANSACTION_RULES,
 };
 

@@ -5,6 +5,8 @@
  */
 import { Prng } from "../../src/base/prng.ts";
 import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
+import { ACL_PROPERTIES } from "./clients/acl-users.ts";
+import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
 import { FIRST_TRANSACTION_SEED } from "./clients/transaction-plan.ts";
 import { Workload } from "./clients/workload.ts";
 import {
@@ -98,7 +100,9 @@ function draw(seed: number, prng: Prng): Drawn {
       brokersCount,
       votersCount: 3,
       kafkaListener: workload.kafkaListener,
-      properties: new Map(Object.entries(workload.properties)),
+      properties: new Map(
+        Object.entries({ ...workload.properties, ...(seedHasAcls(seed) ? ACL_PROPERTIES : {}) }),
+      ),
       ...(extreme.chance(1, 3) ? { propertiesOf: drawnOf(brokersCount, extreme) } : {}),
       snapshotBytes: prng.pick([600, 3_000, 20 * 1024 * 1024]),
       retentionCheckMs: workload.admin?.deletes === true ? 1_000 : 3_000,
@@ -121,9 +125,10 @@ export const FEATURES = {
   reassignments: ({ moveMs }) => moveMs > 0,
   transactions: ({ transactions }) => transactions !== undefined,
   transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
+  acls: (_workload, seed) => seedHasAcls(seed),
   /** As many faults as any, at half the cost. */
   light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
-} as const satisfies Record<string, (workload: WorkloadPlan) => boolean>;
+} as const satisfies Record<string, (workload: WorkloadPlan, seed: number) => boolean>;
 
 export type Feature = keyof typeof FEATURES;
 
@@ -137,7 +142,7 @@ export function hasFeatures(
   without: readonly Feature[] = [],
 ): boolean {
   const { workload } = draw(seed, new Prng(seed).fork("shape"));
-  const has = (feature: Feature): boolean => FEATURES[feature](workload);
+  const has = (feature: Feature): boolean => FEATURES[feature](workload, seed);
   return features.every(has) && !without.some(has);
 }
 
@@ -162,6 +167,7 @@ class Run implements Play {
   readonly #beyond: Beyond;
   readonly #probes: ProbeCounts;
   readonly #workload: Workload;
+  readonly #acls: AclWorkload | undefined;
   readonly #commitLate: () => void;
   #unknown: string | undefined;
 
@@ -181,6 +187,9 @@ class Run implements Play {
     if (options.verbose === true) this.#tellMessages();
     const prng = world.prng.fork("workload");
     this.#workload = new Workload({ cluster, prng, plan: drawn.workload });
+    this.#acls = seedHasAcls(options.seed)
+      ? new AclWorkload(cluster, this.#own("ACLs"))
+      : undefined;
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
@@ -198,7 +207,9 @@ class Run implements Play {
     const world = this.#world;
     world.note(`${JSON.stringify(this.#drawn, jsonMap)} faults ${this.#nemesis.kinds.join(" ")}`);
     await this.#form();
+    await this.#acls?.createTopic((what, condition) => this.#come(what, condition));
     this.#workload.start();
+    this.#acls?.start();
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
     if (this.#beyond.happened) {
@@ -210,6 +221,7 @@ class Run implements Play {
     await world.runFor(1_500);
     await this.#loseLeader();
     this.#workload.endWriters();
+    this.#acls?.stop();
     await this.#come("every producer is answered", () => this.#workload.writersEnded);
     await this.#come("T10 every transaction ends", () => hangingIn(this.#cluster) === undefined);
     await this.#come("the cluster comes to rest", () => this.#cluster.atRest);
@@ -237,6 +249,7 @@ class Run implements Play {
 
   /** More was lost than is promised to survive: little is left to demand, and that is demanded. */
   async #endBeyond(): Promise<void> {
+    this.#acls?.stop();
     this.#nemesis.heal();
     this.#workload.heal();
     await this.#beyond.demand();

@@ -6,6 +6,7 @@ export const startProductionBroker: StartBroker = async (ports, config) => {
   const api = await Broker.start(ports, config);
   return {
     api,
+    as: (caller) => api.as(caller),
     quorum: () => api.quorumStatus(),
     isReady: () => api.health().ready,
     stop: () => api.shutdown(),

@@ -1,9 +1,12 @@
 /** What the simulator uses of a started broker. */
 import type { ListenerApi } from "../../../src/broker/broker-api.ts";
+import type { BrokerAccess } from "../../../src/broker/caller-api.ts";
 import type { MetadataLogStatus } from "../../../src/quorum/metadata-log.ts";
 
 export interface RunningBroker {
   readonly api: ListenerApi;
+  /** The operations behind the guard. `api` has no ACLs. */
+  readonly as?: BrokerAccess["as"];
   /** How it sees the metadata quorum. */
   readonly quorum?: () => MetadataLogStatus;
   /** Whether it is registered in this life, and unfenced; where brokers register at all. */

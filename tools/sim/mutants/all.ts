@@ -1,4 +1,5 @@
 /** Every mutant. */
+import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
@@ -18,4 +19,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...GROUP_MUTANTS,
   ...KAFKA_LISTENER_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...ACL_MUTANTS,
 ];

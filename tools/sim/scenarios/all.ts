@@ -1,4 +1,5 @@
 /** Every scenario, in the order in which they run. */
+import { ACL_SCENARIOS } from "./acls.ts";
 import { bitFlip } from "./bit-flip.ts";
 import { brokenDiskAtStart } from "./broken-disk-at-start.ts";
 import { cleanFlag } from "./clean-flag.ts";
@@ -137,4 +138,5 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
+  ...ACL_SCENARIOS,
 ];

@@ -8,6 +8,8 @@ import type {
   GroupAnswersMessage,
   GroupCallsMessage,
   ProduceResponse,
+  ShareRequest,
+  ShareResponse,
   StreamName,
   UnaryCalls,
   UnaryName,
@@ -103,6 +105,10 @@ export class GatewayConnection implements Connection {
 
   openSession(events: StreamEvents<GroupAnswersMessage>): ClientStream<GroupCallsMessage> {
     return this.#stream("Session", events);
+  }
+
+  openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest> {
+    return this.#stream("ShareSession", events);
   }
 
   async ready(timeoutMs: number): Promise<void> {

@@ -153,6 +153,7 @@ export class HeldTransport implements Transport {
       openProduce: (events) => inner.openProduce(through(events)),
       openFetch: (events) => held(inner.openFetch(through(events))),
       openSession: (events) => held(inner.openSession(through(events))),
+      openShare: (events) => held(inner.openShare(through(events))),
       ready: async (timeoutMs) => {
         await this.#turn();
         await inner.ready(timeoutMs);

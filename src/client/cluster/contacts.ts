@@ -76,6 +76,7 @@ export class Contacts {
       openProduce: (events) => connection.openProduce(watched(events)),
       openFetch: (events) => connection.openFetch(watched(events)),
       openSession: (events) => connection.openSession(watched(events)),
+      openShare: (events) => connection.openShare(watched(events)),
       ready: (timeoutMs) => {
         const ready = connection.ready(timeoutMs);
         // Success is no answer, because the connection to a frozen broker stays open.

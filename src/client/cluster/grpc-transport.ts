@@ -16,6 +16,8 @@ import type {
   GroupCallsMessage,
   ProduceRequest,
   ProduceResponse,
+  ShareRequest,
+  ShareResponse,
   StreamName,
   UnaryCalls,
   UnaryName,
@@ -156,6 +158,10 @@ class GrpcConnection implements Connection {
 
   openSession(events: StreamEvents<GroupAnswersMessage>): ClientStream<GroupCallsMessage> {
     return this.#open("Session", events);
+  }
+
+  openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest> {
+    return this.#open("ShareSession", events);
   }
 
   ready(timeoutMs: number): Promise<void> {

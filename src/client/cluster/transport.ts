@@ -8,6 +8,8 @@ import type {
   GroupCallsMessage,
   ProduceRequest,
   ProduceResponse,
+  ShareRequest,
+  ShareResponse,
   UnaryCalls,
   UnaryName,
 } from "./messages.ts";
@@ -53,6 +55,7 @@ export interface Connection {
   openProduce(events: StreamEvents<ProduceResponse>): ProduceStream;
   openFetch(events: StreamEvents<FetchResponse>): ClientStream<FetchRequest>;
   openSession(events: StreamEvents<GroupAnswersMessage>): ClientStream<GroupCallsMessage>;
+  openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest>;
   /** Settles once the broker is connected; rejects with NETWORK_EXCEPTION after `timeoutMs`. */
   ready(timeoutMs: number): Promise<void>;
   close(): void;

@@ -12,7 +12,10 @@ import type {
 
 /** From the client. The first message of a stream says what is called. */
 export type ClientUp =
-  | { readonly type: "open"; readonly method: "Produce" | "Fetch" | "Session" | "Ping" }
+  | {
+      readonly type: "open";
+      readonly method: "Produce" | "Fetch" | "Session" | "ShareSession" | "Ping";
+    }
   | {
       readonly type: "unary";
       readonly method: string;

@@ -17,6 +17,8 @@ import type {
   GroupCallsMessage,
   ProduceRequest,
   ProduceResponse,
+  ShareRequest,
+  ShareResponse,
   StreamName,
   UnaryCalls,
   UnaryName,
@@ -145,6 +147,10 @@ class SimConnection implements Connection {
 
   openSession(events: StreamEvents<GroupAnswersMessage>): ProduceStream<GroupCallsMessage> {
     return this.#open("Session", events);
+  }
+
+  openShare(events: StreamEvents<ShareResponse>): ProduceStream<ShareRequest> {
+    return this.#open("ShareSession", events);
   }
 
   /** Tries as often as a channel does, until the time is over. */

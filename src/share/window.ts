@@ -124,7 +124,14 @@ export class ShareWindow {
       const deliveryCount = isFinished(range) ? 0 : range.deliveryCount - (isLocked ? 1 : 0);
       if (state === "available" && deliveryCount === 0) continue;
       const one = { firstOffset: range.first, lastOffset: range.last, state, deliveryCount };
-      ranges.push(state === "archiving" ? { ...one, reason: range.reason } : one);
+      const previous = ranges.at(-1);
+      const joins =
+        state === "available" &&
+        previous?.state === state &&
+        previous.deliveryCount === deliveryCount &&
+        previous.lastOffset === range.first - 1;
+      if (joins) ranges[ranges.length - 1] = { ...previous, lastOffset: range.last };
+      else ranges.push(state === "archiving" ? { ...one, reason: range.reason } : one);
     }
     return { startOffset: this.#ranges.start, ranges };
   }

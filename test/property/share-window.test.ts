@@ -1,0 +1,162 @@
+/** Random members, leader changes, compaction and retention, checked against a model of each record. */
+import { expect, test } from "vitest";
+import { Prng } from "../../src/base/prng.ts";
+import { ACKNOWLEDGE } from "../../src/share/acknowledgements.ts";
+import type { LogBatch } from "../../src/share/window.ts";
+import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
+
+interface Model {
+  count: number;
+  lock?: { owner: string; deadlineMs: number } | undefined;
+  outcome?: "accepted" | "dying" | "dead";
+}
+
+const OWNERS = ["a", "b", "c"];
+const END = 160;
+
+function run(seed: number): number {
+  const random = new Prng(seed);
+  const settings = {
+    deliveryCountLimit: random.between(2, 6),
+    maxRecordLocks: random.between(3, 40),
+  };
+  const records = new Map<number, Model>(
+    offsetsOf(0, END - 1).map((offset) => [offset, { count: 0 }]),
+  );
+  const removed = new Set(offsetsOf(0, END - 1).filter(() => random.chance(1, 5)));
+  const bounds = offsetsOf(0, END - 1).filter((offset) => offset === 0 || random.chance(1, 6));
+  const log = (): LogBatch[] =>
+    bounds.map((first, index) => {
+      const last = (bounds[index + 1] ?? END) - 1;
+      const spans: { first: number; last: number }[] = [];
+      for (const offset of offsetsOf(first, last).filter((one) => !removed.has(one))) {
+        const previous = spans.at(-1);
+        if (previous?.last === offset - 1) previous.last = offset;
+        else spans.push({ first: offset, last: offset });
+      }
+      return { first, last, sizeBytes: 100, records: spans };
+    });
+  const check = (holds: boolean, what: string): void => {
+    if (!holds) throw new Error(`seed ${seed}: ${what}`);
+  };
+  const recordAt = (offset: number) => records.get(offset) as Model;
+  const release = (record: Model): void => {
+    record.lock = undefined;
+    if (record.count >= settings.deliveryCountLimit) record.outcome = "dying";
+  };
+  let window = windowOver(log(), settings);
+  let nowMs = 0;
+  let logStart = 0;
+  let deliveries = 0;
+
+  const acquire = (owner: string): void => {
+    const maxRecords = random.between(1, 20);
+    const isRecordLimitStrict = random.chance(1, 2);
+    window.removeBelow(logStart);
+    const options = { maxRecords, isRecordLimitStrict, maxBytes: random.between(1, 600) };
+    const { acquired, batches } = acquireFrom(window, log(), owner, options, nowMs);
+    const offsets = acquired.flatMap((one) => offsetsOf(one.firstOffset, one.lastOffset));
+    check(!isRecordLimitStrict || offsets.length <= maxRecords, "more than maxRecords");
+    for (const { firstOffset, lastOffset, deliveryCount } of acquired) {
+      for (const offset of offsetsOf(firstOffset, lastOffset)) {
+        const record = recordAt(offset);
+        check(
+          !removed.has(offset) && !record.lock && !record.outcome,
+          `${offset} is not available`,
+        );
+        check(
+          batches.some(({ first, last }) => first <= offset && offset <= last),
+          "not sent",
+        );
+        check(++record.count === deliveryCount, `the delivery count of ${offset}`);
+        check(deliveryCount < settings.deliveryCountLimit || offsets.length === 1, "not alone");
+        record.lock = { owner, deadlineMs: nowMs + 1_000 };
+        deliveries++;
+      }
+    }
+  };
+  const acknowledge = (owner: string, first: number, types: number[]): void => {
+    const offsets = offsetsOf(first, first + types.length - 1);
+    const batch = { firstOffset: first, lastOffset: first + types.length - 1, types };
+    const notHeld = offsets.find((offset) => records.get(offset)?.lock?.owner !== owner);
+    check(window.acknowledge(owner, [batch], nowMs) === notHeld, `acknowledging ${offsets}`);
+    if (notHeld !== undefined) return;
+    for (const [index, type] of types.entries()) {
+      const record = recordAt(first + index);
+      record.lock = type === ACKNOWLEDGE.renew ? { owner, deadlineMs: nowMs + 1_000 } : undefined;
+      if (type === ACKNOWLEDGE.accept) record.outcome = "accepted";
+      if (type === ACKNOWLEDGE.reject) record.outcome = "dying";
+      if (type === ACKNOWLEDGE.release) release(record);
+    }
+  };
+  const writeLetters = (): void => {
+    const dead = window.deadRanges(window.version);
+    for (const offset of dead.flatMap(({ first, last }) => offsetsOf(first, last))) {
+      check(recordAt(offset).outcome === "dying", `a dead letter for ${offset}`);
+      recordAt(offset).outcome = "dead";
+    }
+    window.archive(dead);
+  };
+  const locked = () => [...records].filter(([, { lock }]) => lock !== undefined);
+
+  for (let step = 0; step < 200; step++) {
+    const owner = OWNERS[random.below(3)] as string;
+    const choice = random.below(100);
+    const before = { version: window.version, stored: JSON.stringify(window.stored()) };
+    if (choice < 35) acquire(owner);
+    else if (choice < 70) {
+      const [first = 0, record] = locked()[random.below(locked().length + 1)] ?? [];
+      const types = offsetsOf(0, random.below(4)).map(() => random.between(1, 4));
+      acknowledge(random.chance(1, 8) ? owner : (record?.lock?.owner ?? owner), first, types);
+    } else if (choice < 80) {
+      nowMs += random.below(700);
+      window.expire(nowMs);
+      for (const [, record] of locked())
+        if ((record.lock?.deadlineMs ?? 0) <= nowMs) release(record);
+    } else if (choice < 85) {
+      window.releaseAll(owner);
+      for (const [, record] of locked()) if (record.lock?.owner === owner) release(record);
+    } else if (choice < 92) writeLetters();
+    else if (choice < 95) removed.add(random.below(END));
+    else if (choice < 97) {
+      logStart += random.below(6);
+      for (let offset = 0; offset < logStart; offset++) removed.add(offset);
+    } else {
+      window = windowOver(log(), settings, window.stored());
+      for (const [, record] of locked())
+        Object.assign(record, { lock: undefined, count: record.count - 1 });
+      continue;
+    }
+    const stored = window.stored();
+    check(window.lockedCount === locked().length, "the number of locks");
+    check(window.lockedCount + window.archivingCount <= settings.maxRecordLocks, "too many locks");
+    check(stored.ranges.length <= 4 * settings.maxRecordLocks, "too many ranges");
+    if (choice >= 35 && window.version === before.version) {
+      check(JSON.stringify(stored) === before.stored, "a change without a new version");
+    }
+    for (let offset = 0; offset < stored.startOffset; offset++) {
+      const { outcome, lock } = recordAt(offset);
+      check(
+        outcome !== "dying" && !lock && (removed.has(offset) || !!outcome),
+        `${offset} is lost`,
+      );
+    }
+  }
+  for (let round = 0; round < 2 * END && window.startOffset < END; round++) {
+    acquire("a");
+    for (const [offset, { lock }] of locked())
+      acknowledge(lock?.owner ?? "", offset, [ACKNOWLEDGE.accept]);
+    writeLetters();
+  }
+  check(window.startOffset === END, `it ends at ${window.startOffset}`);
+  for (const [offset, { outcome }] of records) {
+    check(removed.has(offset) || outcome === "accepted" || outcome === "dead", `${offset} is lost`);
+  }
+  return deliveries;
+}
+
+test("each record has one lock at most, and ends accepted, dead-lettered or removed", () => {
+  let deliveries = 0;
+  for (let seed = 1; seed <= 150; seed++) deliveries += run(seed);
+  expect(deliveries).toBeGreaterThan(150 * 100);
+});

@@ -39,6 +39,8 @@ export interface KindContext {
   typeOf(groupId: string): GroupType | undefined;
   /** Calls the group's watchers, so that members heartbeat at once. */
   notify(groupId: string): void;
+  /** Counts a new target assignment as a completed rebalance. */
+  rebalanced(): void;
 }
 
 export interface GroupSummary {

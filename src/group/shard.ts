@@ -141,6 +141,9 @@ export class GroupShard implements StateMachine {
         this.proposals.answerAfter(afterSequence, { token, call: "kind", result, refuse }),
       typeOf: (groupId) => this.typeOf(groupId),
       notify: (groupId) => this.#rebalancing.add(groupId),
+      rebalanced: () => {
+        this.#rebalancedCount++;
+      },
     });
     this.#kinds.push(kind);
     return kind;

@@ -228,6 +228,7 @@ export class ConsumerMembership {
     }
     if (group.targetEpoch !== targetEpoch) {
       group.changedAtMs = this.now.monotonicMs;
+      this.#context.rebalanced();
       this.#notify(group);
     }
     if (group.epoch > group.targetEpoch) this.#scheduleAssignment(group);

@@ -99,7 +99,12 @@ describe("series about groups", () => {
   };
   const ofGroups = (groupsCount: number, prefix = "g") => {
     const ids = Array.from({ length: groupsCount }, (_, index) => `${prefix}${index}`);
-    const shard = { groupsCount, groupIds: () => ids, measure: () => group };
+    const shard = {
+      groupsCount,
+      groupIds: () => ids,
+      measure: () => group,
+      typeOf: () => "classic" as const,
+    };
     const machine = createMemoryPorts();
     new GroupMetrics(machine.ports, { image: () => IMAGE, shards: () => [shard], ends }).register();
     return machine;

@@ -180,7 +180,12 @@ function defaultOf(field) {
 
 /** A field that may be missing: the reader yields undefined for it. */
 function isOptionalStruct(field) {
-  return field.struct !== undefined && !field.list && field.nullable === undefined;
+  return (
+    field.struct !== undefined &&
+    !field.list &&
+    field.nullable === undefined &&
+    field.tag !== undefined
+  );
 }
 
 function apiFile(api) {
@@ -388,7 +393,7 @@ function writeField(api, field) {
       : value;
   if (field.list) return writeList(api, field, { flexible, source });
   if (field.struct !== undefined) {
-    if (!nullable) throw new Error(`${field.struct}: a plain structure is not in the tables`);
+    if (!nullable) return [`write${field.struct}(w, v, ${source});`];
     return [
       `w.present(${source});`,
       `if (m.${field.name} != null) write${field.struct}(w, v, m.${field.name});`,

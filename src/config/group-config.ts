@@ -10,11 +10,11 @@ const AUTO_OFFSET_RESET = "share.auto.offset.reset";
 export interface MembershipConfig {
   readonly sessionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  readonly assignmentIntervalMs: number;
   readonly maxSize: number;
 }
 
 export interface ConsumerGroupConfig extends MembershipConfig {
+  readonly assignmentIntervalMs: number;
   readonly migrationPolicy: "bidirectional" | "upgrade" | "downgrade" | "disabled";
   /** As configured, so a name may be unknown. */
   readonly assignorNames: readonly string[];
@@ -47,6 +47,7 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
   return {
     consumer: {
       ...membershipOf("consumer", sources),
+      assignmentIntervalMs: bounded("consumer.assignment.interval.ms", sources),
       migrationPolicy: policy as ConsumerGroupConfig["migrationPolicy"],
       assignorNames: splitList(brokerText("group.consumer.assignors")),
     },
@@ -76,7 +77,6 @@ function membershipOf(type: "consumer" | "share", sources: ConfigSources): Membe
     // The two values can come from different sources, and members must still keep their sessions.
     heartbeatIntervalMs:
       intervalMs < sessionTimeoutMs ? intervalMs : Math.ceil(sessionTimeoutMs / 3),
-    assignmentIntervalMs: bounded(`${type}.assignment.interval.ms`, sources),
     maxSize: configNumber("broker", `group.${type}.max.size`, sources),
   };
 }

@@ -19,7 +19,7 @@ import { Disconnect, type Handler, type Handlers, type ServerState } from "./han
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";
 
 /** The broker times Produce itself, and the duration of a Fetch is mostly its wait for data. */
-const NOT_TIMED: ReadonlySet<ApiName> = new Set(["Produce", "Fetch"]);
+const NOT_TIMED: ReadonlySet<ApiName> = new Set(["Produce", "Fetch", "ShareFetch"]);
 const PRODUCE_KEY = APIS.Produce.key;
 /**
  * Requests that a client may send just before it disconnects, without waiting for a response. EndTxn
@@ -30,10 +30,15 @@ const CHANGES: ReadonlySet<number> = new Set([
   APIS.OffsetCommit.key,
   APIS.LeaveGroup.key,
 ]);
+const HEARTBEATS: ReadonlySet<number> = new Set([
+  APIS.ConsumerGroupHeartbeat.key,
+  APIS.ShareGroupHeartbeat.key,
+]);
 
 const QUOTAS: Partial<Record<ApiName, ByteRateKey>> = {
   Produce: "producer_byte_rate",
   Fetch: "consumer_byte_rate",
+  ShareFetch: "consumer_byte_rate",
 };
 
 export class KafkaRequests implements RequestServer {
@@ -63,7 +68,8 @@ export class KafkaRequests implements RequestServer {
   }
 
   changes(frame: Uint8Array): boolean {
-    return CHANGES.has(readInt16(frame, 0));
+    const key = readInt16(frame, 0);
+    return CHANGES.has(key) || (HEARTBEATS.has(key) && leavesGroup(frame));
   }
 
   serve(frame: Uint8Array, connection: Connection): Answer | Promise<Answer> {
@@ -144,6 +150,19 @@ export class KafkaRequests implements RequestServer {
     const seconds = (clock.monotonicMs() - startedMs) / 1_000;
     meter.observe("ottla_request_duration_seconds", { request: api }, seconds);
   }
+}
+
+/**
+ * Only a heartbeat that leaves is served after a disconnect. One that joins would make a member that
+ * holds partitions until its session expires.
+ */
+function leavesGroup(frame: Uint8Array): boolean {
+  const header = decodeRequestHeader(frame);
+  if (!header.ok) return false;
+  const { api, apiVersion, bodyAt } = header.value;
+  if (api !== "ConsumerGroupHeartbeat" && api !== "ShareGroupHeartbeat") return false;
+  const request = decodeRequest(api, apiVersion, frame, bodyAt);
+  return request.ok && request.value.memberEpoch < 0;
 }
 
 /** Any exception other than `Disconnect` is a bug, and is rethrown. */

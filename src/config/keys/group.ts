@@ -8,7 +8,7 @@ consumer.heartbeat.interval.ms | int | 5000 | 1.. | group.consumer.heartbeat.int
 consumer.session.timeout.ms | int | 45000 | 1.. | group.consumer.session.timeout.ms | yes | A member of the consumer group is removed after this long without a heartbeat.
 errors.deadletterqueue.copy.record.enable | boolean | true | * |  | yes | Whether a dead letter holds the record's key and value, besides the headers that say where it came from.
 errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records that are rejected or reach the delivery limit. Without one they are skipped.
-share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | yes | Minimum interval between assignments of the share group.
+share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | no | Minimum interval between assignments of the share group.
 share.auto.offset.reset | string | latest | * |  | yes | Where the share group starts in a partition that is new to it: earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H.
 share.delivery.count.limit | int | 5 | 2.. | group.share.delivery.count.limit | yes | Delivery attempts for a record before it is abandoned.
 share.heartbeat.interval.ms | int | 5000 | 1.. | group.share.heartbeat.interval.ms | yes | Heartbeat interval given to members of the share group.

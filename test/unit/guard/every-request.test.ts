@@ -86,7 +86,8 @@ test.each(Object.keys(HANDLERS).filter((api) => !LOGIN.includes(api)))(
   async (api) => {
     const found = KAFKA_CASES[api];
     if (found === undefined) throw new Error(`add ${api} to request-cases.ts`);
-    const [rights, version, body] = found;
+    const [rights, version, given] = found;
+    const body = typeof given === "function" ? given(broker.bare.image().topicIds.get("t")) : given;
     await check(`kafka-${api}`, rights, (user) =>
       broker.kafka(user, api as ApiName, version, body as never),
     );

@@ -6,7 +6,13 @@ import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
 import { makeBatch } from "../../support/storage.ts";
 
 /** The rights are in the order in which they are checked. None: it is open, or its answer is filtered. */
-export type KafkaCase = readonly [rights: readonly string[], version: number, body: object];
+export type KafkaCase = readonly [
+  rights: readonly string[],
+  version: number,
+  body: object | BodyOf,
+];
+/** For a request that names the topic `t` by its id. */
+export type BodyOf = (topicId: string) => object;
 export type GrpcCase = readonly [rights: readonly string[], request: object];
 
 const topic = (operation: string, name = "t"): string => `${operation} topic ${name}`;
@@ -105,6 +111,61 @@ export const KAFKA_CASES: Readonly<Record<string, KafkaCase>> = {
   ],
   OffsetFetch: [[group("describe"), topic("describe")], 7, { groupId: "g", topics: indexes }],
   OffsetDelete: [[group("delete"), topic("read")], 0, { groupId: "g", topics: committed }],
+  ConsumerGroupHeartbeat: [
+    ["read group new", topic("describe")],
+    1,
+    {
+      groupId: "new",
+      memberId: "m",
+      memberEpoch: 0,
+      rebalanceTimeoutMs: timeoutMs,
+      subscribedTopicNames: ["t"],
+      topicPartitions: [],
+    },
+  ],
+  ConsumerGroupDescribe: [[group("describe")], 1, { groupIds: ["g"] }],
+  ShareGroupHeartbeat: [
+    ["read group queue", topic("describe")],
+    1,
+    { groupId: "queue", memberId: "m", memberEpoch: 0, subscribedTopicNames: ["t"] },
+  ],
+  ShareGroupDescribe: [["describe group queue", topic("describe")], 1, { groupIds: ["queue"] }],
+  ShareFetch: [
+    ["read group queue", topic("read")],
+    2,
+    (topicId: string) => ({
+      groupId: "queue",
+      memberId: "m",
+      shareSessionEpoch: 0,
+      maxRecords: 1,
+      topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+      forgottenTopicsData: [],
+    }),
+  ],
+  // Topics are checked only within a session, which this case does not open.
+  ShareAcknowledge: [
+    ["read group queue"],
+    2,
+    { groupId: "queue", memberId: "m", shareSessionEpoch: 1, topics: [] },
+  ],
+  DescribeShareGroupOffsets: [
+    ["describe group queue", topic("describe")],
+    1,
+    { groups: [{ groupId: "queue", topics: [{ topicName: "t", partitions: [0] }] }] },
+  ],
+  AlterShareGroupOffsets: [
+    ["read group idle", topic("read")],
+    0,
+    {
+      groupId: "idle",
+      topics: [{ topicName: "t", partitions: [{ partitionIndex: 0, startOffset: 0 }] }],
+    },
+  ],
+  DeleteShareGroupOffsets: [
+    ["delete group idle", topic("read")],
+    0,
+    { groupId: "idle", topics: [{ topicName: "t" }] },
+  ],
   DescribeGroups: [[group("describe")], 5, { groups: ["g"] }],
   DeleteGroups: [["delete group gone"], 1, { groupsNames: ["gone"] }],
   AddPartitionsToTxn: [

@@ -1,10 +1,11 @@
-/** The APIs that the broker serves, ordered by key. ApiVersions advertises exactly these. */
+/** The APIs that the broker serves, ordered by key. ApiVersions advertises those of the cluster's level. */
 import type { Handlers } from "../handler.ts";
 import { createAcls, deleteAcls, describeAcls } from "./acls.ts";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-txn.ts";
 import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.ts";
 import { apiVersions } from "./api-versions.ts";
 import { alterClientQuotas, describeClientQuotas } from "./client-quotas.ts";
+import { consumerGroupDescribe, consumerGroupHeartbeat } from "./consumer-groups.ts";
 import { createPartitions } from "./create-partitions.ts";
 import { createTopics } from "./create-topics.ts";
 import { deleteGroups } from "./delete-groups.ts";
@@ -38,6 +39,13 @@ import {
 import { produce } from "./produce.ts";
 import { saslAuthenticate, saslHandshake } from "./sasl.ts";
 import { alterUserScramCredentials, describeUserScramCredentials } from "./scram-credentials.ts";
+import { shareAcknowledge, shareFetch } from "./share-fetch.ts";
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "./share-group-offsets.ts";
+import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups.ts";
 import { describeTransactions, listTransactions, writeTxnMarkers } from "./transaction-admin.ts";
 import { txnOffsetCommit } from "./txn-offset-commit.ts";
 import { unregisterBroker } from "./unregister-broker.ts";
@@ -94,6 +102,15 @@ export const HANDLERS: Handlers = {
   UnregisterBroker: unregisterBroker,
   DescribeTransactions: describeTransactions,
   ListTransactions: listTransactions,
+  ConsumerGroupHeartbeat: consumerGroupHeartbeat,
+  ConsumerGroupDescribe: consumerGroupDescribe,
   ListConfigResources: listConfigResources,
   DescribeTopicPartitions: describeTopicPartitions,
+  ShareGroupHeartbeat: shareGroupHeartbeat,
+  ShareGroupDescribe: shareGroupDescribe,
+  ShareFetch: shareFetch,
+  ShareAcknowledge: shareAcknowledge,
+  DescribeShareGroupOffsets: describeShareGroupOffsets,
+  AlterShareGroupOffsets: alterShareGroupOffsets,
+  DeleteShareGroupOffsets: deleteShareGroupOffsets,
 };

@@ -1,8 +1,8 @@
 /** ApiVersions: the supported APIs and their versions. */
 import { APIS, advertisedRange } from "../../../kafka-wire/api-keys.ts";
 import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import type { Handler } from "../handler.ts";
+import { featuresAt, isAdvertised } from "../levels.ts";
 import { errorNumber } from "../wire-errors.ts";
 
 const SOFTWARE_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -26,28 +26,30 @@ export const apiVersions: Handler<"ApiVersions"> = (request, context) => {
     }
     context.connection.clientSoftware = `${name} ${version}`;
   }
-  const apiKeys = context.server.served.map((api) => {
+  const { metadataVersion } = context.broker.image();
+  const advertised = context.server.served.filter((api) => isAdvertised(api, metadataVersion));
+  const apiKeys = advertised.map((api) => {
     const { lowest, highest } = advertisedRange(api);
     return { apiKey: APIS[api].key, minVersion: lowest, maxVersion: highest };
   });
-  const { metadataVersion } = context.broker.image();
-  return { errorCode: 0, apiKeys, ...featuresAt(metadataVersion, context.version) };
+  return { errorCode: 0, apiKeys, ...featureFields(metadataVersion, context.version) };
 };
 
-/**
- * With transaction.version 2, clients that read features take the flow of KIP-890. metadata.version
- * is not reported, because Ottla's levels are not Kafka's.
- */
-function featuresAt(
+function featureFields(
   metadataVersion: number,
   version: number,
 ): Omit<ResponseInputs["ApiVersions"], "errorCode" | "apiKeys"> {
-  if (metadataVersion < TRANSACTIONS_METADATA_VERSION) return {};
-  const name = "transaction.version";
+  const features = featuresAt(metadataVersion);
+  if (features.length === 0) return {};
+  const supported = features.map(({ level, name }) => ({ name, minVersion: 0, maxVersion: level }));
   return {
-    supportedFeatures: version < ALLOWS_LEVEL_ZERO ? [] : [{ name, minVersion: 0, maxVersion: 2 }],
+    supportedFeatures: version < ALLOWS_LEVEL_ZERO ? [] : supported,
     // Java's clients take the features with the highest epoch, so it must rise with each change.
     finalizedFeaturesEpoch: metadataVersion,
-    finalizedFeatures: [{ name, minVersionLevel: 2, maxVersionLevel: 2 }],
+    finalizedFeatures: features.map(({ level, name }) => ({
+      name,
+      minVersionLevel: level,
+      maxVersionLevel: level,
+    })),
   };
 }

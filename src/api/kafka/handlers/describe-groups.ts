@@ -1,6 +1,6 @@
 /** DescribeGroups. */
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
-import type { DescribedGroup, GroupError } from "../../../group/calls.ts";
+import type { DescribedGroup } from "../../../group/calls.ts";
 import { REFUSED } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { LIMITS } from "../../../model/limits.ts";
@@ -8,6 +8,7 @@ import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { inTurns, withFewRepeats } from "./shared/admin-requests.ts";
 import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
+import { TOO_MANY_GROUPS } from "./shared/described-groups.ts";
 
 /** KIP-1043: from this version an unknown group is an error instead of a Dead group. */
 const UNKNOWN_IS_ERROR = 6;
@@ -33,15 +34,10 @@ export async function describeGroups(
   );
   // Describing hundreds of thousands of groups could exhaust memory. Kafka's Admin client retries
   // the rest.
-  const later = tell(REFUSED.describe(TOO_MANY));
+  const later = tell(REFUSED.describe(TOO_MANY_GROUPS));
   const rest = asked.slice(now.length).map((groupId) => ({ ...later, groupId }));
   return { groups: [...described, ...rest] };
 }
-
-const TOO_MANY: GroupError = {
-  code: "COORDINATOR_LOAD_IN_PROGRESS",
-  message: `one request describes at most ${LIMITS.kafkaDescribedGroupsCount} groups`,
-};
 
 function describe(group: DescribedGroup, version: number): Described {
   const { error, groupId, members, protocolName, protocolType, state } = group;

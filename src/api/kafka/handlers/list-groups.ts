@@ -1,15 +1,17 @@
 /** ListGroups: the groups that this broker coordinates. */
-import type { GroupState } from "../../../group/calls.ts";
+
+import type { AnyGroupState, GroupType } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 
-/** The only supported group type. Kafka has others (KIP-848, 932 and 1071). */
-const GROUP_TYPE = "classic";
-const STATES: readonly GroupState[] = [
+const TYPES: readonly GroupType[] = ["classic", "consumer", "share"];
+const STATES: readonly AnyGroupState[] = [
   "Empty",
   "PreparingRebalance",
   "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
   "Stable",
   "Dead",
 ];
@@ -18,21 +20,25 @@ export function listGroups(
   { statesFilter, typesFilter }: Requests["ListGroups"],
   { broker }: RequestContext,
 ): ResponseInputs["ListGroups"] {
-  const wanted = new Set(statesFilter.map((state) => state.trim().toLowerCase()));
-  const states = STATES.filter((state) => wanted.has(state.toLowerCase()));
-  const types = typesFilter.map((type) => type.toLowerCase());
+  const states = named(STATES, statesFilter);
+  const types = named(TYPES, typesFilter);
   const { error, groups } = broker.listGroups({ states });
-  const asked =
-    (types.length === 0 || types.includes(GROUP_TYPE)) &&
-    // States of other types of group match nothing here.
-    (wanted.size === 0 || states.length > 0);
+  // A filter that names only what streams groups have matches nothing.
+  const matches = statesFilter.length === 0 || states.length > 0;
   return {
     errorCode: errorNumber(error),
-    groups: (asked ? groups : []).map(({ groupId, protocolType, state }) => ({
-      groupId,
-      protocolType,
-      groupState: state,
-      groupType: GROUP_TYPE,
-    })),
+    groups: (matches ? groups : [])
+      .filter(({ type }) => typesFilter.length === 0 || types.includes(type))
+      .map(({ groupId, protocolType, state, type }) => ({
+        groupId,
+        protocolType,
+        groupState: state,
+        groupType: type,
+      })),
   };
+}
+
+function named<Name extends string>(known: readonly Name[], filter: readonly string[]): Name[] {
+  const wanted = new Set(filter.map((name) => name.trim().toLowerCase()));
+  return known.filter((name) => wanted.has(name.toLowerCase()));
 }

@@ -10,6 +10,8 @@ import { nameOf, OFFSETS_AT_ONCE, UNKNOWN_ID } from "./shared/committed-offsets.
 
 /** The last version with a retention time. */
 const RETENTION_LAST = 4;
+/** The first version that members of a consumer group may use (KIP-848). */
+const MEMBER_EPOCHS = 9;
 
 export async function offsetCommit(
   request: Requests["OffsetCommit"],
@@ -43,7 +45,11 @@ export async function offsetCommit(
       offsets: piece,
       acceptsAnyValue: true,
     });
-    return piece.map((_, index) => errorNumber(error ?? partitions[index]?.error));
+    return piece.map((_, index) => {
+      const code = (error ?? partitions[index]?.error)?.code;
+      const isTooOld = code === "STALE_MEMBER_EPOCH" && version < MEMBER_EPOCHS;
+      return errorNumber(isTooOld ? "UNSUPPORTED_VERSION" : code);
+    });
   });
   let next = 0;
   return {

@@ -19,6 +19,9 @@ const MANY_GROUPS = 8;
 
 interface GroupAsked {
   readonly groupId: string;
+  /** From version 9, a member of a consumer group names itself. */
+  readonly memberId?: string | null;
+  readonly memberEpoch?: number;
   /** Null: all that the group has committed. */
   readonly topics:
     | readonly (NamedTopic & { readonly partitionIndexes: readonly number[] })[]
@@ -55,7 +58,7 @@ export async function offsetFetch(
 }
 
 async function fetchGroup(
-  { groupId, topics }: GroupAsked,
+  { groupId, memberEpoch = NONE, memberId = null, topics }: GroupAsked,
   requireStable: boolean,
   context: RequestContext,
 ): Promise<GroupAnswer> {
@@ -76,6 +79,7 @@ async function fetchGroup(
   const fetch = async (piece: OffsetFetch["partitions"]): Promise<readonly FetchedOffset[]> => {
     const fetched = await context.broker.offsetFetch({
       groupId,
+      ...(memberId === null ? {} : { member: { memberId, memberEpoch } }),
       requireStable,
       waitsUntilStable: true,
       partitions: piece,

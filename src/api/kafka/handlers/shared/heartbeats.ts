@@ -1,0 +1,25 @@
+/** What ConsumerGroupHeartbeat and ShareGroupHeartbeat have in common. */
+import type { Caller } from "../../../../broker/caller.ts";
+import type { ConsumerGroupHeartbeatResult } from "../../../../group/consumer/calls.ts";
+import type { ShareGroupHeartbeatResult } from "../../../../group/share/calls.ts";
+import type { ResponseInputs } from "../../../../kafka-wire/messages.ts";
+import { errorNumber } from "../../wire-errors.ts";
+
+/** The host has the format of Java's InetAddress, which Kafka's tools show. */
+export function clientOf({ clientAddress, clientId }: Caller) {
+  return { clientId, clientHost: `/${clientAddress}` };
+}
+
+export function heartbeatResponse(
+  result: ConsumerGroupHeartbeatResult | ShareGroupHeartbeatResult,
+): ResponseInputs["ConsumerGroupHeartbeat" | "ShareGroupHeartbeat"] {
+  const { assignment, error, heartbeatIntervalMs, memberEpoch, memberId } = result;
+  return {
+    errorCode: errorNumber(error),
+    errorMessage: error?.message ?? null,
+    memberId,
+    memberEpoch,
+    heartbeatIntervalMs,
+    assignment: assignment === null ? null : { topicPartitions: assignment },
+  };
+}

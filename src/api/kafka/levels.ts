@@ -1,0 +1,43 @@
+/** The APIs and features that a cluster offers only from a level of `metadata.version`. */
+import type { ApiName } from "../../kafka-wire/api-keys.ts";
+import {
+  CONSUMER_GROUPS_METADATA_VERSION,
+  SHARE_GROUPS_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
+
+/** Clients choose their group protocol by these API keys, not by the features. */
+const SINCE: Partial<Record<ApiName, number>> = {
+  ConsumerGroupHeartbeat: CONSUMER_GROUPS_METADATA_VERSION,
+  ConsumerGroupDescribe: CONSUMER_GROUPS_METADATA_VERSION,
+  ShareGroupHeartbeat: SHARE_GROUPS_METADATA_VERSION,
+  ShareGroupDescribe: SHARE_GROUPS_METADATA_VERSION,
+  ShareFetch: SHARE_GROUPS_METADATA_VERSION,
+  ShareAcknowledge: SHARE_GROUPS_METADATA_VERSION,
+  DescribeShareGroupOffsets: SHARE_GROUPS_METADATA_VERSION,
+  AlterShareGroupOffsets: SHARE_GROUPS_METADATA_VERSION,
+  DeleteShareGroupOffsets: SHARE_GROUPS_METADATA_VERSION,
+};
+
+export function isAdvertised(api: ApiName, metadataVersion: number): boolean {
+  return metadataVersion >= (SINCE[api] ?? 0);
+}
+
+export interface Feature {
+  readonly name: string;
+  readonly level: number;
+  /** The `metadata.version` that turns the feature on. */
+  readonly since: number;
+}
+
+/** With transaction.version 2, clients that read features take the flow of KIP-890. */
+export const FEATURES: readonly Feature[] = [
+  { name: "transaction.version", level: 2, since: TRANSACTIONS_METADATA_VERSION },
+  { name: "group.version", level: 1, since: CONSUMER_GROUPS_METADATA_VERSION },
+  { name: "share.version", level: 1, since: SHARE_GROUPS_METADATA_VERSION },
+];
+
+/** metadata.version itself is not among them, because Ottla's levels are not Kafka's. */
+export function featuresAt(metadataVersion: number): readonly Feature[] {
+  return FEATURES.filter(({ since }) => metadataVersion >= since);
+}

@@ -30,7 +30,8 @@ test("assignments are complete, balanced and sticky as members come and go", () 
         if (targets.length === 0) continue;
         const slots = targets.map(slotsOf);
         const sharers = [...new Set(slots.flat())].map(
-(slot) => slots.filter((own) => own.includes(slot)).length);
+          (slot) => slots.filter((own) => own.includes(slot)).length,
+        );
         expect(sharers).toHaveLength(first + second);
         expect(spread(sharers)).toBe(0);
         expect(spread(slots.map(({ length }) => length))).toBeLessThanOrEqual(1);

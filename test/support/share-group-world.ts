@@ -85,7 +85,8 @@ export class ShareGroupWorld {
     const token = ++this.#token;
     call(token);
     return () => {
-      for (const one of this.shard.proposals.takeAnswers()) this.#answers.set(one.token, one.result);
+      for (const one of this.shard.proposals.takeAnswers())
+        this.#answers.set(one.token, one.result);
       return this.#answers.get(token) as Result | undefined;
     };
   }

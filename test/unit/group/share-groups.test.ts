@@ -19,7 +19,13 @@ const STATE: SharePartitionState = {
   ranges: [
     { firstOffset: 2 ** 40, lastOffset: 2 ** 40, state: "available", deliveryCount: 2 },
     { firstOffset: 2 ** 41, lastOffset: 2 ** 41 + 4, state: "acknowledged", deliveryCount: 0 },
-    { firstOffset: 2 ** 42, lastOffset: 2 ** 42, state: "archiving", deliveryCount: 5, reason: "é" },
+    {
+      firstOffset: 2 ** 42,
+      lastOffset: 2 ** 42,
+      state: "archiving",
+      deliveryCount: 5,
+      reason: "é",
+    },
   ],
 };
 const UNDER_MIN_ISR = { code: "COORDINATOR_NOT_AVAILABLE", message: "too few replicas" } as const;

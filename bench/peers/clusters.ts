@@ -31,7 +31,7 @@ const UP_MS = 120_000;
 const DOWN_MS = 60_000;
 const NATS_LOAD_MS = 90_000;
 const BROKERS = [1, 2, 3] as const;
-const KAFKA_PORT = 29_092;
+const KAFKA_PORT = Number(process.env["KAFKA_PORT"] ?? 29_092);
 
 /** Uses the build's own `ottla/testing`, so that its brokers get settings that they know. */
 export async function startBuild(build: Build, brokers = 3): Promise<Cluster> {
@@ -64,8 +64,16 @@ export async function attach(address: string): Promise<RunningCluster> {
 }
 
 /** Resolves once the brokers' processes exist, before they accept connections. */
-export async function startKafka(script: string): Promise<RunningCluster> {
-  const cluster = await launch([script, "up"], join(peersHome(), "kafka-data"), "", {});
+export async function startKafka(
+  script: string,
+  properties: readonly string[] = [],
+): Promise<RunningCluster> {
+  const cluster = await launch(
+    [script, "up", ...properties],
+    join(peersHome(), "kafka-data"),
+    "",
+    {},
+  );
   const commandLine = readFileSync(`/proc/${cluster.pids.get(1)}/cmdline`, "utf8");
   const version = /kafka-(\d+\.\d+\.\d+)\//.exec(commandLine)?.[1];
   return { ...cluster, addresses: addressesFrom(KAFKA_PORT), version };

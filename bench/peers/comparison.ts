@@ -72,6 +72,9 @@ export const FIGURES = {
   sdkProduce: higher("produce with the SDK", "records/s"),
   httpStart: lower("unused HTTP APIs, added start time", "ms"),
   httpMemory: lower("unused HTTP APIs, added memory", "MB"),
+  secureKilo: higher("1 KiB bulk, TLS and ACLs", "MB/s"),
+  secureKiloCpu: lower("1 KiB bulk, TLS and ACLs, brokers' CPU", "s/GB"),
+  secureGap: lower("kill -9 of a leader, TLS and ACLs", "s"),
 } as const;
 export type FigureName = keyof typeof FIGURES;
 
@@ -115,6 +118,9 @@ export const COMPARISONS: readonly Comparison[] = [
   { figure: "httpProduce", theirs: "ottla", theirFigure: "sdkProduce", target: 1 / 3 },
   { figure: "httpStart", target: 20 },
   { figure: "httpMemory", target: 2 },
+  { figure: "secureKilo", theirs: "kafka", target: 1 },
+  { figure: "secureGap", target: 1 },
+  { figure: "secureKiloCpu", theirs: "kafka" },
   { figure: "first10000" },
   { figure: "round10000" },
   { figure: "memory10000" },

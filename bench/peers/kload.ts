@@ -25,8 +25,11 @@ export interface Latency {
 export class Kload {
   readonly #command: string;
   readonly #bootstrap: string;
+  readonly #properties: readonly string[];
 
-  constructor(command: string, addresses: readonly string[]) {
+  /** `properties` are librdkafka's, as KEY=VALUE. */
+  constructor(command: string, addresses: readonly string[], properties: readonly string[] = []) {
+    this.#properties = properties.flatMap((property) => ["-X", property]);
     this.#command = command;
     this.#bootstrap = addresses.join(",");
   }
@@ -64,7 +67,7 @@ export class Kload {
 
   #run(mode: string, topic: string, flags: readonly (string | number)[]): Promise<string> {
     const command = [this.#command, "-b", this.#bootstrap, mode, "-t", topic, ...flags.map(String)];
-    return outputOf(command, { timeoutMs: TIMEOUT_MS });
+    return outputOf([...command, ...this.#properties], { timeoutMs: TIMEOUT_MS });
   }
 }
 

@@ -6,6 +6,7 @@ import { unusedHttpCost } from "./http-cost.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName } from "./loads.ts";
 import { manyPartitions } from "./partitions.ts";
+import { secureRow } from "./secure.ts";
 
 const HTTP_COST_PAIRS = 7;
 const HTTP_PRODUCE_PAIRS = 3;
@@ -52,6 +53,12 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
       for (let pair = 1; pair <= Math.ceil(HTTP_COST_PAIRS * scale); pair++) {
         journal.add(side, pair, await unusedHttpCost(build, pair));
       }
+    },
+  },
+  secure: {
+    seconds: 110,
+    async run({ journal, side, build, scale }) {
+      if (side === "ottla") await secureRow(build, scale, journal);
     },
   },
   "partitions-10000": partitionsRow(10_000, 60),

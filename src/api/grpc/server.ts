@@ -28,7 +28,9 @@ import { serveGroups } from "./group-stream.ts";
 import { GROUP_METHODS } from "./groups.ts";
 import { Callers, type ServedCall } from "./login.ts";
 import { serveProduce } from "./produce-stream.ts";
+import { QUEUE_METHODS } from "./queues.ts";
 import { LazyRecords } from "./records/lazy.ts";
+import { serveShare } from "./share-stream.ts";
 import { serviceError, statusOf } from "./status.ts";
 import { TRANSACTION_METHODS } from "./transactions.ts";
 import { answerUnary } from "./unary.ts";
@@ -124,9 +126,13 @@ class GrpcServices {
     this.#bidi("Groups/Session", v1.GroupCalls, (stream, broker) =>
       serveGroups({ broker, ports, stream }),
     );
+    this.#bidi("Queues/ShareSession", v1.ShareRequest, (stream, broker) =>
+      serveShare({ broker, ports, stream, memory }),
+    );
     for (const [service, methods] of Object.entries({
       Admin: ADMIN_METHODS,
       Groups: GROUP_METHODS,
+      Queues: QUEUE_METHODS,
       Transactions: TRANSACTION_METHODS,
     })) {
       for (const [name, method] of Object.entries(methods)) {

@@ -41,6 +41,7 @@ export interface ClientErrorEvent extends ClientIdentity {
     | "produce"
     | "fetch"
     | "commit"
+    | "acknowledge"
     | "group"
     | "process"
     | "dead-letter";
@@ -98,6 +99,7 @@ const FAILURES: Readonly<Record<ClientErrorEvent["operation"], readonly [LogLeve
   fetch: ["error", "stopped fetching a partition"],
   // Commits fail during ordinary rebalances, and the next one covers the same offsets.
   commit: ["warn", "failed to commit offsets"],
+  acknowledge: ["warn", "failed to acknowledge a record, which may be delivered again"],
   group: ["error", "consumer group operation failed"],
   "dead-letter": ["warn", "sent a record to the dead-letter topic"],
   process: ["error", "failed to process a record"],

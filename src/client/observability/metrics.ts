@@ -79,6 +79,12 @@ export const CLIENT_METRICS = {
     labels: ["topic"],
     client: "consumer",
   },
+  ottla_client_acknowledged_records_total: {
+    type: "Counter",
+    help: "Confirmed outcomes of a queue consumer's records: accept, release or reject.",
+    labels: ["topic", "outcome"],
+    client: "consumer",
+  },
   ottla_client_lag_records: {
     type: "Gauge",
     help: "The partition's high watermark minus the consumer's position.",
@@ -216,6 +222,10 @@ export class ClientMetrics {
 
   onFetched(topic: string, recordsCount: number): void {
     this.#record("ottla_client_fetched_records_total", { topic }, recordsCount);
+  }
+
+  onAcknowledged(topic: string, outcome: string): void {
+    this.#record("ottla_client_acknowledged_records_total", { topic, outcome }, 1);
   }
 
   /** Removes this client's series, and unregisters the metrics that no other client has. */

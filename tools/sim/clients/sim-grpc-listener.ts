@@ -12,6 +12,8 @@ import { serveFetch } from "../../../src/api/grpc/fetch-stream.ts";
 import { serveGroups } from "../../../src/api/grpc/group-stream.ts";
 import { GROUP_METHODS } from "../../../src/api/grpc/groups.ts";
 import { serveProduce } from "../../../src/api/grpc/produce-stream.ts";
+import { QUEUE_METHODS } from "../../../src/api/grpc/queues.ts";
+import { serveShare } from "../../../src/api/grpc/share-stream.ts";
 import { serviceError, statusOf } from "../../../src/api/grpc/status.ts";
 import { TRANSACTION_METHODS } from "../../../src/api/grpc/transactions.ts";
 import { answerUnary } from "../../../src/api/grpc/unary.ts";
@@ -30,9 +32,12 @@ import { type ClientUp, listenForClients, type ServerEnd } from "./client-channe
 const { v1 } = ottla;
 
 const PEER = "a simulated client";
-const METHODS = { ...ADMIN_METHODS, ...GROUP_METHODS, ...TRANSACTION_METHODS } as Readonly<
-  Record<string, unknown>
->;
+const METHODS = {
+  ...ADMIN_METHODS,
+  ...GROUP_METHODS,
+  ...QUEUE_METHODS,
+  ...TRANSACTION_METHODS,
+} as Readonly<Record<string, unknown>>;
 
 export interface SimListenerOptions {
   readonly broker: ListenerApi;
@@ -86,6 +91,10 @@ class SimGrpcServer {
       } else if (first.type === "open" && first.method === "Session") {
         const { ports } = this.#options;
         this.#bidi(end, v1.GroupCalls, (stream) => serveGroups({ broker, ports, stream }));
+      } else if (first.type === "open" && first.method === "ShareSession") {
+        const { ports } = this.#options;
+        const memory = this.#memory;
+        this.#bidi(end, v1.ShareRequest, (stream) => serveShare({ broker, ports, stream, memory }));
       } else end.send({ type: "status", code: 0, details: "", metadata: {} });
     };
   }

@@ -1,0 +1,309 @@
+/** Connects the queue's core to streams, timers and metadata, and hands out decoded messages. */
+import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import { type BrokerId, NONE, partitionKey } from "../../model/ids.ts";
+import type { Timer } from "../../ports/clock.ts";
+import { ChangeSignal } from "../change-signal.ts";
+import type { ClusterClient } from "../cluster/cluster-client.ts";
+import type { ShareCallMessage, ShareRequest, ShareResponse } from "../cluster/messages.ts";
+import type { ClientStream } from "../cluster/transport.ts";
+import type { Deserializers } from "../consumer/decoding.ts";
+import { closedError, errorFrom } from "../errors.ts";
+import { WakeTimer } from "../wake-timer.ts";
+import type { HeldRecord, Outcome, QueuePartition } from "./core/held-record.ts";
+import { QueueCore } from "./core/queue-core.ts";
+import { Inbox, type Taken } from "./inbox.ts";
+import { Membership } from "./membership.ts";
+import type { Delivery } from "./message.ts";
+import type { ResolvedQueueOptions } from "./options.ts";
+
+/** A leader that is cut off from its cluster keeps answering, so metadata is also checked on a timer. */
+const METADATA_MS = 5_000;
+const REFRESH_PAUSE_MS = 50;
+
+export class QueueDriver<Key, Value> {
+  readonly core: QueueCore;
+  readonly membership: Membership;
+  /** Notified after each step. */
+  readonly stepped = new ChangeSignal();
+  assignment: readonly QueuePartition[] = [];
+  missingTopics: readonly string[] = [];
+  /** The error that stopped the consumer for good. */
+  failure: OttlaError | undefined;
+  readonly #cluster: ClusterClient;
+  readonly #options: ResolvedQueueOptions;
+  readonly #inbox: Inbox<Key, Value>;
+  readonly #streams = new Map<BrokerId, ClientStream<ShareRequest>>();
+  readonly #deliveries = new Map<HeldRecord, Delivery>();
+  readonly #stopping = new AbortController();
+  readonly #wake: WakeTimer;
+  #metadataTimer: Timer | undefined;
+  /** Active runs and loops. Nothing is prefetched without one. */
+  #readersCount = 0;
+  #isStepDue = false;
+  #isRefreshing = false;
+  #isRefreshDue = false;
+  #isClosed = false;
+
+  constructor(
+    cluster: ClusterClient,
+    options: ResolvedQueueOptions,
+    deserializers: Deserializers<Key, Value>,
+  ) {
+    this.#cluster = cluster;
+    this.#options = options;
+    this.#wake = new WakeTimer(cluster.environment.timers, () => this.#step());
+    this.membership = new Membership(cluster, options);
+    const { requestTimeoutMs } = cluster.options;
+    this.core = new QueueCore(
+      { maxProcessingMs: options.maxProcessingMs, requestTimeoutMs },
+      {
+        send: (brokerId, calls) => this.#send(brokerId, calls),
+        closeStream: (brokerId) => {
+          this.#streams.get(brokerId)?.close();
+          this.#streams.delete(brokerId);
+        },
+        refreshMetadata: () => this.#refresh(),
+        onFatal: (error) => void Promise.resolve().then(() => this.#fail("fetch", error)),
+        onLost: (record, error) => {
+          this.#deliveries.get(record)?.onLost(error);
+          this.report("acknowledge", record, error);
+        },
+        onEnded: (record) => this.#onEnded(record),
+      },
+    );
+    this.#inbox = new Inbox({
+      cluster,
+      locks: this.core.locks,
+      deserializers: { ...deserializers, signal: this.#stopping.signal },
+      settle: this.settle,
+      releaseAfter: this.releaseAfter,
+      onBegun: (delivery) => this.#deliveries.set(delivery.record, delivery),
+      onUndecodable: (record, error) => this.report("process", record, error),
+    });
+  }
+
+  /** Begins a run or a loop, and joins the group at the first one. Returns a function that ends it. */
+  addReader(): () => void {
+    this.#readersCount++;
+    if (this.#metadataTimer === undefined && !this.#stopping.signal.aborted) {
+      const { timers } = this.#cluster.environment;
+      this.#metadataTimer = timers.every(METADATA_MS, () => this.#refresh());
+      this.membership
+        .run(this.#stopping.signal, (partitions) => this.#onAssignment(partitions))
+        .catch((thrown: unknown) => this.#fail("group", toOttlaError(thrown)));
+    }
+    return () => {
+      this.#readersCount--;
+      this.#touch();
+    };
+  }
+
+  /** Resolves with the next message, or with undefined after `cancel` or `stop`. */
+  take(owner: object): Promise<Taken<Key, Value> | undefined> {
+    if (this.#stopping.signal.aborted) return Promise.resolve(undefined);
+    this.#touch();
+    return this.#inbox.take(owner);
+  }
+
+  cancel(owner: object): void {
+    this.#inbox.cancel(owner);
+    this.#touch();
+  }
+
+  readonly settle = (record: HeldRecord, outcome: Outcome, reason: string): void => {
+    this.core.locks.settle(record, outcome, reason);
+    this.#touch();
+  };
+
+  /** The delay doubles with each delivery. There is none after the last one. */
+  readonly releaseAfter = (record: HeldRecord, reason: string, firstDelayMs: number): void => {
+    const factor = record.isLastDelivery ? 0 : Math.min(2 ** (record.deliveryCount - 1), 32);
+    this.core.locks.releaseAt(record, reason, this.#cluster.nowMs() + firstDelayMs * factor);
+    this.#touch();
+  };
+
+  report(operation: "acknowledge" | "process", record: HeldRecord, error: unknown): void {
+    const { partition, topic } = record.place;
+    const { offset } = record;
+    this.#cluster.observer.emit("error", { operation, error, topic, partition, offset });
+  }
+
+  /** Stops fetching. Messages that have begun can still be settled. */
+  stop(): void {
+    this.#stopping.abort();
+    this.#metadataTimer?.cancel();
+    this.#inbox.cancel(undefined);
+    this.#touch();
+  }
+
+  /** Releases the messages that the application has not settled. */
+  releaseAll(): void {
+    const { locks } = this.core;
+    for (const record of locks.open()) locks.giveUp(record, closedError("queue consumer"));
+    this.#touch();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#wake.cancel();
+    this.core.close(closedError("queue consumer"));
+    this.stepped.notify();
+  }
+
+  #fail(operation: "group" | "fetch", error: OttlaError): void {
+    if (this.#stopping.signal.aborted) return;
+    this.failure = error;
+    this.#cluster.observer.emit("error", { operation, error });
+    this.stop();
+  }
+
+  /** Steps after this turn of the event loop, so that its outcomes and credit share one message. */
+  #touch(): void {
+    if (this.#isStepDue) return;
+    this.#isStepDue = true;
+    void this.#cluster.environment.timers.yield().then(() => {
+      this.#isStepDue = false;
+      this.#step();
+    });
+  }
+
+  #step(): void {
+    if (this.#isClosed) return;
+    const { locks } = this.core;
+    const isStopped = this.#stopping.signal.aborted;
+    const isRead = this.#readersCount > 0 && !isStopped;
+    if (!isRead) {
+      for (const record of locks.open()) {
+        if (record.state === "waiting" || (isStopped && record.state === "delayed")) {
+          locks.giveUp(record, closedError("queue consumer"));
+        }
+      }
+    }
+    const nowMs = this.#cluster.nowMs();
+    const wanted = isRead ? this.#inbox.takersCount + this.#options.prefetch : 0;
+    this.#wake.arm(this.core.step(wanted, nowMs), nowMs);
+    this.stepped.notify();
+  }
+
+  #send(brokerId: BrokerId, calls: readonly ShareCallMessage[]): void {
+    const open = this.#streams.get(brokerId);
+    if (open !== undefined) {
+      open.send({ groupId: "", memberId: "", calls });
+      return;
+    }
+    const onEnd = (error: OttlaError): void => {
+      this.core.onStreamEnd(brokerId, error, this.#cluster.nowMs());
+      this.#touch();
+    };
+    const stream = this.#cluster.connection(brokerId)?.openShare({
+      onMessage: (response) => this.#onResponse(brokerId, response),
+      onEnd,
+    });
+    if (stream === undefined) {
+      const error = new OttlaError("BROKER_NOT_AVAILABLE", `broker ${brokerId} is not known`);
+      void Promise.resolve(error).then(onEnd);
+      return;
+    }
+    this.#streams.set(brokerId, stream);
+    stream.send({ groupId: this.#options.groupId, memberId: this.membership.memberId, calls });
+  }
+
+  #onResponse(brokerId: BrokerId, response: ShareResponse): void {
+    for (const acquired of this.core.onResponse(brokerId, response, this.#cluster.nowMs())) {
+      void this.#inbox.add(acquired);
+    }
+    for (const { leader, partition, topicId } of response.partitions) {
+      if (leader === null) continue;
+      const topic = this.assignment.find((each) => each.topicId === topicId)?.topic ?? "";
+      if (this.#cluster.takeHint(topic, partition, leader)) this.#applyLeaders();
+    }
+    this.#touch();
+  }
+
+  #onEnded(record: HeldRecord): void {
+    const { error, outcome, place } = record;
+    const delivery = this.#deliveries.get(record);
+    this.#deliveries.delete(record);
+    delivery?.onEnded();
+    if (outcome === undefined) return;
+    if (error === undefined) this.#cluster.observer.metrics?.onAcknowledged(place.topic, outcome);
+    else if (delivery?.isLost === false) this.report("acknowledge", record, error);
+  }
+
+  #onAssignment(assignment: readonly QueuePartition[]): void {
+    const revoked = without(this.assignment, assignment);
+    const assigned = without(assignment, this.assignment);
+    this.assignment = assignment;
+    const { groupId } = this.#options;
+    const { observer } = this.#cluster;
+    if (revoked.length > 0)
+      observer.emit("rebalance", { type: "revoked", groupId, partitions: revoked });
+    if (assigned.length > 0)
+      observer.emit("rebalance", { type: "assigned", groupId, partitions: assigned });
+    this.#applyLeaders();
+    if (assignment.length === 0 && this.missingTopics.length === 0) this.#refresh();
+  }
+
+  #applyLeaders(): void {
+    const { cache } = this.#cluster;
+    const led = this.assignment.map((each) => {
+      const topic = cache.topic(each.topic);
+      const known = topic?.id === each.topicId ? topic.partitions[each.partition] : undefined;
+      return { ...each, leader: known?.leader ?? NONE };
+    });
+    this.core.assign(led);
+    if (led.some(({ leader }) => leader === NONE)) this.#refresh();
+    this.#touch();
+  }
+
+  #refresh(): void {
+    this.#isRefreshDue = true;
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
+    // The loop rejects only when the consumer stops.
+    this.#refreshWhileDue().catch(() => undefined);
+  }
+
+  async #refreshWhileDue(): Promise<void> {
+    const cluster = this.#cluster;
+    const { signal } = this.#stopping;
+    const { requestTimeoutMs: timeoutMs } = cluster.options;
+    for (let round = 1; this.#isRefreshDue && !signal.aborted; round++) {
+      this.#isRefreshDue = false;
+      cluster.rotateBroker();
+      const options = { timeoutMs, signal, allowAutoTopicCreation: false };
+      const response = await cluster.refresh(this.#options.topics, options).catch(() => undefined);
+      for (const { error, name } of response?.topics ?? []) {
+        if (error?.code === "TOPIC_AUTHORIZATION_FAILED")
+          this.#fail("fetch", errorFrom(error, `${name}: `));
+      }
+      if (response !== undefined) this.#noteMissingTopics();
+      this.#applyLeaders();
+      await cluster.environment.timers.sleep(REFRESH_PAUSE_MS * Math.min(round, 5), signal);
+    }
+    this.#isRefreshing = false;
+  }
+
+  /** A topic may be created later, so the consumer reports it and keeps waiting. */
+  #noteMissingTopics(): void {
+    const { cache, observer } = this.#cluster;
+    const missing = this.#options.topics.filter((topic) => cache.topic(topic) === undefined);
+    for (const topic of missing) {
+      if (this.missingTopics.includes(topic)) continue;
+      const message = `topic ${topic} does not exist; the queue consumer waits for it`;
+      const error = new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message);
+      observer.emit("error", { operation: "fetch", error, topic });
+    }
+    this.missingTopics = missing;
+  }
+}
+
+function without(
+  all: readonly QueuePartition[],
+  others: readonly QueuePartition[],
+): { topic: string; partition: number }[] {
+  const keys = new Set(others.map(({ partition, topicId }) => partitionKey(topicId, partition)));
+  return all
+    .filter(({ partition, topicId }) => !keys.has(partitionKey(topicId, partition)))
+    .map(({ partition, topic }) => ({ topic, partition }));
+}

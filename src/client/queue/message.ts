@@ -1,0 +1,138 @@
+/** A record of a queue, with the methods that settle it. */
+import { OttlaError } from "../../model/errors.ts";
+import { describeValue } from "../arguments.ts";
+import type { Message, MessageHeader } from "../consumer/core/messages.ts";
+import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";
+
+/**
+ * `ack`, `release` and `reject` resolve when the outcome is durable. They reject with
+ * INVALID_RECORD_STATE if the lock was lost, and with the connection's or the leader's error if the
+ * outcome is unknown. Either way the record may be delivered again. The promises need not be
+ * awaited, because failures are also `error` events.
+ */
+export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
+  extends Message<Key, Value> {
+  /** 1 for the first delivery. */
+  readonly deliveryCount: number;
+  /** Whether the record becomes a dead letter unless this delivery is accepted. */
+  readonly isLastDelivery: boolean;
+  /** Aborts when the lock is lost, so that another worker may get the record. */
+  readonly signal: AbortSignal;
+  /** Accepts the record. The group never gets it again. */
+  ack(): Promise<void>;
+  /** Returns the record to the queue for another delivery. */
+  release(reason?: string | Error): Promise<void>;
+  /** Gives the record up. It goes to the dead-letter topic with the reason. */
+  reject(reason?: string | Error): Promise<void>;
+}
+
+export type Settle = (record: HeldRecord, outcome: Outcome, reason: string) => void;
+
+/** The driver's side of a message. Signals and promises are made only when they are asked for. */
+export class Delivery {
+  readonly record: HeldRecord;
+  readonly #settle: Settle;
+  #lost: OttlaError | undefined;
+  #controller: AbortController | undefined;
+  #settled: Promise<void> | undefined;
+  #finish: ((error: OttlaError | undefined) => void) | undefined;
+
+  constructor(record: HeldRecord, settle: Settle) {
+    this.record = record;
+    this.#settle = settle;
+  }
+
+  get isLost(): boolean {
+    return this.#lost !== undefined;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#lost !== undefined) this.#controller.abort(this.#lost);
+    return this.#controller.signal;
+  }
+
+  /** A repeated call with the same outcome gets the first call's result. */
+  settle(outcome: Outcome, reason: unknown): Promise<void> {
+    const { record } = this;
+    if (this.#lost !== undefined) return handled(Promise.reject(this.#lost));
+    const earlier = record.state === "delayed" ? "release" : record.outcome;
+    if (earlier !== undefined && earlier !== outcome) {
+      const message = `cannot ${outcome} ${recordName(record)}, because its outcome is already ${earlier}`;
+      return Promise.reject(new OttlaError("INVALID_RECORD_STATE", message));
+    }
+    this.#settled ??= handled(
+      new Promise((resolve, reject) => {
+        this.#finish = (error) => (error === undefined ? resolve() : reject(error));
+      }),
+    );
+    if (record.state === "ended") this.onEnded();
+    else this.#settle(record, outcome, reasonOf(reason));
+    return this.#settled;
+  }
+
+  onLost(error: OttlaError): void {
+    this.#lost = error;
+    const controller = this.#controller;
+    // Listeners may settle other messages, and the core is in the middle of a step.
+    if (controller !== undefined) void Promise.resolve().then(() => controller.abort(error));
+  }
+
+  onEnded(): void {
+    this.#finish?.(this.record.error);
+  }
+}
+
+export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: Key;
+  readonly value: Value;
+  readonly headers: readonly MessageHeader[];
+  readonly deliveryCount: number;
+  readonly isLastDelivery: boolean;
+  readonly #delivery: Delivery;
+
+  constructor(message: Message<Key, Value>, delivery: Delivery) {
+    this.topic = message.topic;
+    this.partition = message.partition;
+    this.offset = message.offset;
+    this.timestamp = message.timestamp;
+    this.key = message.key;
+    this.value = message.value;
+    this.headers = message.headers;
+    this.deliveryCount = delivery.record.deliveryCount;
+    this.isLastDelivery = delivery.record.isLastDelivery;
+    this.#delivery = delivery;
+  }
+
+  get signal(): AbortSignal {
+    return this.#delivery.signal;
+  }
+
+  // These are bound, so that a handler can destructure the message.
+  get ack(): () => Promise<void> {
+    return () => this.#delivery.settle("accept", undefined);
+  }
+
+  get release(): (reason?: string | Error) => Promise<void> {
+    return (reason) => this.#delivery.settle("release", reason);
+  }
+
+  get reject(): (reason?: string | Error) => Promise<void> {
+    return (reason) => this.#delivery.settle("reject", reason);
+  }
+}
+
+/** The text of a reason, or of anything that a handler threw. */
+export function reasonOf(given: unknown): string {
+  const reason = (given as Partial<Error> | null | undefined)?.message ?? given ?? "";
+  return typeof reason === "string" ? reason : describeValue(reason);
+}
+
+function handled(promise: Promise<void>): Promise<void> {
+  promise.catch(() => undefined);
+  return promise;
+}

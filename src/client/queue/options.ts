@@ -1,0 +1,189 @@
+/** The options of a queue consumer, and of its `run`. */
+import { OttlaError } from "../../model/errors.ts";
+import { LIMITS } from "../../model/limits.ts";
+import { checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
+import { checkOptions, type KnownKeys } from "../check-options.ts";
+import {
+  CLIENT_OPTION_KEYS,
+  type ClientOptions,
+  checkClientOptions,
+  choiceOption,
+  integerOption,
+} from "../options.ts";
+import type { AsyncDeserializer } from "../serializers.ts";
+import { checkTopicName, TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../topic-name.ts";
+import type { QueueMessage } from "./message.ts";
+
+/** What `new QueueConsumer` takes. Keys and values are Buffers. Any other type requires a deserializer. */
+export type QueueConsumerOptions<Key = Buffer | null, Value = Buffer | null> = QueueSettings<
+  Key,
+  Value
+> &
+  ([Buffer | null] extends [Key] ? unknown : { readonly keyDeserializer: AsyncDeserializer<Key> }) &
+  ([Buffer | null] extends [Value]
+    ? unknown
+    : { readonly valueDeserializer: AsyncDeserializer<Value> });
+
+/**
+ * Settings of the whole group. The consumer stores those that are given before it joins, which
+ * needs the right AlterConfigs on the group if they differ from the stored ones.
+ */
+export interface QueueGroupOptions {
+  /**
+   * Where the group starts in a partition that it has never read. With "latest", the brokers'
+   * default, records that were produced before the first worker started are never delivered.
+   */
+  readonly autoOffsetReset?: "earliest" | "latest" | undefined;
+  /**
+   * Receives the records that are rejected or reach `deliveryCountLimit`. It is created if it does
+   * not exist. Without one, such records are dropped.
+   */
+  readonly deadLetterTopic?: string | undefined;
+  /** How often a record is delivered at most. The brokers' default is 5. */
+  readonly deliveryCountLimit?: number | undefined;
+  /** How long a frozen worker keeps its records, in ms. The brokers' default is 30,000. */
+  readonly lockDurationMs?: number | undefined;
+  /** The brokers' default is "read_uncommitted", which delivers records of aborted transactions. */
+  readonly isolationLevel?: "read_committed" | "read_uncommitted" | undefined;
+}
+
+interface QueueSettings<Key, Value> extends ClientOptions, QueueGroupOptions {
+  /** The share group. Its members divide the records among them. */
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  /** Converts bytes to a key, and may be async. A record that it throws for is rejected. */
+  readonly keyDeserializer?: AsyncDeserializer<Key> | undefined;
+  /** Converts bytes to a value, and may be async. A record that it throws for is rejected. */
+  readonly valueDeserializer?: AsyncDeserializer<Value> | undefined;
+  /**
+   * How many records to acquire before a handler is free for them. Other workers cannot get these
+   * records, so raise it only for handlers that take less than a round trip. Default 0.
+   */
+  readonly prefetch?: number | undefined;
+  /**
+   * How long the consumer renews a message's lock, in ms. Then it aborts `message.signal` and
+   * releases the record. Default 300,000.
+   */
+  readonly maxProcessingMs?: number | undefined;
+}
+
+export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
+  /** Returning accepts the message and throwing releases it, unless the handler has settled it. */
+  readonly eachMessage: (message: QueueMessage<Key, Value>) => unknown;
+  /** How many handlers run at a time, whatever the number of partitions. Default 1. */
+  readonly concurrency?: number | undefined;
+  /**
+   * How long a message is held back after its handler threw, in ms. The delay doubles with each
+   * delivery, up to 32 times this value. Default 1,000.
+   */
+  readonly retryDelayMs?: number | undefined;
+  /** Stops taking messages. `run` rejects with ABORTED when the running handlers have finished. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ResolvedQueueOptions {
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  readonly prefetch: number;
+  readonly maxProcessingMs: number;
+  /** By Kafka's names. */
+  readonly groupConfigs: ReadonlyMap<string, string>;
+}
+
+export const DEAD_LETTER_KEY = "errors.deadletterqueue.topic.name";
+const RECORDS_COUNT = 10_000;
+
+const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
+  ...CLIENT_OPTION_KEYS,
+  groupId: true,
+  topics: true,
+  keyDeserializer: true,
+  valueDeserializer: true,
+  prefetch: true,
+  maxProcessingMs: true,
+  autoOffsetReset: true,
+  deadLetterTopic: true,
+  deliveryCountLimit: true,
+  lockDurationMs: true,
+  isolationLevel: true,
+};
+
+const RUN_KEYS: KnownKeys<QueueRunOptions> = {
+  eachMessage: true,
+  concurrency: true,
+  retryDelayMs: true,
+  signal: true,
+};
+
+/** Checks and completes the options. Throws INVALID_ARGUMENT or INVALID_TOPIC_EXCEPTION. */
+export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): ResolvedQueueOptions {
+  checkOptions(options, { call: "new QueueConsumer()", scope: "consumer", known: KNOWN });
+  checkClientOptions(options);
+  checkOptional("keyDeserializer", options.keyDeserializer, "function");
+  checkOptional("valueDeserializer", options.valueDeserializer, "function");
+  const { groupId, maxProcessingMs, prefetch, topics } = options;
+  const most = LIMITS.groupIdCharacters;
+  if (typeof groupId !== "string" || groupId === "" || groupId.length > most) {
+    throw invalidArgument("groupId", groupId, `the share group's id, of 1 to ${most} characters`);
+  }
+  if (!Array.isArray(topics) || topics.length === 0) {
+    throw invalidArgument("topics", topics, "an array of at least one topic name");
+  }
+  for (const topic of topics) checkTopicName(topic);
+  return {
+    groupId,
+    topics: [...new Set(topics)],
+    prefetch: integerOption("prefetch", prefetch, 0, { min: 0, max: RECORDS_COUNT }),
+    maxProcessingMs: integerOption("maxProcessingMs", maxProcessingMs, 300_000, { min: 1 }),
+    groupConfigs: groupConfigsOf(options, topics),
+  };
+}
+
+/** The brokers check the upper limits, which their own settings determine. */
+function groupConfigsOf(
+  options: QueueGroupOptions,
+  topics: readonly string[],
+): Map<string, string> {
+  const configs = new Map<string, string>();
+  const choice = (name: "autoOffsetReset" | "isolationLevel", key: string, all: string[]): void => {
+    if (options[name] !== undefined) configs.set(key, choiceOption(name, options[name], "", all));
+  };
+  const integer = (
+    name: "deliveryCountLimit" | "lockDurationMs",
+    key: string,
+    min: number,
+  ): void => {
+    if (options[name] === undefined) return;
+    configs.set(key, String(integerOption(name, options[name], min, { min })));
+  };
+  choice("autoOffsetReset", "share.auto.offset.reset", ["earliest", "latest"]);
+  choice("isolationLevel", "share.isolation.level", ["read_committed", "read_uncommitted"]);
+  integer("deliveryCountLimit", "share.delivery.count.limit", 2);
+  integer("lockDurationMs", "share.record.lock.duration.ms", 1_000);
+  const { deadLetterTopic } = options;
+  if (deadLetterTopic === undefined) return configs;
+  if (typeof deadLetterTopic !== "string" || !TOPIC_NAME.test(deadLetterTopic)) {
+    throw invalidArgument("deadLetterTopic", deadLetterTopic, TOPIC_NAME_ALLOWED);
+  }
+  if (topics.includes(deadLetterTopic)) {
+    const message = `deadLetterTopic "${deadLetterTopic}" is also in topics, so a failed record would return forever`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "deadLetterTopic" });
+  }
+  return configs.set(DEAD_LETTER_KEY, deadLetterTopic);
+}
+
+/** Throws INVALID_ARGUMENT. */
+export function queueRunOptions<Key, Value>(
+  options: QueueRunOptions<Key, Value>,
+): { readonly concurrency: number; readonly retryDelayMs: number } {
+  checkOptions(options, { call: "QueueConsumer.run()", scope: "call", known: RUN_KEYS });
+  const { concurrency, eachMessage, retryDelayMs, signal } = options;
+  if (typeof eachMessage !== "function") {
+    throw invalidArgument("eachMessage", eachMessage, "a function");
+  }
+  checkSignal(signal);
+  return {
+    concurrency: integerOption("concurrency", concurrency, 1, { min: 1, max: RECORDS_COUNT }),
+    retryDelayMs: integerOption("retryDelayMs", retryDelayMs, 1_000, { min: 0 }),
+  };
+}

@@ -150,6 +150,14 @@ export type {
   TransactionGroup,
   TransactionOffset,
 } from "./producer/transaction/types.ts";
+export type { QueueMessage } from "./queue/message.ts";
+export type { QueueConsumerOptions, QueueGroupOptions, QueueRunOptions } from "./queue/options.ts";
+export {
+  type QueueCloseOptions,
+  QueueConsumer,
+  type QueueEvents,
+  type QueueStatus,
+} from "./queue/queue-consumer.ts";
 export type { AuthOptions, SecurityOptions, TlsOptions } from "./security.ts";
 export {
   type AsyncDeserializer,

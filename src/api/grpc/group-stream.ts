@@ -14,6 +14,7 @@ import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { BidiStream } from "./bidi-stream.ts";
 import { checkNumber } from "./checks.ts";
+import { consumerHeartbeatFrom, consumerHeartbeatMessage } from "./consumer-group-messages.ts";
 import {
   commitFrom,
   fetchFrom,
@@ -111,7 +112,7 @@ class GroupStream {
   }
 
   #call(request: Request): Called {
-    const { join, sync, heartbeat, leave, commit, fetch } = request;
+    const { join, sync, heartbeat, leave, commit, fetch, consumerHeartbeat } = request;
     if (join) {
       const call = joinFrom(join, this.#broker.caller.clientAddress);
       const joining = this.#broker.joinGroup(call).then((result) => {
@@ -136,6 +137,15 @@ class GroupStream {
       });
       return { name: "Heartbeat", groupId: call.groupId, answer: beating };
     }
+    if (consumerHeartbeat) {
+      const call = consumerHeartbeatFrom(consumerHeartbeat, this.#broker.caller.clientAddress);
+      const beating = this.#broker.consumerGroupHeartbeat(call).then((result) => {
+        if (result.error === undefined) this.#watch(call.groupId);
+        const answer = { consumerHeartbeat: consumerHeartbeatMessage(result) };
+        return { error: result.error, answer };
+      });
+      return { name: "ConsumerGroupHeartbeat", groupId: call.groupId, answer: beating };
+    }
     if (leave) {
       const call = leaveFrom(leave);
       const leaving = this.#broker
@@ -157,7 +167,11 @@ class GroupStream {
         .then((result) => ({ error: result.error, answer: { fetch: fetchMessage(result) } }));
       return { name: "OffsetFetch", groupId: call.groupId, answer: fetching };
     }
-    throw invalid("call", undefined, "it must be join, sync, heartbeat, leave, commit or fetch");
+    throw invalid(
+      "call",
+      undefined,
+      "it must be join, sync, heartbeat, leave, commit, fetch or consumer_heartbeat",
+    );
   }
 
   async #answer(correlationId: number, called: Called, startedMs: number): Promise<void> {

@@ -12,6 +12,7 @@ import {
 import { checkOptions, type KnownKeys } from "../check-options.ts";
 import { TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../topic-name.ts";
 import { type StartOffset, timestampOf } from "./core/partition-state.ts";
+import type { GroupProtocol } from "./group/options.ts";
 import type { ConsumerCloseOptions, Subscription, TopicPartition } from "./types.ts";
 
 const PATTERN_CHARACTERS = 1_024;
@@ -119,7 +120,8 @@ export function checkPartition(partition: PartitionIndex): void {
 export function checkSubscription(
   subscription: Subscription,
   settings: CallSettings,
-): readonly string[] | RegExp {
+  protocol: GroupProtocol = "classic",
+): readonly string[] | RegExp | string {
   checkCall("subscribe()", subscription, SUBSCRIPTION_KEYS, settings);
   for (const name of ["onAssigned", "onRevoked", "onLost"] as const) {
     checkOptional(name, subscription[name], "function");
@@ -129,10 +131,12 @@ export function checkSubscription(
     if (topics !== undefined)
       throw invalid("topics", "set together with pattern", "only one of the two");
     if (pattern instanceof RegExp && pattern.source.length <= PATTERN_CHARACTERS) return pattern;
+    // The broker checks the syntax and the length.
+    if (typeof pattern === "string" && pattern !== "" && protocol === "consumer") return pattern;
     throw invalid(
       "pattern",
       pattern instanceof RegExp ? String(pattern).slice(0, 100) : describeValue(pattern),
-      `a RegExp of at most ${PATTERN_CHARACTERS} characters`,
+      `a RegExp of at most ${PATTERN_CHARACTERS} characters, or an RE2 pattern as a string with groupProtocol "consumer"`,
     );
   }
   if (!Array.isArray(topics) || topics.length === 0) {

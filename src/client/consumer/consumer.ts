@@ -91,7 +91,9 @@ const LEAVE_MS = 30_000;
  *
  * In a group, iteration also throws the errors of rebalance callbacks, and errors that end the
  * membership: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL and
- * INVALID_SESSION_TIMEOUT. The latter recur until `subscribe` is called again.
+ * INVALID_SESSION_TIMEOUT, and with `groupProtocol` "consumer" UNSUPPORTED_VERSION,
+ * UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION and UNRELEASED_INSTANCE_ID. The latter recur until
+ * `subscribe` is called again.
  */
 export class Consumer<Key = Buffer | null, Value = Buffer | null>
   implements AsyncDisposable, AsyncIterable<Message<Key, Value>>
@@ -464,7 +466,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   async #subscribe(subscription: Subscription): Promise<void> {
     this.#checkNotClosing();
     const group = this.#grouped("subscribe");
-    const wanted = checkSubscription(subscription, this.#settings);
+    const wanted = checkSubscription(subscription, this.#settings, this.#options.group?.protocol);
     // Only a manual assignment is cleared here. If the consumer is still leaving its group, the
     // group's partitions are revoked by that.
     if (this.#isManuallyAssigned) {

@@ -90,6 +90,8 @@ const KNOWN: KnownKeys<ConsumerSettings<unknown, unknown>> = {
   checkCrcs: true,
   groupId: true,
   groupInstanceId: true,
+  groupProtocol: true,
+  groupRemoteAssignor: true,
   sessionTimeoutMs: true,
   heartbeatIntervalMs: true,
   maxPollIntervalMs: true,

@@ -69,8 +69,10 @@ export type Subscription = RebalanceCallbacks &
     | {
         /**
          * Matched against all topics except internal ones, including topics that are created later.
+         * The client matches a RegExp. A string needs `groupProtocol` "consumer": the broker matches
+         * it as an RE2 pattern against the whole name, and notices new topics at once.
          */
-        readonly pattern: RegExp;
+        readonly pattern: RegExp | string;
         readonly topics?: never;
       }
   );

@@ -5,7 +5,7 @@
  */
 
 import { OttlaError, toOttlaError } from "../../../model/errors.ts";
-import { type BrokerId, NONE } from "../../../model/ids.ts";
+import { type BrokerId, NONE, uuidFrom } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import { abortable, onAbort } from "../../abort.ts";
@@ -129,7 +129,10 @@ export class GroupDriver {
     this.#isAutoCommitting = options.enableAutoCommit;
     this.#wakeTimer = new WakeTimer(cluster.environment.timers, () => this.touch());
     this.#events = new GroupEvents(cluster.observer, options.core.groupId);
-    this.core = new GroupCore(options.core);
+    const { protocol, remoteAssignor } = options;
+    const newMemberId = () => uuidFrom(cluster.environment.random.bytes(16));
+    const consumer = protocol === "consumer" ? { newMemberId, remoteAssignor } : undefined;
+    this.core = new GroupCore(options.core, consumer);
     this.#topics = new TopicWatch(cluster, {
       maxAgeMs: options.metadataMaxAgeMs,
       signal: this.#closing.signal,
@@ -170,7 +173,8 @@ export class GroupDriver {
     return this.#assigned && !this.#subscribing;
   }
 
-  subscribe(what: readonly string[] | RegExp, callbacks: RebalanceCallbacks): void {
+  /** A string is a pattern for the broker. */
+  subscribe(what: readonly string[] | RegExp | string, callbacks: RebalanceCallbacks): void {
     this.#callbacks = callbacks;
     // A new subscription discards the errors of the previous one.
     this.#errors.length = 0;
@@ -180,14 +184,15 @@ export class GroupDriver {
     if (what instanceof RegExp) this.#topics.follow(what);
     else {
       this.#topics.follow(undefined);
-      this.#subscribeTo(what);
+      if (typeof what === "string") this.#subscribeTo([], what);
+      else this.#subscribeTo(what);
     }
     this.touch();
   }
 
-  #subscribeTo(topics: readonly string[]): void {
+  #subscribeTo(topics: readonly string[], regex = ""): void {
     const { member } = this.core;
-    member.subscribe(topics, this.#cluster.nowMs());
+    member.subscribe(topics, this.#cluster.nowMs(), regex);
     if (!member.isStable) this.#assigned = false;
   }
 

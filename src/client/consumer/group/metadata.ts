@@ -5,6 +5,9 @@ export interface GroupMetadata {
   /** Absent unless the member is static. */
   readonly groupInstanceId?: string;
   readonly memberId: string;
-  /** Increases with each rebalance that the member takes part in. */
+  /**
+   * Increases with each rebalance that the member takes part in. With `groupProtocol` "consumer",
+   * it is the member epoch.
+   */
   readonly generationId: number;
 }

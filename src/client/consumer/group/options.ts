@@ -10,9 +10,22 @@ import type { GroupCoreOptions } from "./core/group-core.ts";
 
 export type AssignorName = "range" | "roundrobin" | "sticky" | "cooperative-sticky";
 
+export type GroupProtocol = "classic" | "consumer";
+
 export interface GroupOptions {
   /** The consumer group to join and to commit offsets for. */
   readonly groupId?: string | undefined;
+  /**
+   * "consumer" (KIP-848): the broker assigns partitions, and a rebalance pauses only those that
+   * move. It needs `metadata.version` 5. The broker's settings then replace `sessionTimeoutMs`,
+   * `heartbeatIntervalMs` and `partitionAssignmentStrategy`. Default "classic".
+   */
+  readonly groupProtocol?: GroupProtocol | undefined;
+  /**
+   * With `groupProtocol` "consumer": the broker's assignor, "uniform" or "range". Default: the first
+   * of the broker's `group.consumer.assignors`.
+   */
+  readonly groupRemoteAssignor?: string | undefined;
   /**
    * Makes the consumer a static member (KIP-345): a restart within the session timeout moves no
    * partitions. Must be unique in the group.
@@ -58,6 +71,9 @@ export interface GroupOptions {
 
 export interface ResolvedGroupOptions {
   readonly core: GroupCoreOptions;
+  readonly protocol: GroupProtocol;
+  /** "" for the broker's default. */
+  readonly remoteAssignor: string;
   readonly enableAutoCommit: boolean;
   readonly autoCommitIntervalMs: number;
   readonly metadataMaxAgeMs: number;
@@ -105,6 +121,7 @@ export function groupOptions(
   );
   const milliseconds = { min: 1, max: LONGEST_MS };
   return {
+    ...protocolOf(options),
     core: {
       groupId,
       groupInstanceId: groupInstanceId ?? null,
@@ -136,6 +153,37 @@ export function groupOptions(
       milliseconds,
     ),
   };
+}
+
+/** What replaces each option of the classic protocol. */
+const CLASSIC_ONLY = {
+  sessionTimeoutMs: "the group's setting consumer.session.timeout.ms",
+  heartbeatIntervalMs: "the group's setting consumer.heartbeat.interval.ms",
+  partitionAssignmentStrategy: "groupRemoteAssignor",
+} as const;
+
+function protocolOf(
+  options: GroupOptions,
+): Pick<ResolvedGroupOptions, "protocol" | "remoteAssignor"> {
+  const { groupProtocol: protocol = "classic", groupRemoteAssignor: assignor } = options;
+  if (protocol !== "classic" && protocol !== "consumer") {
+    throw invalid("groupProtocol", describeValue(protocol), '"classic" or "consumer"');
+  }
+  if (assignor !== undefined) {
+    checkString("groupRemoteAssignor", assignor);
+    if (protocol === "classic") {
+      throw invalid(
+        "groupRemoteAssignor",
+        describeValue(assignor),
+        'none without groupProtocol "consumer"',
+      );
+    }
+  }
+  for (const [name, instead] of Object.entries(CLASSIC_ONLY)) {
+    if (protocol === "classic" || options[name as keyof GroupOptions] === undefined) continue;
+    throw invalid(name, "set", `none with groupProtocol "consumer": use ${instead}`);
+  }
+  return { protocol, remoteAssignor: assignor ?? "" };
 }
 
 function checkGroupId(groupId: string): void {

@@ -55,6 +55,8 @@ interface Job {
 const PASSED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "UNKNOWN_MEMBER_ID",
   "ILLEGAL_GENERATION",
+  "STALE_MEMBER_EPOCH",
+  "FENCED_MEMBER_EPOCH",
   "REBALANCE_IN_PROGRESS",
 ]);
 const REFUSALS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(["REBALANCE_IN_PROGRESS"]);

@@ -11,11 +11,13 @@ import type {
   TopicPartitionMessage,
 } from "../../../cluster/messages.ts";
 import { GroupCommits, type OffsetToCommit } from "./commits.ts";
+import { ConsumerMember, type ConsumerMemberOptions } from "./consumer-member.ts";
 import {
   type CommitIdentity,
   GroupMember,
   type GroupMemberOptions,
   type GroupStep,
+  type Membership,
 } from "./member.ts";
 import { NO_PARTITIONS } from "./partition-lists.ts";
 import {
@@ -38,16 +40,23 @@ export interface GroupCoreEffects extends CallsEffects {
 }
 
 export class GroupCore {
-  readonly member: GroupMember;
+  readonly member: Membership;
   readonly #options: GroupCoreOptions;
   readonly #calls: SessionCalls;
   readonly #commits: GroupCommits;
   #owned = NO_PARTITIONS;
 
-  constructor(options: GroupCoreOptions) {
+  /** With `consumer`, the member speaks the consumer group protocol instead of the classic one. */
+  constructor(
+    options: GroupCoreOptions,
+    consumer?: Pick<ConsumerMemberOptions, "newMemberId" | "remoteAssignor">,
+  ) {
     this.#options = options;
     this.#calls = new SessionCalls(options);
-    this.member = new GroupMember(options, this.#calls);
+    this.member =
+      consumer === undefined
+        ? new GroupMember(options, this.#calls)
+        : new ConsumerMember({ ...options, ...consumer }, this.#calls);
     this.#commits = new GroupCommits(options, this.#calls, {
       identity: () => this.commitIdentity(),
       owns: (topic, partition) => this.owns({ topic, partition }),
@@ -110,9 +119,7 @@ export class GroupCore {
 
   onStreamLost(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
     this.#calls.onStreamLost(brokerId, error, nowMs);
-    // Heartbeat at once. That opens a stream to the next coordinator, which can then announce
-    // rebalances before the next regular heartbeat.
-    this.member.onRebalancing(nowMs);
+    this.member.onStreamLost(error, nowMs);
   }
 
   onAnswers(brokerId: BrokerId, answers: readonly GroupResponse[], nowMs: number): void {

@@ -33,6 +33,7 @@ import {
   together,
   without,
 } from "./partition-lists.ts";
+import { PollTimer } from "./poll-timer.ts";
 import type { SessionCalls, Settlement } from "./session-calls.ts";
 
 export interface GroupMemberOptions {
@@ -71,6 +72,12 @@ export type CommitIdentity =
   | { readonly memberId: string; readonly generationId: number }
   | "wait"
   | "none";
+
+/** What the driver needs from a member of either group protocol. `GroupMember` documents it. */
+export interface Membership extends Omit<GroupMember, "subscribe"> {
+  /** `regex` is a pattern for the broker, which only the consumer protocol has. */
+  subscribe(topics: readonly string[], nowMs: number, regex?: string): void;
+}
 
 type Phase =
   | "out"
@@ -128,9 +135,7 @@ export class GroupMember {
    * log.
    */
   #wasOvertaken = false;
-  #polledMs = 0;
-  #pulls = -1;
-  #waiting = true;
+  readonly #polls: PollTimer;
   /** On the leader: the topics that the group's members subscribe to. */
   #watched: readonly string[] = [];
   /** The union of subscribed and watched topics, rebuilt when either changes. */
@@ -144,6 +149,7 @@ export class GroupMember {
   constructor(options: GroupMemberOptions, calls: SessionCalls) {
     this.#options = options;
     this.#calls = calls;
+    this.#polls = new PollTimer(options.maxPollIntervalMs);
     // As in Kafka: cooperative only if every assignor is, since any of them may be chosen.
     this.#cooperative = options.assignors.every(({ protocol }) => protocol === "cooperative");
   }
@@ -208,7 +214,7 @@ export class GroupMember {
     const isIn = this.#topics !== undefined && this.#failure === undefined && this.#phase !== "out";
     this.follow(topics, nowMs);
     if (isIn) return;
-    this.#polledMs = nowMs;
+    this.#polls.restart(nowMs);
     this.#failure = undefined;
     if (this.#phase === "out") this.#join(nowMs);
     else if (this.#phase === "giving-up") this.#after = "join";
@@ -256,12 +262,7 @@ export class GroupMember {
     nowMs: number,
     busySinceMs: number | undefined = undefined,
   ): void {
-    const aliveMs = busySinceMs ?? nowMs;
-    const stuck = nowMs - aliveMs >= this.#options.maxPollIntervalMs;
-    const moved = !stuck && (waiting || pulls !== this.#pulls);
-    this.#pulls = pulls;
-    this.#waiting = waiting && busySinceMs === undefined;
-    if (moved) this.#polledMs = aliveMs;
+    const moved = this.#polls.onProgress(pulls, waiting, nowMs, busySinceMs);
     if (moved && this.#phase === "out" && this.#topics !== undefined && !this.#failure) {
       this.#join(nowMs);
     }
@@ -271,6 +272,14 @@ export class GroupMember {
   onRebalancing(nowMs: number): void {
     if (this.#phase === "stable") this.#heartbeatAtMs = nowMs;
     else if (this.#phase === "syncing") this.#wasOvertaken = true;
+  }
+
+  /**
+   * Heartbeats at once. That opens a stream to the next coordinator, which can then announce
+   * rebalances before the next regular heartbeat.
+   */
+  onStreamLost(_error: OttlaError, nowMs: number): void {
+    this.onRebalancing(nowMs);
   }
 
   /**
@@ -340,10 +349,10 @@ export class GroupMember {
     readonly topics: { readonly request: number; readonly names: readonly string[] } | undefined;
     readonly wakeAtMs: number;
   } {
-    const { heartbeatIntervalMs, maxPollIntervalMs } = this.#options;
+    const { heartbeatIntervalMs } = this.#options;
     let wakeAtMs = NEVER;
     if (this.#isMember) {
-      const expiresMs = this.#waiting ? NEVER : this.#polledMs + maxPollIntervalMs;
+      const expiresMs = this.#polls.expiresAtMs;
       if (expiresMs <= nowMs) this.#expire(nowMs);
       else wakeAtMs = expiresMs;
     }

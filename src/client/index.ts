@@ -42,6 +42,8 @@ export type {
   GroupOffset,
   GroupOffsetChange,
   GroupState,
+  GroupType,
+  MemberReconciliation,
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
 export type {
@@ -59,6 +61,7 @@ export type {
   QuotaKey,
   UserDescription,
 } from "./admin/security-admin.ts";
+export type { ShareGroupOffset, ShareGroupOffsetChange } from "./admin/share-offsets.ts";
 export type {
   ListTransactionsOptions,
   PartitionProducers,
@@ -77,7 +80,7 @@ export {
 } from "./consumer/core/messages.ts";
 export type { StartOffset } from "./consumer/core/partition-state.ts";
 export type { RebalanceCallback, RebalanceCallbacks } from "./consumer/group/driver.ts";
-export type { AssignorName, GroupOptions } from "./consumer/group/options.ts";
+export type { AssignorName, GroupOptions, GroupProtocol } from "./consumer/group/options.ts";
 export { headerBytes, headerText, type WithHeaders } from "./consumer/headers.ts";
 export type { MessageBatch } from "./consumer/message-reader.ts";
 export type { AsyncConsumerOptions, ConsumerOptions, IsolationLevel } from "./consumer/options.ts";

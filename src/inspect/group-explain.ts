@@ -1,29 +1,23 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
 import type { GroupDescription, GroupMemberDescription } from "../client/index.ts";
+import { STATIC_LEAVE_EPOCH } from "../group/consumer/calls.ts";
 import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
+import {
+  ago,
+  capital,
+  type Finding,
+  type FindingKind,
+  list,
+  more,
+  NAMED_COUNT,
+  named,
+  nameOf,
+  span,
+} from "./group-wording.ts";
+import { explainQueue } from "./queue-explain.ts";
 import { count, printable } from "./wording.ts";
 
-export type FindingKind =
-  | "no-members"
-  | "rebalancing"
-  | "not-joined"
-  | "not-assigned"
-  | "no-leader"
-  | "unknown-partition"
-  | "out-of-range"
-  | "nobody-has-it"
-  | "unknown-topic"
-  | "open-transaction"
-  | "not-committing"
-  | "idle-members"
-  | "waiting"
-  | "no-partitions"
-  | "done";
-
-export interface Finding {
-  readonly kind: FindingKind;
-  readonly sentence: string;
-}
+export type { Finding, FindingKind };
 
 export interface Explanation {
   readonly groupId: string;
@@ -36,22 +30,24 @@ export interface Explanation {
 /** Three auto-commit intervals. */
 const SILENT_MS = 15_000;
 const WHY_SILENT = "it is not polling, is still processing, or does not commit";
-/** How many partitions or members are listed by name. The rest are counted. */
-const NAMED_COUNT = 5;
 const PARTITIONS_COUNT = 10;
 
 /** `nowMs` is in ms since 1970, from a clock that may differ slightly from the brokers' clocks. */
 export function explainGroup(facts: GroupFacts, nowMs: number): Explanation {
   const { group } = facts;
   const { groupId, state, stateTimestampMs } = group;
-  const findings = [
-    ...membership(group, nowMs),
-    ...topics(facts),
-    ...partitions(facts),
-    ...transactions(facts, nowMs),
-    ...pendingOffsets(facts, nowMs),
-    ...progress(facts, nowMs),
-  ];
+  const findings =
+    group.type === "share"
+      ? [...topics(facts), ...partitions(facts), ...explainQueue(facts)]
+      : [
+          ...membership(group, nowMs),
+          ...reconciliation(group),
+          ...topics(facts),
+          ...partitions(facts),
+          ...transactions(facts, nowMs),
+          ...pendingOffsets(facts, nowMs),
+          ...progress(facts, nowMs),
+        ];
   return { groupId, state, sinceMs: stateTimestampMs < 0 ? null : stateTimestampMs, findings };
 }
 
@@ -94,6 +90,15 @@ function membership(group: GroupDescription, nowMs: number): Finding[] {
         ...more("not-assigned", late.length, "member"),
       ];
     }
+    case "Assigning":
+    case "Reconciling": {
+      const doing =
+        state === "Assigning"
+          ? "the coordinator is computing a new assignment"
+          : "members are moving to a new assignment";
+      const sentence = `Group ${shownGroup(groupId)} is rebalancing to epoch ${group.generationId}: ${doing}. Partitions that do not move are still consumed.`;
+      return [{ kind: "rebalancing", sentence }];
+    }
     case "Stable": {
       const idle = members.filter(({ assignment }) => assignment.length === 0);
       if (idle.length === 0 || group.protocolType !== "consumer") return [];
@@ -103,6 +108,29 @@ function membership(group: GroupDescription, nowMs: number): Finding[] {
   }
 }
 
+/** What holds up the members of a consumer group (KIP-848). */
+function reconciliation({ members }: GroupDescription): Finding[] {
+  const holding = members.filter(({ revoking = [] }) => revoking.length > 0);
+  const findings = holding.slice(0, NAMED_COUNT).map(
+    (member): Finding => ({
+      kind: "not-revoked",
+      sentence: `${capital(named(member))} has not given up ${list((member.revoking ?? []).map(nameOf))}: it is still processing, or its rebalance callback has not returned. It will be removed from the group after at most ${span(member.rebalanceTimeoutMs)}.`,
+    }),
+  );
+  findings.push(...more("not-revoked", holding.length, "member"));
+  const away = members.filter(({ memberEpoch }) => memberEpoch === STATIC_LEAVE_EPOCH);
+  if (away.length > 0) {
+    const sentence = `${count(away.length, "static member")} left and did not return yet: ${list(away.map(named))}. No other member gets these partitions until the session times out.`;
+    findings.push({ kind: "member-away", sentence });
+  }
+  const classic = members.filter(({ protocol }) => protocol === "classic");
+  if (classic.length > 0) {
+    const sentence = `${count(classic.length, "member")} of ${members.length} still ${classic.length === 1 ? "uses" : "use"} the classic protocol: ${list(classic.map(named))}.`;
+    findings.push({ kind: "migrating", sentence });
+  }
+  return findings;
+}
+
 function topics({ group, partitions: known, subscribed, unknownTopics }: GroupFacts): Finding[] {
   const findings = unknownTopics.map(
     (topic): Finding => ({
@@ -110,7 +138,7 @@ function topics({ group, partitions: known, subscribed, unknownTopics }: GroupFa
       sentence: `Members have subscribed to topic ${topic}, which does not exist.`,
     }),
   );
-  if (group.state !== "Stable") return findings;
+  if (group.state !== "Stable" || group.type === "share") return findings;
   const taken = new Set(
     known
       .filter(({ member }) => member !== null)
@@ -120,13 +148,13 @@ function topics({ group, partitions: known, subscribed, unknownTopics }: GroupFa
     const free = all.filter(({ partition }) => !taken.has(`${name}-${partition}`));
     if (free.length === 0) continue;
     const names = free.map(({ partition }) => `${name}-${partition}`);
-    const sentence = `No member owns ${list(names)}, although members have subscribed to ${name}: the group leader did not assign ${free.length === 1 ? "it" : "them"}.`;
+    const sentence = `No member owns ${list(names)}, although members have subscribed to ${name}: ${group.type === "consumer" ? "the coordinator" : "the group leader"} did not assign ${free.length === 1 ? "it" : "them"}.`;
     findings.push({ kind: "nobody-has-it", sentence });
   }
   return findings;
 }
 
-function partitions({ partitions: all }: GroupFacts): Finding[] {
+function partitions({ group, partitions: all }: GroupFacts): Finding[] {
   const findings: Finding[] = [];
   for (const one of all) {
     const { currentOffset, logEndOffset, logStartOffset, metadata } = one;
@@ -140,6 +168,8 @@ function partitions({ partitions: all }: GroupFacts): Finding[] {
     } else if (logEndOffset === null || logStartOffset === null) {
       const sentence = `The leader of partition ${name}, broker ${metadata.leader}, is not responding.`;
       findings.push({ kind: "no-leader", sentence });
+    } else if (group.type === "share") {
+      // The leader moves a start offset that is outside the log.
     } else if (currentOffset !== null && currentOffset < logStartOffset) {
       const sentence = `The committed offset ${currentOffset} of ${name} is below the log start offset ${logStartOffset}: those records were deleted. The consumer will apply auto.offset.reset.`;
       findings.push({ kind: "out-of-range", sentence });
@@ -255,42 +285,4 @@ function byMember(
     out.set(one.member, [...(out.get(one.member) ?? []), one]);
   }
   return out;
-}
-
-function nameOf({ partition, topic }: GroupPartition): string {
-  return `${topic}-${partition}`;
-}
-
-function named({ clientId, groupInstanceId, host, memberId }: GroupMemberDescription): string {
-  const instance = groupInstanceId === null ? "" : `instance ${groupInstanceId}, `;
-  return printable(`member ${memberId} (${instance}client ${clientId || '""'} on ${host})`);
-}
-
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
-function list(names: readonly string[]): string {
-  const shown = names.slice(0, NAMED_COUNT).join(", ");
-  const left = names.length - NAMED_COUNT;
-  return left > 0 ? `${shown} and ${left} more` : shown;
-}
-
-function more(kind: FindingKind, found: number, what: string): Finding[] {
-  const left = found - NAMED_COUNT;
-  if (left <= 0) return [];
-  return [{ kind, sentence: `The same applies to ${count(left, `more ${what}`)}.` }];
-}
-
-function ago(timeMs: number, nowMs: number): string {
-  return `${new Date(timeMs).toISOString()} (${span(Math.max(0, nowMs - timeMs))} ago)`;
-}
-
-function span(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.round(minutes / 60);
-  return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
 }

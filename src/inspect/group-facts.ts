@@ -4,7 +4,6 @@ import type {
   Admin,
   GroupDescription,
   GroupMemberDescription,
-  GroupOffset,
   OffsetQuery,
   PartitionDescription,
   TopicDescription,
@@ -16,7 +15,7 @@ import { type BlockingTransaction, findOffsetsHolder, findUnread } from "./open-
 import { printable } from "./wording.ts";
 
 export interface GroupPartition extends TopicPartition {
-  /** Null if no offset is committed. */
+  /** Null if no offset is committed. In a share group, the start offset. */
   readonly currentOffset: number | null;
   /** Leader epoch of the last record before the offset; null if unknown. */
   readonly leaderEpoch: number | null;
@@ -27,12 +26,12 @@ export interface GroupPartition extends TopicPartition {
   readonly logEndOffset: number | null;
   /**
    * In offsets, from the next record that is not a marker or aborted; null if the committed offset or
-   * the log end offset is unknown.
+   * the log end offset is unknown. In a share group, the offsets that are not finished.
    */
   readonly lag: number | null;
   /** The open transaction that starts where the group would read next. */
   readonly blockedBy?: BlockingTransaction | undefined;
-  /** The member that owns the partition. */
+  /** The member that owns the partition. Null in a share group, whose partitions have no owner. */
   readonly member: GroupMemberDescription | null;
   /** Undefined if the partition or the topic does not exist. */
   readonly metadata: PartitionDescription | undefined;
@@ -48,6 +47,38 @@ export interface GroupFacts {
   readonly unknownTopics: readonly string[];
   /** The open transaction that has offsets of the group. Only `factsToExplain` looks for it. */
   readonly offsetsHolder?: TransactionListing | undefined;
+  /** A share group's settings. Only `factsToExplain` reads them. */
+  readonly locks?: { readonly windowCount: number; readonly durationMs: number } | undefined;
+}
+
+/** A committed offset, or a share group's start offset with its lag. -1 means unknown. */
+export interface GroupPosition extends TopicPartition {
+  readonly offset: number;
+  readonly leaderEpoch: number;
+  readonly commitTimestampMs?: number;
+  readonly lag?: number;
+}
+
+export async function groupPositions(
+  admin: Admin,
+  { groupId, type }: Pick<GroupDescription, "groupId" | "type">,
+): Promise<readonly GroupPosition[]> {
+  if (type !== "share") return await admin.listGroupOffsets(groupId);
+  const offsets = await admin.listShareGroupOffsets(groupId);
+  return offsets.map(({ startOffset, ...each }) => ({ ...each, offset: startOffset }));
+}
+
+/** Undefined if the group does not exist. */
+export async function findGroup(
+  admin: Admin,
+  groupId: string,
+): Promise<GroupDescription | undefined> {
+  try {
+    return (await admin.describeGroups([groupId]))[0];
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "GROUP_ID_NOT_FOUND") throw thrown;
+    return undefined;
+  }
 }
 
 /** How many groups have their offsets fetched at a time. */
@@ -60,10 +91,10 @@ export async function groupFacts(
 ): Promise<readonly GroupFacts[]> {
   const groups = await admin.describeGroups(groupIds);
   const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
-  const offsets: (readonly GroupOffset[])[] = [];
+  const offsets: (readonly GroupPosition[])[] = [];
   for (let at = 0; at < groups.length; at += AT_ONCE_COUNT) {
     const some = groups.slice(at, at + AT_ONCE_COUNT);
-    const asked = some.map(({ groupId }) => admin.listGroupOffsets(groupId));
+    const asked = some.map((group) => groupPositions(admin, group));
     offsets.push(...(await Promise.all(asked)));
   }
   const metadataOf = metadataIn(topics);
@@ -83,10 +114,36 @@ export async function factsToExplain(
 ): Promise<readonly GroupFacts[]> {
   const all: GroupFacts[] = [];
   for (const facts of await groupFacts(admin, groupIds)) {
+    if (facts.group.type === "share") {
+      all.push(await withLocks(admin, facts));
+      continue;
+    }
     const offsetsHolder = await findOffsetsHolder(admin, facts.group.groupId, LEADER_MS);
     all.push({ ...facts, offsetsHolder });
   }
   return all;
+}
+
+async function withLocks(admin: Admin, facts: GroupFacts): Promise<GroupFacts> {
+  const { group } = facts;
+  // Read after the log end offsets, so that records appended in between do not look finished.
+  const positions = new Map(
+    (await groupPositions(admin, group)).map((each) => [keyOf(each), each]),
+  );
+  const partitions = facts.partitions.map((one) => {
+    const { lag = -1, offset = -1 } = positions.get(keyOf(one)) ?? {};
+    return lag < 0 || offset < 0 ? one : { ...one, currentOffset: offset, lag };
+  });
+  const entries = await admin.describeGroupConfigs(group.groupId).catch((thrown: unknown) => {
+    if (toOttlaError(thrown).code !== "GROUP_AUTHORIZATION_FAILED") throw thrown;
+    return undefined;
+  });
+  const setting = (name: string): number => Number(entries?.find(({ key }) => key === name)?.value);
+  const locks = entries && {
+    windowCount: setting("share.partition.max.record.locks"),
+    durationMs: setting("share.record.lock.duration.ms"),
+  };
+  return { ...facts, partitions, locks };
 }
 
 async function withTransactions(
@@ -96,6 +153,7 @@ async function withTransactions(
   // A member that starts at an open transaction has no offset to commit yet.
   const offsetOf = (one: GroupPartition): number => one.currentOffset ?? one.logStartOffset ?? 0;
   const behind = facts
+    .filter(({ group }) => group.type !== "share")
     .flatMap(({ partitions }) => partitions)
     .filter((one) => offsetOf(one) < (one.logEndOffset ?? 0));
   const queries = behind.map((one) => ({
@@ -123,13 +181,17 @@ export function metadataIn(topics: ReadonlyMap<string, TopicDescription>): Metad
 /** Partitions with a committed offset or an owner, sorted by topic and number. */
 function partitionsOf(
   { members }: GroupDescription,
-  offsets: readonly GroupOffset[],
+  offsets: readonly GroupPosition[],
 ): readonly TopicPartition[] {
   const names = new Map<string, TopicPartition>();
-  for (const { partition, topic } of [...offsets, ...members.flatMap((each) => each.assignment)]) {
+  for (const { partition, topic } of [...offsets, ...members.flatMap(ownedBy)]) {
     names.set(keyOf({ topic, partition }), { topic, partition });
   }
   return [...names.values()].sort(byName);
+}
+
+function ownedBy({ assignment, revoking = [] }: GroupMemberDescription): readonly TopicPartition[] {
+  return [...assignment, ...revoking];
 }
 
 interface Surroundings {
@@ -139,19 +201,21 @@ interface Surroundings {
 
 function factsOf(
   group: GroupDescription,
-  offsets: readonly GroupOffset[],
+  offsets: readonly GroupPosition[],
   { logs, topics }: Surroundings,
 ): GroupFacts {
   const metadataOf = metadataIn(topics);
   const committed = new Map(offsets.map((each) => [keyOf(each), each]));
   const members = new Map(
-    group.members.flatMap((member) => member.assignment.map((each) => [keyOf(each), member])),
+    group.members.flatMap((member) => ownedBy(member).map((each) => [keyOf(each), member])),
   );
   const partitions = partitionsOf(group, offsets).map(({ partition, topic }): GroupPartition => {
     const key = keyOf({ topic, partition });
     const offset = committed.get(key);
     const currentOffset = offset === undefined || offset.offset < 0 ? null : offset.offset;
     const { end: logEndOffset = null, start: logStartOffset = null } = logs.get(key) ?? {};
+    const isShared = group.type === "share";
+    const unfinished = offset?.lag === undefined || offset.lag < 0 ? null : offset.lag;
     const lag =
       currentOffset === null || logEndOffset === null
         ? null
@@ -164,8 +228,8 @@ function factsOf(
       committedAtMs: currentOffset === null ? null : (offset?.commitTimestampMs ?? null),
       logStartOffset,
       logEndOffset,
-      lag,
-      member: members.get(key) ?? null,
+      lag: isShared ? unfinished : lag,
+      member: isShared ? null : (members.get(key) ?? null),
       metadata: metadataOf({ topic, partition }),
     };
   });

@@ -1,7 +1,15 @@
 /** Plans an offset reset for a group, and commits it on request. */
-import type { Admin, GroupOffset, TopicDescription, TopicPartition } from "../client/index.ts";
-import { OttlaError, toOttlaError } from "../model/errors.ts";
-import { keyOf, logOffsets, metadataIn, shownGroup } from "./group-facts.ts";
+import type { Admin, GroupDescription, TopicDescription, TopicPartition } from "../client/index.ts";
+import { OttlaError } from "../model/errors.ts";
+import {
+  findGroup,
+  type GroupPosition,
+  groupPositions,
+  keyOf,
+  logOffsets,
+  metadataIn,
+  shownGroup,
+} from "./group-facts.ts";
 import {
   type PlannedOffset,
   planOffset,
@@ -35,12 +43,23 @@ export interface ResetOffset extends PlannedOffset {
 /** Rejects with NON_EMPTY_GROUP, or with INVALID_REQUEST whose field is `to` or `topics`. */
 export async function resetOffsets(admin: Admin, reset: Reset): Promise<readonly ResetOffset[]> {
   const { groupId, offsets, scopes, target, topics } = reset;
-  await checkEmpty(admin, groupId);
-  const committed = await admin.listGroupOffsets(groupId);
+  const group = await findGroup(admin, groupId);
+  checkEmpty(group);
+  const type = group?.type ?? "classic";
+  const committed = await groupPositions(admin, { groupId, type });
   const wanted =
     offsets ?? (scopes === undefined ? allOf(groupId, committed) : inScope(scopes, topics));
   const plan = await planOf(admin, { wanted, committed, topics, target });
-  if (reset.execute) {
+  if (reset.execute && type === "share") {
+    await admin.alterShareGroupOffsets(
+      groupId,
+      plan.map(({ newOffset: startOffset, partition, topic }) => ({
+        topic,
+        partition,
+        startOffset,
+      })),
+    );
+  } else if (reset.execute) {
     await admin.alterGroupOffsets(
       groupId,
       plan.map(({ newOffset: offset, partition, topic }) => ({ topic, partition, offset })),
@@ -50,21 +69,16 @@ export async function resetOffsets(admin: Admin, reset: Reset): Promise<readonly
 }
 
 /** Fails before planning, although the broker checks this too. A missing group counts as empty. */
-async function checkEmpty(admin: Admin, groupId: string): Promise<void> {
-  try {
-    const [group] = await admin.describeGroups([groupId]);
-    if (group === undefined || group.state === "Empty") return;
-    throw new OttlaError(
-      "NON_EMPTY_GROUP",
-      `group ${shownGroup(groupId)} is ${group.state} and has members (${group.members.length}); its offsets can be reset only while it has none`,
-      { field: "group" },
-    );
-  } catch (thrown) {
-    if (toOttlaError(thrown).code !== "GROUP_ID_NOT_FOUND") throw thrown;
-  }
+function checkEmpty(group: GroupDescription | undefined): void {
+  if (group === undefined || group.state === "Empty") return;
+  throw new OttlaError(
+    "NON_EMPTY_GROUP",
+    `group ${shownGroup(group.groupId)} is ${group.state} and has members (${group.members.length}); its offsets can be reset only while it has none`,
+    { field: "group" },
+  );
 }
 
-function allOf(groupId: string, committed: readonly GroupOffset[]): readonly TopicPartition[] {
+function allOf(groupId: string, committed: readonly GroupPosition[]): readonly TopicPartition[] {
   if (committed.length > 0) return committed;
   const message = `group ${shownGroup(groupId)} has no committed offsets`;
   throw new OttlaError("INVALID_REQUEST", message, { field: "topics" });
@@ -86,7 +100,7 @@ function inScope(
 
 interface Planning {
   readonly wanted: readonly WantedOffset[];
-  readonly committed: readonly GroupOffset[];
+  readonly committed: readonly GroupPosition[];
   readonly topics: ReadonlyMap<string, TopicDescription>;
   readonly target: ResetTarget | undefined;
 }

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { idPath, isNotFound } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Group, GroupMember, GroupState } from "../../lib/contract.ts";
+import type { Group, GroupMember, GroupState, GroupType } from "../../lib/contract.ts";
 import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, hrefWith, param, topicHref } from "../../lib/router.ts";
@@ -21,14 +21,22 @@ const LISTED_PARTITIONS = 50;
 const TIME_AND_AGE = /(?:at )?\d{4}-[\d-]+T[\d:.]+Z \(([^)]+ ago)\)/g;
 /** Findings that describe a group which works, and findings that need no action. */
 const GOOD_FINDINGS = ["done"];
-const PLAIN_FINDINGS = ["done", "waiting", "idle-members", "no-partitions"];
+const PLAIN_FINDINGS = ["done", "waiting", "idle-members", "no-partitions", "migrating"];
 
 export const GROUP_STATES: Readonly<Record<GroupState, readonly [Tone, string]>> = {
   Stable: ["good", "Stable"],
   PreparingRebalance: ["warn", "Rebalancing"],
   CompletingRebalance: ["warn", "Assigning"],
+  Assigning: ["warn", "Computing"],
+  Reconciling: ["warn", "Reconciling"],
   Empty: ["neutral", "Empty"],
   Dead: ["neutral", "Dead"],
+};
+
+export const GROUP_TYPES: Readonly<Record<GroupType, string>> = {
+  classic: "Classic",
+  consumer: "Consumer",
+  share: "Share",
 };
 
 export function GroupStateBadge({ state }: { state: GroupState }): VNode {
@@ -59,8 +67,9 @@ export function GroupView({ id }: { id: string }): VNode {
       summary={
         group &&
         [
+          `${GROUP_TYPES[group.type]} group`,
           `Coordinated by broker ${group.coordinator}`,
-          `Generation ${group.generationId}`,
+          `${group.type === "classic" ? "Generation" : "Epoch"} ${group.generationId}`,
           group.protocol && `Assignor ${printable(group.protocol)}`,
         ]
           .filter(Boolean)
@@ -142,6 +151,7 @@ function Offsets({ group }: { group: Group }): VNode {
     );
   }
   const largest = Math.max(...group.partitions.map(({ lag }) => lag ?? 0));
+  const isShared = group.type === "share";
   const clients = new Map(group.members.map(({ memberId, clientId }) => [memberId, clientId]));
   return (
     <>
@@ -167,7 +177,7 @@ function Offsets({ group }: { group: Group }): VNode {
           },
           { title: "Partition", width: 5, number: true, cell: ({ partition }) => partition },
           {
-            title: "Committed",
+            title: isShared ? "Start offset" : "Committed",
             width: 9.5,
             number: true,
             wideOnly: true,
@@ -200,10 +210,16 @@ function Offsets({ group }: { group: Group }): VNode {
             cell: ({ lagMs }) => (lagMs === 0 ? <span class="soft">None</span> : duration(lagMs)),
           },
           {
-            title: "Consumer",
+            title: isShared ? "Workers" : "Consumer",
             wideOnly: true,
-            cell: ({ memberId }) =>
-              memberId === null ? (
+            cell: ({ memberId, topic, partition }) =>
+              isShared ? (
+                number(
+                  group.members.filter(({ assignment }) =>
+                    assignment.some((each) => each.topic === topic && each.partition === partition),
+                  ).length,
+                )
+              ) : memberId === null ? (
                 <span class="soft">{UNKNOWN}</span>
               ) : (
                 <span title={memberId}>{printable(clients.get(memberId) || memberId)}</span>
@@ -232,10 +248,12 @@ function Members({ group }: { group: Group }): VNode {
       columns={[
         {
           title: "Client",
-          cell: ({ clientId, memberId, waitsFor }) => (
+          cell: ({ clientId, memberId, protocol, revoking = [], waitsFor }) => (
             <>
               <strong class="with-badge">{shownId(clientId)}</strong>
               {memberId === group.leader && <Badge tone="info">Leader</Badge>}
+              {protocol === "classic" && <Badge tone="neutral">Classic</Badge>}
+              {revoking.length > 0 && <Badge tone="warn">Revoking</Badge>}
               {group.state === "PreparingRebalance" && waitsFor !== "join" && (
                 <Badge tone="warn">Not rejoined</Badge>
               )}
@@ -266,14 +284,26 @@ function Members({ group }: { group: Group }): VNode {
   );
 }
 
-function assignmentOf({ assignment }: GroupMember): string {
+function assignmentOf({
+  assignment,
+  revoking = [],
+  targetAssignment = assignment,
+}: GroupMember): string {
+  const [owned, target] = [listed([...assignment, ...revoking]), listed(targetAssignment)];
+  return owned === target ? owned : `${owned} → ${target}`;
+}
+
+function listed(partitions: GroupMember["assignment"]): string {
+  const assignment = [...partitions].sort(
+    (a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition,
+  );
   const byTopic = new Map<string, number[]>();
   for (const { topic, partition } of assignment.slice(0, LISTED_PARTITIONS)) {
     byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition]);
   }
-  const listed = [...byTopic].map(
+  const topics = [...byTopic].map(
     ([topic, partitions]) => `${printable(topic)} ${partitions.join(", ")}`,
   );
   const rest = assignment.length - LISTED_PARTITIONS;
-  return [...listed, ...(rest > 0 ? [`${number(rest)} more`] : [])].join(" · ") || "None";
+  return [...topics, ...(rest > 0 ? [`${number(rest)} more`] : [])].join(" · ") || "None";
 }

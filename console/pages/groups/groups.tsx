@@ -13,12 +13,14 @@ import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
 import { Meter, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
-import { GROUP_STATES, GroupStateBadge, GroupView } from "./group.tsx";
+import { GROUP_STATES, GROUP_TYPES, GroupStateBadge, GroupView } from "./group.tsx";
 
 const STATE_OPTIONS = [
   ["", "All states"] as const,
   ...Object.entries(GROUP_STATES).map(([state, [, label]]) => [state, label] as const),
 ];
+
+const TYPE_OPTIONS = [["", "All types"] as const, ...Object.entries(GROUP_TYPES)];
 
 export function GroupsSection(): VNode {
   const id = segments()[1] ?? param("id");
@@ -26,12 +28,12 @@ export function GroupsSection(): VNode {
 }
 
 function GroupList(): VNode {
-  const [search, state] = [param("search"), param("state")];
-  const resource = useApi<GroupPage>("/groups", { search, state, ...pageQuery() });
+  const [search, state, type] = [param("search"), param("state"), param("type")];
+  const resource = useApi<GroupPage>("/groups", { search, state, type, ...pageQuery() });
   return (
     <Page
       title="Groups"
-      summary="The consumers of a group share partitions and commit how far they have read."
+      summary="The consumers of a group divide partitions among them. The workers of a share group divide records."
     >
       {resource.value?.complete === false && (
         <Notice tone="warn">A coordinator did not answer, so some groups are missing.</Notice>
@@ -39,6 +41,13 @@ function GroupList(): VNode {
       <Card>
         <div class="toolbar">
           <ListSearch label="Search groups" />
+          <Select
+            bare
+            label="Type"
+            options={TYPE_OPTIONS}
+            value={type ?? ""}
+            onChange={(chosen) => setParams({ type: chosen || null, page: null })}
+          />
           <Select
             bare
             label="State"
@@ -50,7 +59,8 @@ function GroupList(): VNode {
         <Loaded resource={resource}>
           {(page) => {
             if (page.total > 0) return <GroupTable page={page} />;
-            if (search !== undefined || state !== undefined) return <NoMatch noun="group" />;
+            if (search !== undefined || state !== undefined || type !== undefined)
+              return <NoMatch noun="group" />;
             return (
               <Empty
                 icon="groups"
@@ -86,6 +96,7 @@ function GroupTable({ page }: { page: GroupPage }): VNode {
               </a>
             ),
           },
+          { title: "Type", width: 7, wideOnly: true, cell: ({ type }) => GROUP_TYPES[type] },
           { title: "State", width: 8, cell: ({ state }) => <GroupStateBadge state={state} /> },
           {
             title: "Topics",

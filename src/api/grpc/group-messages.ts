@@ -185,6 +185,7 @@ export function describedMessage(
   return {
     groupId,
     error: errorMessage(group.error),
+    type: "classic",
     state,
     protocolType,
     protocolName,

@@ -3,11 +3,12 @@
 import type { CallerApi } from "../../broker/caller-api.ts";
 import type { LeaderHint } from "../../broker/leader-hint.ts";
 import { ottla } from "../../gen/ottla.js";
-import type { GroupError, GroupState } from "../../group/calls.ts";
+import type { AnyGroupState, DescribedGroup, GroupError } from "../../group/calls.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import { type AdminCall, method } from "./admin.ts";
 import { checkCount } from "./checks.ts";
+import { consumerGroupMessage, shareGroupMessage } from "./consumer-group-messages.ts";
 import {
   commitFrom,
   describedMessage,
@@ -29,12 +30,29 @@ export const GROUP_METHODS = {
   DeleteOffsets: method(v1.DeleteOffsetsRequest, v1.DeleteOffsetsResponse, deleteOffsets),
   OffsetCommit: method(v1.OffsetCommitRequest, v1.OffsetCommitResponse, offsetCommit),
   OffsetFetch: method(v1.OffsetFetchRequest, v1.OffsetFetchResponse, offsetFetch),
+  DescribeShareOffsets: method(
+    v1.DescribeShareOffsetsRequest,
+    v1.DescribeShareOffsetsResponse,
+    describeShareOffsets,
+  ),
+  AlterShareOffsets: method(
+    v1.AlterShareOffsetsRequest,
+    v1.OffsetCommitResponse,
+    alterShareOffsets,
+  ),
+  DeleteShareOffsets: method(
+    v1.DeleteShareOffsetsRequest,
+    v1.DeleteShareOffsetsResponse,
+    deleteShareOffsets,
+  ),
 } as const;
 
-const STATES: readonly GroupState[] = [
+const STATES: readonly AnyGroupState[] = [
   "Empty",
   "PreparingRebalance",
   "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
   "Stable",
   "Dead",
 ];
@@ -66,8 +84,9 @@ async function listGroups(
   const { error, groups } = broker.listGroups({ states });
   return {
     error: errorMessage(error),
-    groups: groups.map(({ groupId, protocolType, state, membersCount }) => ({
+    groups: groups.map(({ groupId, type, protocolType, state, membersCount }) => ({
       groupId,
+      type,
       protocolType,
       state,
       members: membersCount,
@@ -82,14 +101,40 @@ async function describeGroups(
   const asked = checkGroups(request.groupIds);
   // A repeated group is described only once, because a description may have megabytes.
   const described = await broker.describeGroups([...new Set(asked)]);
+  const others = await describeOtherTypes(broker, described);
   const groups = await Promise.all(
     described.map(async (group) => {
+      const other = others.get(group.groupId);
+      if (other !== undefined) return other;
       const coordinator = await hintFor(broker, group.groupId, group.error);
       return describedMessage(group, hintMessage(coordinator, broker));
     }),
   );
   const byId = new Map(groups.map((group) => [group.groupId, group]));
   return { groups: asked.flatMap((groupId) => byId.get(groupId) ?? []) };
+}
+
+/** Describes the consumer and share groups among those that were not found as classic groups. */
+async function describeOtherTypes(
+  broker: CallerApi,
+  classic: readonly DescribedGroup[],
+): Promise<ReadonlyMap<string, ottla.v1.DescribedGroup.$Properties>> {
+  const ids = classic
+    .filter(({ error }) => error?.code === "GROUP_ID_NOT_FOUND")
+    .map(({ groupId }) => groupId);
+  if (ids.length === 0) return new Map();
+  const [consumer, share] = await Promise.all([
+    broker.consumerGroupDescribe(ids),
+    broker.shareGroupDescribe(ids),
+  ]);
+  const exists = ({ error }: { readonly error: GroupError | undefined }): boolean =>
+    error?.code !== "GROUP_ID_NOT_FOUND" && error?.code !== "UNSUPPORTED_VERSION";
+  return new Map([
+    ...share.filter(exists).map((group) => [group.groupId, shareGroupMessage(group)] as const),
+    ...consumer
+      .filter(exists)
+      .map((group) => [group.groupId, consumerGroupMessage(group)] as const),
+  ]);
 }
 
 async function deleteGroups(
@@ -132,6 +177,46 @@ async function offsetFetch(
   const result = await broker.offsetFetch(fetchFrom(request));
   throwIf(result.error);
   return fetchMessage(result);
+}
+
+async function describeShareOffsets(
+  request: ottla.v1.DescribeShareOffsetsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.DescribeShareOffsetsResponse.$Properties> {
+  const { groupId, partitions } = fetchFrom(request);
+  const result = await broker.describeShareGroupOffsets({ groupId, partitions });
+  throwIf(result.error);
+  return {
+    partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
+  };
+}
+
+async function alterShareOffsets(
+  request: ottla.v1.AlterShareOffsetsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.OffsetCommitResponse.$Properties> {
+  const result = await broker.alterShareGroupOffsets({
+    groupId: request.groupId ?? "",
+    partitions: (request.partitions ?? []).map(({ topic, partition, startOffset }) => ({
+      topic: topic ?? "",
+      partition: partition ?? 0,
+      startOffset: startOffset ?? 0,
+    })),
+  });
+  throwIf(result.error);
+  return partitionsMessage(result);
+}
+
+async function deleteShareOffsets(
+  request: ottla.v1.DeleteShareOffsetsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.DeleteShareOffsetsResponse.$Properties> {
+  const topics = checkCount("topics", request.topics, LIMITS.topicsPerRequestCount);
+  const result = await broker.deleteShareGroupOffsets({ groupId: request.groupId ?? "", topics });
+  throwIf(result.error);
+  return {
+    topics: result.topics.map(({ topic, error }) => ({ name: topic, error: errorMessage(error) })),
+  };
 }
 
 function throwIf(error: GroupError | undefined): void {

@@ -1,6 +1,6 @@
-/** `ottla config ...`: the settings of topics and brokers. */
+/** `ottla config ...`: the settings of topics, groups and brokers. */
 import { type Command, Option } from "commander";
-import type { ConfigChange, ConfigEntry, ConfigResource } from "../../client/index.ts";
+import type { Admin, ConfigChange, ConfigEntry, ConfigResource } from "../../client/index.ts";
 import { nearestOf } from "../../config/definitions.ts";
 import { parseAssignment } from "../../main/properties.ts";
 import { collect, integer } from "../arguments.ts";
@@ -13,8 +13,11 @@ import {
 } from "../common.ts";
 import { count, formatTable, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
 
+type Resource = ConfigResource | { readonly type: "group"; readonly name: string };
+
 interface Options extends ClusterOptions, OutputOptions {
   readonly topic?: string;
+  readonly group?: string;
   readonly broker?: number;
   readonly cluster?: true;
 }
@@ -28,7 +31,9 @@ interface AlterOptions extends Options, Record<ConfigChange["operation"], readon
 }
 
 export function registerConfig(program: Command): void {
-  const config = program.command("config").description("show and change topic and broker settings");
+  const config = program
+    .command("config")
+    .description("show and change topic, group and broker settings");
   command(config, "describe", "show settings with their values and sources")
     .argument("[keys...]", "default: all settings")
     .option("--changed", "omit settings that have their built-in default", false)
@@ -37,6 +42,7 @@ export function registerConfig(program: Command): void {
       `
 Examples:
   $ ottla config describe --topic orders
+  $ ottla config describe --group mail
   $ ottla config describe --broker 1 --changed
   $ ottla config describe --cluster min.insync.replicas --output json`,
     )
@@ -55,6 +61,7 @@ Either all changes are applied or none. A read-only setting needs a restart with
 Examples:
   $ ottla config alter --topic orders --set retention.ms=86400000
   $ ottla config alter --topic orders --append cleanup.policy=compact
+  $ ottla config alter --group mail --set share.auto.offset.reset=earliest
   $ ottla config alter --cluster --set log.retention.ms=3600000
   $ ottla config alter --broker 1 --delete log.retention.ms`,
     )
@@ -65,6 +72,12 @@ function command(config: Command, name: string, description: string): Command {
   return withOutput(withCluster(config.command(name).description(description)))
     .addOption(new Option("-t, --topic <name>", "a topic").conflicts(["broker", "cluster"]))
     .addOption(
+      new Option(
+        "-g, --group <id>",
+        "a consumer or share group, which need not exist yet",
+      ).conflicts(["topic", "broker", "cluster"]),
+    )
+    .addOption(
       new Option("--broker <id>", "one broker")
         .argParser(integer(0, 2_147_483_647))
         .conflicts("cluster"),
@@ -72,21 +85,27 @@ function command(config: Command, name: string, description: string): Command {
     .option("--cluster", "the defaults of all brokers");
 }
 
-function resourceOf({ broker, cluster, topic }: Options): ConfigResource {
+function resourceOf({ broker, cluster, group, topic }: Options): Resource {
+  if (group !== undefined) return { type: "group", name: group };
   if (topic !== undefined) return { type: "topic", name: topic };
   if (broker !== undefined) return { type: "broker", name: String(broker) };
   if (cluster) return { type: "broker", name: "" };
-  throw new UsageError("specify whose settings: --topic NAME, --broker ID or --cluster");
+  throw new UsageError(
+    "specify whose settings: --topic NAME, --group ID, --broker ID or --cluster",
+  );
 }
 
-function titleOf({ name, type }: ConfigResource): string {
+function titleOf({ name, type }: Resource): string {
   return type === "broker" && name === "" ? "the cluster" : `${type} ${name}`;
 }
 
 async function describe(keys: readonly string[], options: DescribeOptions): Promise<void> {
   const resource = resourceOf(options);
-  const [described] = await withAdmin(options, (admin) => admin.describeConfigs([resource]));
-  const all = described?.entries ?? [];
+  const all = await withAdmin(options, async (admin) =>
+    resource.type === "group"
+      ? await admin.describeGroupConfigs(resource.name)
+      : ((await admin.describeConfigs([resource]))[0]?.entries ?? []),
+  );
   const named = keys.length === 0 ? all : keys.map((key) => entryOf(all, key, resource));
   const entries = options.changed ? named.filter(isChanged) : named;
   if (options.output === "json") {
@@ -108,12 +127,29 @@ function isChanged({ source }: ConfigEntry): boolean {
   return source !== "DEFAULT_CONFIG";
 }
 
-function entryOf(all: readonly ConfigEntry[], key: string, resource: ConfigResource): ConfigEntry {
+function entryOf(all: readonly ConfigEntry[], key: string, resource: Resource): ConfigEntry {
   const entry = all.find((each) => each.key === key);
   if (entry !== undefined) return entry;
   const nearest = nearestOf(key, new Set(all.map((each) => each.key)).keys());
   const advice = nearest === undefined ? "" : `; did you mean ${nearest}?`;
   throw new UsageError(`${titleOf(resource)} has no setting ${key}${advice}`);
+}
+
+async function apply(
+  admin: Admin,
+  resource: Resource,
+  changes: readonly ConfigChange[],
+  validateOnly: boolean,
+): Promise<void> {
+  if (resource.type !== "group") {
+    await admin.alterConfigs([{ ...resource, changes }], { validateOnly });
+    return;
+  }
+  if (changes.some(({ operation }) => operation === "append" || operation === "subtract")) {
+    throw new UsageError("no setting of a group is a list; give --set or --delete");
+  }
+  const configs = Object.fromEntries(changes.map(({ key, value = null }) => [key, value]));
+  await admin.alterGroupConfigs(resource.name, configs, { validateOnly });
 }
 
 async function alter(options: AlterOptions): Promise<void> {
@@ -133,9 +169,7 @@ async function alter(options: AlterOptions): Promise<void> {
     );
   }
   const { dryRun } = options;
-  await withAdmin(options, (admin) =>
-    admin.alterConfigs([{ ...resource, changes }], { validateOnly: dryRun }),
-  );
+  await withAdmin(options, (admin) => apply(admin, resource, changes, dryRun));
   if (options.output === "json") {
     const { name: resourceName, type: resourceType } = resource;
     await writeJson({ resourceType, resourceName, altered: changes.length, dryRun });

@@ -1,5 +1,6 @@
 /** Output of `group describe`: Kafka's columns, or one JSON object per line. */
 
+import type { GroupState, GroupType } from "../../client/index.ts";
 import { type GroupFacts, shownGroup } from "../../inspect/group-facts.ts";
 import {
   type Cell,
@@ -20,8 +21,8 @@ export async function printGroups(
   view: DescribeView,
   output: OutputFormat,
 ): Promise<void> {
-  const { json, table } = VIEWS[view];
   for (const [index, facts] of groups.entries()) {
+    const { json, table } = TYPE_VIEWS[facts.group.type][view];
     if (output === "json") {
       for (const each of json(facts)) await writeJson(each);
       continue;
@@ -37,14 +38,16 @@ export async function printGroups(
 /** Explains why a table is empty or has gaps. */
 function tellOf({ group, partitions }: GroupFacts, view: DescribeView): void {
   const { groupId, members, state } = group;
-  if (members.length === 0 && view !== "state")
-    note(`Consumer group ${shownGroup(groupId)} has no active members.`);
-  if (state === "PreparingRebalance" || state === "CompletingRebalance") {
-    note(`Consumer group ${shownGroup(groupId)} is rebalancing.`);
-  }
+  const title = `${group.type === "share" ? "Share" : "Consumer"} group ${shownGroup(groupId)}`;
+  if (members.length === 0 && view !== "state") note(`${title} has no active members.`);
+  if (isRebalancing(state)) note(`${title} is rebalancing.`);
   if ((view === "offsets" || view === "verbose") && partitions.length === 0) {
-    note(`Consumer group ${shownGroup(groupId)} has no committed offsets.`);
+    note(`${title} has no committed offsets.`);
   }
+}
+
+export function isRebalancing(state: GroupState): boolean {
+  return state !== "Stable" && state !== "Empty" && state !== "Dead";
 }
 
 type Row = readonly Cell[];
@@ -119,6 +122,84 @@ const VIEWS: Readonly<Record<DescribeView, View>> = {
     }),
   },
 };
+
+/** The state of a consumer or share group. The generation is the group epoch. */
+const EPOCH_STATE = extended(VIEWS.state, ["TYPE", "ASSIGNMENT-EPOCH"], ({ group }) => {
+  const { assignmentEpoch = -1, type } = group;
+  return [{ json: { type, assignmentEpoch }, cells: [type, assignmentEpoch] }];
+});
+
+const EPOCH_MEMBERS = extended(
+  VIEWS.members,
+  ["PROTOCOL", "EPOCH", "TARGET-ASSIGNMENT", "REVOKING"],
+  ({ group }) =>
+    group.members.map(
+      ({ memberEpoch, pattern, protocol, revoking = [], targetAssignment = [] }) => ({
+        json: { protocol, memberEpoch, pattern, targetAssignment, revoking },
+        cells: [
+          protocol ?? NOTHING,
+          memberEpoch ?? NOTHING,
+          assignmentText(targetAssignment),
+          assignmentText(revoking),
+        ],
+      }),
+    ),
+);
+
+const TYPE_VIEWS: Readonly<Record<GroupType, Readonly<Record<DescribeView, View>>>> = {
+  classic: VIEWS,
+  consumer: { ...VIEWS, state: EPOCH_STATE, members: EPOCH_MEMBERS },
+  share: {
+    offsets: shareOffsetsView([]),
+    verbose: shareOffsetsView(["LEADER-EPOCH"]),
+    state: EPOCH_STATE,
+    members: VIEWS.members,
+  },
+};
+
+/** Appends columns and JSON fields. `extras` returns one entry for each row of `view`. */
+function extended(
+  view: View,
+  titles: readonly string[],
+  extras: (facts: GroupFacts) => readonly { readonly json: object; readonly cells: Row }[],
+): View {
+  return {
+    json: (facts) => {
+      const more = extras(facts);
+      return view.json(facts).map((each, at) => ({ ...each, ...more[at]?.json }));
+    },
+    table: (facts) => {
+      const { head, rows } = view.table(facts);
+      const more = extras(facts);
+      return {
+        head: [...head, ...titles],
+        rows: rows.map((row, at) => [...row, ...(more[at]?.cells ?? [])]),
+      };
+    },
+  };
+}
+
+/** The JSON has the fields of other groups too, so that one script can read all groups. */
+function shareOffsetsView(epoch: readonly ["LEADER-EPOCH"] | readonly []): View {
+  const { json } = extended(VIEWS.offsets, [], ({ partitions }) =>
+    partitions.map(({ currentOffset }) => ({ json: { startOffset: currentOffset }, cells: [] })),
+  );
+  return {
+    json,
+    table: ({ group, partitions }) => ({
+      head: ["GROUP", "TOPIC", "PARTITION", ...epoch, "START-OFFSET", "LOG-END-OFFSET", "LAG"],
+      rows: partitions.map((each) => [
+        shownGroup(group.groupId),
+        each.topic,
+        each.partition,
+        ...epoch.map(() => each.leaderEpoch ?? NOTHING),
+        each.currentOffset ?? NOTHING,
+        each.logEndOffset ?? NOTHING,
+        styledIf((each.lag ?? 0) > 0, "warning", each.lag ?? NOTHING),
+      ]),
+    }),
+  };
+}
 
 /** Optionally includes the leader epochs, as Kafka's tool does. */
 function offsetsView(epoch: readonly ["LEADER-EPOCH"] | readonly []): View {

@@ -1,8 +1,21 @@
 /** `ottla group ...`: consumer groups, with the options and columns of Kafka's tools. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { Admin, GroupState, MissingGroups, TopicPartition } from "../../client/index.ts";
+import type {
+  Admin,
+  GroupState,
+  GroupType,
+  MissingGroups,
+  TopicPartition,
+} from "../../client/index.ts";
 import { explainGroup } from "../../inspect/group-explain.ts";
-import { factsToExplain, groupFacts, keyOf, shownGroup } from "../../inspect/group-facts.ts";
+import {
+  factsToExplain,
+  findGroup,
+  groupFacts,
+  groupPositions,
+  keyOf,
+  shownGroup,
+} from "../../inspect/group-facts.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
 import { collect } from "../arguments.ts";
 import {
@@ -23,17 +36,28 @@ import {
   writeLine,
 } from "../output.ts";
 import { watch } from "../watch.ts";
-import { type DescribeView, printGroups } from "./group-describe.ts";
+import { type DescribeView, isRebalancing, printGroups } from "./group-describe.ts";
 import { type GroupOption, namedGroups, withGroups } from "./group-option.ts";
 import { registerReset } from "./group-reset.ts";
 import { topicScope } from "./reset-plan.ts";
 
 type Options = ClusterOptions & OutputOptions & GroupOption;
 
-const STATES = ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"] as const;
+const STATES = [
+  "Empty",
+  "PreparingRebalance",
+  "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
+  "Stable",
+  "Dead",
+] as const;
+const TYPES: readonly GroupType[] = ["classic", "consumer", "share"];
 
 export function registerGroup(program: Command): void {
-  const group = program.command("group").description("manage consumer groups and their offsets");
+  const group = program
+    .command("group")
+    .description("manage consumer groups, share groups and their offsets");
   registerList(group);
   registerDescribe(group);
   registerExplain(group);
@@ -46,6 +70,7 @@ const WATCH_MS = 2_000;
 
 interface ListOptions extends Options {
   readonly state: readonly GroupState[];
+  readonly type?: GroupType;
 }
 
 function registerList(group: Command): void {
@@ -55,20 +80,23 @@ function registerList(group: Command): void {
         .argParser(addStates)
         .default([], "any"),
     )
+    .addOption(new Option("--type <type>", "list only groups of this type").choices(TYPES))
     .addHelpText(
       "after",
       `
 Examples:
   $ ottla group list
+  $ ottla group list --type share
   $ ottla group list --state PreparingRebalance,CompletingRebalance
   $ ottla group list --state Empty --output json | jq -r .groupId`,
     )
     .action(async (options: ListOptions) => {
       const states = options.state;
-      const { groups, missing } = await withAdmin(options, (admin) =>
+      const { groups: all, missing } = await withAdmin(options, (admin) =>
         admin.listReachableGroups({ states }),
       );
       tellMissing(missing);
+      const groups = all.filter(({ type }) => type === (options.type ?? type));
       if (options.output === "json") {
         for (const { membersCount: members, ...each } of groups) {
           await writeJson({ ...each, members });
@@ -78,10 +106,11 @@ Examples:
       const rows = groups.map((each) => [
         shownGroup(each.groupId),
         each.protocolType || "-",
-        styledIf(each.state.endsWith("Rebalance"), "warning", each.state),
+        styledIf(isRebalancing(each.state), "warning", each.state),
         each.membersCount,
+        each.type,
       ]);
-      await writeLine(formatTable(["GROUP", "PROTOCOL-TYPE", "STATE", "#MEMBERS"], rows));
+      await writeLine(formatTable(["GROUP", "PROTOCOL-TYPE", "STATE", "#MEMBERS", "TYPE"], rows));
     });
 }
 
@@ -128,7 +157,7 @@ function registerDescribe(group: Command): void {
       "after",
       `
 Consumer lag is the number of records between the committed offset and the log end offset. "-" means
-unknown.
+unknown. A share group has a start offset instead, and its lag counts the records that are not finished.
 
 Examples:
   $ ottla group describe billing
@@ -199,7 +228,8 @@ function registerExplain(group: Command): void {
       "after",
       `
 Reports groups without members, rebalances and the members they are waiting for, members that have
-stopped committing, partitions without a leader, and offsets that are out of range.
+stopped committing, partitions without a leader, and offsets that are out of range. For a share group, it
+reports missing workers and records that hold up a partition.
 
 Examples:
   $ ottla group explain billing
@@ -272,7 +302,8 @@ function registerDeleteOffsets(group: Command): void {
     .addHelpText(
       "after",
       `
-Offsets cannot be deleted for a topic that a member is subscribed to.
+Offsets cannot be deleted for a topic that a member is subscribed to. The offsets of a share
+group are deleted for whole topics, while the group has no members.
 
 Examples:
   $ ottla group delete-offsets billing --topic orders
@@ -284,7 +315,13 @@ Examples:
         throw new UsageError("specify exactly one group");
       const scopes = options.topic.map(topicScope);
       await withAdmin(options, async (admin) => {
-        const committed = await admin.listGroupOffsets(groupId);
+        const type = (await findGroup(admin, groupId))?.type ?? "classic";
+        if (type === "share" && scopes.some(({ partitions }) => partitions !== undefined)) {
+          throw new UsageError(
+            "the offsets of a share group are deleted for whole topics: specify no partitions",
+          );
+        }
+        const committed = await groupPositions(admin, { groupId, type });
         const wanted: TopicPartition[] = scopes.flatMap(({ partitions, topic }) =>
           partitions === undefined
             ? committed.filter((each) => each.topic === topic)
@@ -292,7 +329,11 @@ Examples:
         );
         // A missing group gets its own error message.
         if (wanted.length === 0) await admin.describeGroups([groupId]);
-        else await admin.deleteGroupOffsets(groupId, wanted);
+        else if (type === "share") {
+          await admin.deleteShareGroupOffsets(groupId, [
+            ...new Set(wanted.map(({ topic }) => topic)),
+          ]);
+        } else await admin.deleteGroupOffsets(groupId, wanted);
         const had = new Set(committed.map(keyOf));
         const deleted = wanted.filter((each) => had.has(keyOf(each)));
         if (deleted.length === 0) {

@@ -45,6 +45,8 @@ import type {
   UserDescription,
 } from "./security-admin.ts";
 import * as security from "./security-admin.ts";
+import type { ShareGroupOffset, ShareGroupOffsetChange } from "./share-offsets.ts";
+import * as shares from "./share-offsets.ts";
 import type {
   ListTransactionsOptions,
   PartitionProducers,
@@ -588,7 +590,7 @@ export class Admin implements AsyncDisposable {
     });
   }
 
-  /** Describes groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND. */
+  /** Describes groups of any type, in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND. */
   async describeGroups(
     groupIds: readonly string[],
     options: CallOptions = {},
@@ -654,6 +656,46 @@ export class Admin implements AsyncDisposable {
     const wanted = parse.partitions(partitions, "partitions");
     await this.#run(parse.callOptions(options), (call) =>
       groups.deleteGroupOffsets(this.#cluster, id, wanted, call),
+    );
+  }
+
+  /** Returns the start offset and the lag of each partition that a share group has. */
+  async listShareGroupOffsets(
+    groupId: string,
+    options: CallOptions = {},
+  ): Promise<readonly ShareGroupOffset[]> {
+    const id = string(groupId, "groupId");
+    return await this.#run(parse.callOptions(options), (call) =>
+      shares.listShareGroupOffsets(this.#cluster, id, call),
+    );
+  }
+
+  /**
+   * Moves a share group's start offsets, and forgets which records were delivered. Creates the group
+   * if needed. Rejects with NON_EMPTY_GROUP while it has members.
+   */
+  async alterShareGroupOffsets(
+    groupId: string,
+    offsets: readonly ShareGroupOffsetChange[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    const id = string(groupId, "groupId");
+    const changes = parse.shareOffsetChanges(offsets, "offsets");
+    await this.#run(parse.callOptions(options), (call) =>
+      shares.alterShareGroupOffsets(this.#cluster, id, changes, call),
+    );
+  }
+
+  /** Deletes a share group's offsets for whole topics. Rejects with NON_EMPTY_GROUP while it has members. */
+  async deleteShareGroupOffsets(
+    groupId: string,
+    topics: readonly string[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    const id = string(groupId, "groupId");
+    const names = parse.names(topics, "topics");
+    await this.#run(parse.callOptions(options), (call) =>
+      shares.deleteShareGroupOffsets(this.#cluster, id, names, call),
     );
   }
 

@@ -20,6 +20,7 @@ import {
   timeout,
 } from "../shapes.ts";
 import type { GroupOffsetChange, GroupState } from "./group-admin.ts";
+import type { ShareGroupOffsetChange } from "./share-offsets.ts";
 import type { ListTransactionsOptions, PartitionTransaction } from "./transaction-admin.ts";
 import type {
   CallOptions,
@@ -92,6 +93,10 @@ export const listGroupOffsetsOptions = options<ListGroupOffsetsOptions>("listGro
   requireStable: optional(boolean),
   partitions: optional(partitions),
 });
+
+export const shareOffsetChanges = arrayOf(
+  object<ShareGroupOffsetChange>({ ...PARTITION, startOffset: int64 }),
+);
 
 export const newTopic = optionsObject<NewTopic>("a new topic", "topic", {
   name: string,

@@ -1,5 +1,5 @@
 /** Consumer group administration: the requests that `Admin` sends to coordinators. */
-import type { GroupState } from "../../group/calls.ts";
+import type { AnyGroupState, GroupType } from "../../group/calls.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
   decodeAssignment,
@@ -10,6 +10,7 @@ import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../model/
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { QUICK_ATTEMPT_MS, UNKNOWN_TOPIC_MS } from "../cluster/leader-calls.ts";
 import type {
+  AssignedTopicMessage,
   DescribedGroupMessage,
   DescribedMemberMessage,
   PartitionResultMessage,
@@ -19,14 +20,31 @@ import type { TopicPartition } from "../consumer/types.ts";
 import { errorFrom, throwIf } from "../errors.ts";
 import { callCoordinators, type GroupResult } from "./coordinator-calls.ts";
 
-export type { GroupState };
+/** Only consumer groups (KIP-848) have the states Assigning and Reconciling. */
+export type GroupState = AnyGroupState;
+export type { GroupType };
 
-export interface GroupMemberDescription {
+/** Where a member of a consumer or share group stands on its way to the target assignment. */
+export interface MemberReconciliation {
+  /** A consumer group has classic members during a migration. */
+  readonly protocol: GroupType;
+  /** The member is up to date when this equals the group's `assignmentEpoch`. -2: a static member has left. */
+  readonly memberEpoch: number;
+  /** The RE2 pattern that the member subscribes to, if any. */
+  readonly pattern: string | null;
+  readonly targetAssignment: readonly TopicPartition[];
+  /** Partitions that the member must give up and still owns. They are not in `assignment`. */
+  readonly revoking: readonly TopicPartition[];
+}
+
+/** The fields of `MemberReconciliation` are absent in a classic group. */
+export interface GroupMemberDescription extends Partial<MemberReconciliation> {
   readonly memberId: string;
   /** Null unless the member is static. */
   readonly groupInstanceId: string | null;
   readonly clientId: string;
   readonly host: string;
+  /** 0 in consumer and share groups, where it is a setting of the group. */
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   /**
@@ -34,7 +52,7 @@ export interface GroupMemberDescription {
    * consumer.
    */
   readonly topics: readonly string[];
-  /** Empty unless the group is Stable and the member is a consumer. */
+  /** In a classic group, empty unless the group is Stable and the member is a consumer. */
   readonly assignment: readonly TopicPartition[];
   /**
    * "join": the member waits for the others to join. "sync": it waits for its assignment. Otherwise
@@ -45,11 +63,15 @@ export interface GroupMemberDescription {
 
 export interface GroupDescription {
   readonly groupId: string;
+  readonly type: GroupType;
   readonly state: GroupState;
   readonly protocolType: string;
   /** The assignor; "" while none is chosen. */
   readonly protocol: string;
+  /** In a consumer or share group, the group epoch. */
   readonly generationId: number;
+  /** The group epoch that the target assignment was computed for. Absent in a classic group. */
+  readonly assignmentEpoch?: number;
   /** The leader's member id; empty if there is no leader. */
   readonly leader: string;
   /** When the group entered its state, in ms since the Unix epoch; -1 if unknown. */
@@ -80,7 +102,7 @@ export interface GroupOffsetChange extends TopicPartition {
 /**
  * Timeout of one attempt that waits for the in-sync replicas. The broker's own timeout is shorter.
  */
-const COMMIT_ATTEMPT_MS = 10_000;
+export const COMMIT_ATTEMPT_MS = 10_000;
 
 /** Describes groups in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND. */
 export async function describeGroups(
@@ -181,25 +203,42 @@ export async function alterGroupOffsets(
     topicId: "",
   }));
   const outside = { generationId: NONE, memberId: "", groupInstanceId: "" };
+  await changeOffsets(cluster, groupId, options, (connection, call) =>
+    connection.call("OffsetCommit", { groupId, ...outside, offsets }, call),
+  ).catch((thrown: unknown) => {
+    const error = toOttlaError(thrown);
+    // For a commit from outside the group, UNKNOWN_MEMBER_ID means that the group has members.
+    if (error.code !== "UNKNOWN_MEMBER_ID") throw error;
+    throw new OttlaError("NON_EMPTY_GROUP", error.message, { cause: error, field: "group" });
+  });
+}
+
+/** Sends a change of offsets, and rejects with the first partition's error. */
+export async function changeOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  options: CallOptions,
+  send: (
+    connection: Connection,
+    options: CallOptions,
+  ) => Promise<{ readonly partitions: readonly PartitionResultMessage[] }>,
+): Promise<void> {
   const startMs = cluster.nowMs();
-  const commit = (connection: Connection, call: CallOptions) =>
-    connection.call("OffsetCommit", { groupId, ...outside, offsets }, call);
-  await callOne(cluster, groupId, COMMIT_ATTEMPT_MS, options, async (connection, call) => {
-    const answer = await commit(connection, call);
-    const refused = answer.partitions.find(({ error }) => error !== null);
-    // The coordinator may not know yet about a topic that was just created.
-    const fresh = cluster.nowMs() - startMs < UNKNOWN_TOPIC_MS;
-    if (refused?.error?.code !== "UNKNOWN_TOPIC_OR_PARTITION" || !fresh) return answer;
-    throw errorFrom(refused.error);
-  }).then(
-    ({ partitions }) => throwPartition(partitions),
-    (thrown: unknown) => {
-      const error = toOttlaError(thrown);
-      // For a commit from outside the group, UNKNOWN_MEMBER_ID means that the group has members.
-      if (error.code !== "UNKNOWN_MEMBER_ID") throw error;
-      throw new OttlaError("NON_EMPTY_GROUP", error.message, { cause: error, field: "group" });
+  const { partitions } = await callOne(
+    cluster,
+    groupId,
+    COMMIT_ATTEMPT_MS,
+    options,
+    async (connection, call) => {
+      const answer = await send(connection, call);
+      const refused = answer.partitions.find(({ error }) => error !== null);
+      // The coordinator may not know yet about a topic that was just created.
+      const fresh = cluster.nowMs() - startMs < UNKNOWN_TOPIC_MS;
+      if (refused?.error?.code !== "UNKNOWN_TOPIC_OR_PARTITION" || !fresh) return answer;
+      throw errorFrom(refused.error);
     },
   );
+  throwPartition(partitions);
 }
 
 export async function deleteGroupOffsets(
@@ -250,7 +289,7 @@ function goneAlready(
 }
 
 /** Sends a call about one group that reports its errors as the gRPC status. */
-async function callOne<Answer>(
+export async function callOne<Answer>(
   cluster: ClusterClient,
   groupId: string,
   attemptMs: number,
@@ -271,7 +310,7 @@ async function callOne<Answer>(
   return (result as NonNullable<typeof result>).answer;
 }
 
-function throwPartition(results: readonly PartitionResultMessage[]): void {
+export function throwPartition(results: readonly PartitionResultMessage[]): void {
   for (const { error, partition, topic } of results) {
     throwIf(error, error?.message.includes(topic) === true ? "" : `${topic}-${partition}: `);
   }
@@ -283,17 +322,43 @@ function named({ partition, topic }: TopicPartition): TopicPartition {
 
 function describedGroup(group: DescribedGroupMessage, coordinator: BrokerId): GroupDescription {
   const { generationId, groupId, leader, protocolName, protocolType, stateTimestampMs } = group;
-  const isConsumer = protocolType === CONSUMER_PROTOCOL_TYPE;
+  const type = groupTypeOf(group);
+  const isClassic = type === "classic";
+  const isConsumer = !isClassic || protocolType === CONSUMER_PROTOCOL_TYPE;
   return {
     groupId,
+    type,
     state: group.state as GroupState,
     protocolType,
     protocol: protocolName,
     generationId,
+    ...(!isClassic && { assignmentEpoch: group.assignmentEpoch }),
     leader,
     stateTimestampMs,
     coordinator,
-    members: group.members.map((member) => describedMember(member, isConsumer)),
+    members: group.members.map((member) => ({
+      ...describedMember(member, isConsumer),
+      ...(!isClassic && reconciliationOf(member)),
+    })),
+  };
+}
+
+/** A broker of an older release names no type, and has only classic groups. */
+export function groupTypeOf({ type }: { readonly type: string }): GroupType {
+  return (type || "classic") as GroupType;
+}
+
+function reconciliationOf(member: DescribedMemberMessage): MemberReconciliation {
+  const flat = (topics: readonly AssignedTopicMessage[]) =>
+    topics.flatMap(({ partitions, topic }) =>
+      partitions.map((partition) => ({ topic, partition })),
+    );
+  return {
+    protocol: member.protocol as GroupType,
+    memberEpoch: member.memberEpoch,
+    pattern: member.topicRegex || null,
+    targetAssignment: flat(member.target),
+    revoking: flat(member.revoking),
   };
 }
 

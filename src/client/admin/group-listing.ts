@@ -2,7 +2,6 @@
  * Lists all groups. Each broker knows only the groups in the `__consumer_offsets` partitions that
  * it leads. Partitions that do not answer are retried and then reported as missing.
  */
-import type { GroupState } from "../../group/calls.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { type BrokerId, NONE, type PartitionIndex } from "../../model/ids.ts";
 import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
@@ -11,9 +10,12 @@ import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
 import type { CallOptions, Connection } from "../cluster/transport.ts";
 import { errorFrom } from "../errors.ts";
+import { type GroupState, type GroupType, groupTypeOf } from "./group-admin.ts";
 
 export interface GroupListing {
   readonly groupId: string;
+  /** "consumer" is the protocol of KIP-848, and "share" a queue (KIP-932). */
+  readonly type: GroupType;
   /** Usually "consumer". Empty if the group never had a member. */
   readonly protocolType: string;
   readonly state: GroupState;
@@ -128,8 +130,14 @@ async function ask(
   try {
     const answer = await connection.call("ListGroups", { states }, { ...options, timeoutMs });
     const error = answer.error === null ? undefined : errorFrom(answer.error, `broker ${id}: `);
-    const groups = answer.groups.map(({ groupId, members, protocolType, state }) => {
-      return { groupId, protocolType, state: state as GroupState, membersCount: members };
+    const groups = answer.groups.map(({ groupId, members, protocolType, state, type }) => {
+      return {
+        groupId,
+        type: groupTypeOf({ type }),
+        protocolType,
+        state: state as GroupState,
+        membersCount: members,
+      };
     });
     return { groups, error };
   } catch (thrown) {

@@ -460,15 +460,26 @@ export const GroupState = z.enum([
   "Empty",
   "PreparingRebalance",
   "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
   "Stable",
   "Dead",
 ]);
 export type GroupState = z.infer<typeof GroupState>;
 
-export const GroupsQuery = z.strictObject({ ...paging, search, state: GroupState.optional() });
+export const GroupType = z.enum(["classic", "consumer", "share"]);
+export type GroupType = z.infer<typeof GroupType>;
+
+export const GroupsQuery = z.strictObject({
+  ...paging,
+  search,
+  state: GroupState.optional(),
+  type: GroupType.optional(),
+});
 
 export const GroupSummary = z.object({
   groupId: z.string(),
+  type: GroupType,
   state: GroupState,
   protocolType: z.string(),
   members: int,
@@ -495,12 +506,20 @@ export const GroupMember = z.object({
   topics: z.array(z.string()),
   assignment: z.array(z.object(topicPartition)),
   waitsFor: z.enum(["join", "sync"]).nullable(),
+  protocol: GroupType.optional().describe("Absent in a classic group, as are the fields below"),
+  memberEpoch: int.optional(),
+  pattern: z.string().nullable().optional().describe("The RE2 pattern of the subscription"),
+  targetAssignment: z.array(z.object(topicPartition)).optional(),
+  revoking: z
+    .array(z.object(topicPartition))
+    .optional()
+    .describe("Partitions that the member must give up and still owns"),
 });
 export type GroupMember = z.infer<typeof GroupMember>;
 
 export const GroupPartition = z.object({
   ...topicPartition,
-  currentOffset: int.nullable(),
+  currentOffset: int.nullable().describe("The start offset in a share group"),
   committedAtMs: timeMs.nullable(),
   logStartOffset: int.nullable(),
   logEndOffset: int.nullable(),
@@ -513,11 +532,15 @@ export type GroupPartition = z.infer<typeof GroupPartition>;
 /** `GET /api/v1/groups/{group}`. `offset` and `limit` page through `partitions`. */
 export const Group = z.object({
   groupId: z.string(),
+  type: GroupType,
   state: GroupState,
   sinceMs: timeMs.nullable(),
   protocolType: z.string(),
   protocol: z.string().describe("The assignor"),
-  generationId: int,
+  generationId: int.describe("The group epoch in a consumer or share group"),
+  assignmentEpoch: int
+    .optional()
+    .describe("The group epoch of the target assignment; absent in a classic group"),
   leader: z.string().describe("The member id of the group leader"),
   coordinator: int,
   members: z.array(GroupMember),

@@ -40,17 +40,27 @@ export const GROUP_ROUTES: readonly Route[] = [
       gateway.withAdmin(exchange.caller, async (admin) => {
         const states = query.state === undefined ? undefined : [query.state];
         const listed = await admin.listReachableGroups({ states, patienceMs: PATIENCE_MS });
-        const found = listed.groups.filter(({ groupId }) => matches(groupId, query.search));
+        const found = listed.groups.filter(
+          ({ groupId, type }) => matches(groupId, query.search) && type === (query.type ?? type),
+        );
         const [shown, page] = pageOf(found, query);
         const facts = await factsIfAvailable(
           admin,
           shown.map(({ groupId }) => groupId),
         );
         const groups = shown.map(
-          ({ groupId, membersCount: members, protocolType, state }, index) => {
+          ({ groupId, membersCount: members, protocolType, state, type }, index) => {
             const { partitions = [] } = facts[index] ?? {};
             const topics = [...new Set(partitions.map(({ topic }) => topic))];
-            return { groupId, state, protocolType, members, topics, lag: totalLag(partitions) };
+            return {
+              groupId,
+              type,
+              state,
+              protocolType,
+              members,
+              topics,
+              lag: totalLag(partitions),
+            };
           },
         );
         return { groups, complete: listed.missing.length === 0, ...page };
@@ -71,7 +81,7 @@ export const GROUP_ROUTES: readonly Route[] = [
       );
       const facts = described[0] as GroupFacts;
       const [shown, page] = pageOf(facts.partitions, query);
-      const oldest = await oldestUnread(call, shown);
+      const oldest = await oldestUnread(call, shown, facts.group.type === "share");
       const nowMs = exchange.context.ports.clock.wallMs();
       const partitions = shown.map((each) => {
         const {
@@ -170,11 +180,14 @@ function totalLag(partitions: readonly GroupPartition[]): number | null {
 async function oldestUnread(
   { exchange: { caller, signal }, gateway }: Call<never>,
   partitions: readonly GroupPartition[],
+  isShared: boolean,
 ): Promise<ReadonlyMap<string, number>> {
   const ranges = partitions.flatMap(
-    ({ lag, logEndOffset: to, logStartOffset, partition, topic }) => {
+    ({ currentOffset, lag, logEndOffset: to, logStartOffset, partition, topic }) => {
       if (!lag || to === null) return [];
-      const from = Math.max(to - lag, logStartOffset ?? 0);
+      // A share group finishes records in any order, so its oldest one is at the start offset.
+      const next = isShared ? (currentOffset ?? 0) : to - lag;
+      const from = Math.max(next, logStartOffset ?? 0);
       return from < to
         ? [{ topic, partition, from, to, keep: "oldest", count: 1, bytes: 0 } as const]
         : [];

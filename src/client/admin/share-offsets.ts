@@ -1,0 +1,63 @@
+/** The start offsets of share groups (KIP-932): the requests that `Admin` sends to coordinators. */
+import type { LeaderEpoch, Offset } from "../../model/ids.ts";
+import type { ClusterClient } from "../cluster/cluster-client.ts";
+import type { CallOptions } from "../cluster/transport.ts";
+import type { TopicPartition } from "../consumer/types.ts";
+import { throwIf } from "../errors.ts";
+import { COMMIT_ATTEMPT_MS, callOne, changeOffsets, throwPartition } from "./group-admin.ts";
+
+export interface ShareGroupOffset extends TopicPartition {
+  /** Every record below it is finished. -1 if the group has not read the partition yet. */
+  readonly startOffset: Offset;
+  /** -1 if unknown. */
+  readonly leaderEpoch: LeaderEpoch;
+  /** The offsets up to the high watermark that are not finished; -1 if unknown. */
+  readonly lag: number;
+}
+
+export interface ShareGroupOffsetChange extends TopicPartition {
+  readonly startOffset: Offset;
+}
+
+export async function listShareGroupOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  options: CallOptions,
+): Promise<readonly ShareGroupOffset[]> {
+  const answer = await callOne(cluster, groupId, COMMIT_ATTEMPT_MS, options, (connection, call) =>
+    connection.call("DescribeShareOffsets", { groupId, partitions: [] }, call),
+  );
+  throwPartition(answer.partitions);
+  return answer.partitions.map(({ lag, leaderEpoch, partition, startOffset, topic }) => ({
+    topic,
+    partition,
+    startOffset,
+    leaderEpoch,
+    lag,
+  }));
+}
+
+export async function alterShareGroupOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  partitions: readonly ShareGroupOffsetChange[],
+  options: CallOptions,
+): Promise<void> {
+  if (partitions.length === 0) return;
+  await changeOffsets(cluster, groupId, options, (connection, call) =>
+    connection.call("AlterShareOffsets", { groupId, partitions }, call),
+  );
+}
+
+export async function deleteShareGroupOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  topics: readonly string[],
+  options: CallOptions,
+): Promise<void> {
+  if (topics.length === 0) return;
+  const answer = await callOne(cluster, groupId, COMMIT_ATTEMPT_MS, options, (connection, call) =>
+    connection.call("DeleteShareOffsets", { groupId, topics }, call),
+  );
+  for (const { error, name } of answer.topics) throwIf(error, `${name}: `);
+}

@@ -1,0 +1,56 @@
+/** Explains whether a share group's workers keep up, and if not, why. */
+import type { GroupFacts, GroupPartition } from "./group-facts.ts";
+import { shownGroup } from "./group-facts.ts";
+import { type Finding, list, more, NAMED_COUNT, nameOf, span } from "./group-wording.ts";
+import { count } from "./wording.ts";
+
+export function explainQueue(facts: GroupFacts): Finding[] {
+  const { group, partitions } = facts;
+  const id = shownGroup(group.groupId);
+  const behind = partitions.filter(({ lag }) => lag !== null && lag > 0);
+  const records = behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+  const backlog = `${count(records, "record")} in ${count(behind.length, "partition")} ${records === 1 ? "is" : "are"} not finished`;
+  if (group.members.length === 0) {
+    const sentence = `Share group ${id} has no members: no worker is running${records === 0 ? "" : `, and ${backlog}`}.`;
+    return [{ kind: "no-members", sentence }];
+  }
+  const locked = lockedRecords(facts, behind);
+  if (locked.length > 0) return locked;
+  if (records > 0) {
+    const sentence = `Share group ${id} has ${count(group.members.length, "worker")}, and ${backlog}.`;
+    return [{ kind: "waiting", sentence }];
+  }
+  if (partitions.length === 0) {
+    return [{ kind: "no-partitions", sentence: `Share group ${id} has no known partitions.` }];
+  }
+  const unread = partitions.filter(({ currentOffset }) => currentOffset === null);
+  if (unread.length > 0) {
+    const sentence = `No worker has fetched from ${list(unread.map(nameOf))} yet. The first one starts at the position set by the group's share.auto.offset.reset.`;
+    return [{ kind: "waiting", sentence }];
+  }
+  // A partition whose leader did not respond may still have lag.
+  if (partitions.some(({ lag }) => lag === null)) return [];
+  const sentence = `No lag: share group ${id} has finished every record in its ${count(partitions.length, "partition")}.`;
+  return [{ kind: "done", sentence }];
+}
+
+/**
+ * The window of deliverable records begins at the oldest unfinished one. If most of the window is
+ * finished, that record is what limits the workers.
+ */
+function lockedRecords({ locks }: GroupFacts, behind: readonly GroupPartition[]): Finding[] {
+  if (locks === undefined) return [];
+  const held = behind.filter((one) => finishedAhead(one) >= locks.windowCount / 2);
+  const findings = held.slice(0, NAMED_COUNT).map(
+    (one): Finding => ({
+      kind: "held-by-locks",
+      sentence: `The record at offset ${one.currentOffset} of ${nameOf(one)} is not finished, although ${finishedAhead(one)} after it are. Workers get no record more than ${locks.windowCount} past it (share.partition.max.record.locks). It is locked by a slow worker or being retried; a lock that is not renewed expires after ${span(locks.durationMs)}.`,
+    }),
+  );
+  return [...findings, ...more("held-by-locks", held.length, "partition")];
+}
+
+function finishedAhead({ currentOffset, lag, logEndOffset }: GroupPartition): number {
+  if (currentOffset === null || lag === null || logEndOffset === null) return 0;
+  return logEndOffset - currentOffset - lag;
+}

@@ -99,7 +99,7 @@ test("members and acknowledgements survive the coordinator, and a reset reaches 
     partition,
     value: "hello",
   }));
-  await producer.send({ topic: topicName, messages });
+  await producer.sendBatch(topicName, messages);
   const { assignment, memberEpoch } = await heartbeat(0);
   for (const partition of PARTITIONS) expect(await work(partition, 1)).toEqual([0, 1, 2]);
   expect(await lags()).toEqual(PARTITIONS.map(() => [0, 2]));

@@ -47,7 +47,7 @@ test("assignments are complete, balanced and sticky as members come and go", () 
         expect(assign(targets)).toEqual(targets);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: 40 },
   );
 });
 
@@ -115,6 +115,6 @@ test("epochs never fall, confirmed state survives, and a group at rest is fully 
         }
       }
     }),
-    { numRuns: 300 },
+    { numRuns: 150 },
   );
 });

@@ -31,19 +31,26 @@ export const debianPython: ClientFacts = {
   },
 };
 
+/** Returns the Python of its virtual environment. */
+export async function installPipPython(cacheDirectory: string): Promise<string> {
+  const directory = join(cacheDirectory, `confluent-kafka-${PIP_VERSION}`);
+  const python = join(directory, "bin", "python");
+  const done = join(directory, "done");
+  if (!existsSync(done)) {
+    await run(["python3", "-m", "venv", "--clear", directory], { timeoutMs: INSTALL_MS });
+    const pip = ["-m", "pip", "install", "--quiet", `confluent-kafka==${PIP_VERSION}`];
+    await run([python, ...pip], { timeoutMs: INSTALL_MS });
+    await run(["touch", done]);
+  }
+  return python;
+}
+
 export const pipPython: ClientFacts = {
   name: "confluent-kafka (pip)",
   find: async ({ bootstrapServers, cacheDirectory }) => {
-    const directory = join(cacheDirectory, `confluent-kafka-${PIP_VERSION}`);
-    const python = join(directory, "bin", "python");
-    const done = join(directory, "done");
+    let python: string;
     try {
-      if (!existsSync(done)) {
-        await run(["python3", "-m", "venv", "--clear", directory], { timeoutMs: INSTALL_MS });
-        const pip = ["-m", "pip", "install", "--quiet", `confluent-kafka==${PIP_VERSION}`];
-        await run([python, ...pip], { timeoutMs: INSTALL_MS });
-        await run(["touch", done]);
-      }
+      python = await installPipPython(cacheDirectory);
     } catch (thrown) {
       return { notRun: `pip cannot bring it: ${String(thrown).slice(0, 300)}` };
     }

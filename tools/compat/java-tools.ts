@@ -25,7 +25,9 @@ const READ_MS = "60000";
 const PERFORMANCE_RECORDS = 2_000;
 const VERIFICATIONS = 30;
 /** A tool runs for a second: what a long run would gain by compiling well is lost on it. */
-const QUICK_START = { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m" };
+export const QUICK_START = {
+  JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m",
+};
 
 export const javaTools: ClientFacts = { name: "Java tools", find };
 
@@ -33,7 +35,7 @@ export const javaTools: ClientFacts = { name: "Java tools", find };
  * `KAFKA_HOME` is an unpacked Kafka, whose jars lie in `libs`; `KAFKA_PEER` a script that runs a tool of
  * one with `tool CLASS`.
  */
-function toolCommand(): readonly string[] | undefined {
+export function toolCommand(): readonly string[] | undefined {
   const home = process.env["KAFKA_HOME"];
   if (home !== undefined) return ["java", "-cp", join(home, "libs", "*")];
   const peer = process.env["KAFKA_PEER"];

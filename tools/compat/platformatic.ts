@@ -6,7 +6,7 @@ import type { ClientFacts } from "./client.ts";
 import { PROGRAMS, programClient } from "./program-client.ts";
 import { run } from "./programs.ts";
 
-const VERSION = "2.12.1";
+export const PLATFORMATIC_VERSION = "2.12.1";
 const NODE_VERSION = "24.9.0";
 const INSTALL_MS = 120_000;
 
@@ -33,7 +33,7 @@ export const platformatic: ClientFacts = {
   find: async ({ bootstrapServers, cacheDirectory }) => {
     let installed: Awaited<ReturnType<typeof installPlatformatic>>;
     try {
-      installed = await installPlatformatic(VERSION, cacheDirectory);
+      installed = await installPlatformatic(PLATFORMATIC_VERSION, cacheDirectory);
     } catch (thrown) {
       return { notRun: `npm cannot install it: ${String(thrown).slice(0, 300)}` };
     }

@@ -19,6 +19,7 @@ import { Judge } from "./judge.ts";
 import { kafkaConnect } from "./kafka-connect.ts";
 import { kafkaStreams } from "./kafka-streams.ts";
 import { kcat } from "./kcat.ts";
+import { loginsSuite } from "./logins.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
@@ -38,6 +39,7 @@ const CLIENTS: readonly ClientFacts[] = [
 const SUITES: readonly Suite[] = [
   recordsSuite(reportNotRun),
   schemasSuite(reportNotRun),
+  loginsSuite(reportNotRun),
   ...TRANSACTION_SUITES,
   kafkaStreams,
   kafkaConnect,

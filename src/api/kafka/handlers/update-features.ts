@@ -7,6 +7,8 @@ export async function updateFeatures(
   { featureUpdates, timeoutMs, validateOnly }: Requests["UpdateFeatures"],
   { broker }: RequestContext,
 ): Promise<ResponseInputs["UpdateFeatures"]> {
+  const refusal = broker.refusal("UpdateFeatures", "alter", "cluster");
+  if (refusal !== undefined) return { ...errorFields(refusal), results: [] };
   const unknown = featureUpdates.find(({ feature }) => feature !== "metadata.version");
   if (unknown?.feature === "transaction.version") {
     return refused("transaction.version cannot be set: it is 2 from metadata.version 2 on");

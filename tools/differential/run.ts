@@ -15,6 +15,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { startCluster } from "../../src/testing/index.ts";
 import { scriptCommand } from "../support/script-command.ts";
+import { ACL_REASONS } from "./acl-reasons.ts";
+import { aclAnswersOf, KAFKA_ACL_PROPERTIES, OTTLA_ACL_PROPERTIES } from "./acls.ts";
 import { REASONS } from "./reasons.ts";
 import { clusterScript } from "./script/cluster.ts";
 import { configsScript } from "./script/configs.ts";
@@ -25,7 +27,7 @@ import { recordsScript } from "./script/records.ts";
 import { topicsScript } from "./script/topics.ts";
 import { transactionsScript } from "./script/transactions.ts";
 import { documentOf, judge, rowsOf, told } from "./table.ts";
-import { type Observation, Target } from "./target.ts";
+import { type Observation, Target, type TargetOptions } from "./target.ts";
 
 const SCRIPTS: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   cluster: clusterScript,
@@ -51,6 +53,8 @@ const PEER_ADDRESS = `127.0.0.1:${process.env["KAFKA_PORT"] ?? 29092}`;
 const UP_MS = 300_000;
 /** npm runs everything in the package's root. */
 const DOCUMENT = "tools/differential/DIFFERENCES.md";
+/** It does not wait for a listener without a login. */
+const KAFKA_LAUNCHER = "bench/peers/launchers/kafka";
 
 const run = promisify(execFile);
 
@@ -63,10 +67,20 @@ async function main(): Promise<void> {
     )
     .option("--ottla <host:port>", "an empty Ottla cluster (default: start one)")
     .option("--only <names>", "run only these scripts (comma-separated)")
+    .option("--acls", "compare users with different ACLs, on clusters that it starts", false)
     .option("--update", "regenerate DIFFERENCES.md", false)
     .option("--required", "fail if no Kafka is available", false)
     .parse()
-    .opts<{ kafka?: string; ottla?: string; only?: string; update: boolean; required: boolean }>();
+    .opts<{
+      kafka?: string;
+      ottla?: string;
+      only?: string;
+      acls: boolean;
+      update: boolean;
+      required: boolean;
+    }>();
+  const options = { token: `x${Date.now().toString(36)}`, baseTimestamp: Date.now() - 60_000 };
+  if (values.acls) return compareAcls(options);
   const names = values.only?.split(",") ?? Object.keys(SCRIPTS);
   const wrong = names.filter((name) => SCRIPTS[name] === undefined);
   if (wrong.length > 0) {
@@ -79,7 +93,6 @@ async function main(): Promise<void> {
     end(0, values.required ? ["there is no Kafka"] : []);
     return;
   }
-  const options = { token: `x${Date.now().toString(36)}`, baseTimestamp: Date.now() - 60_000 };
   const ottla = await answersOf(values.ottla ?? (await startedOttla()), "Ottla", names, options);
   const kafka = await answersOf(
     values.kafka ?? (await startedKafka(peer)),
@@ -92,16 +105,29 @@ async function main(): Promise<void> {
 
 const cleanups: (() => Promise<unknown>)[] = [];
 
-async function startedOttla(): Promise<string> {
-  const cluster = await startCluster({ brokers: 3, properties: PROPERTIES });
+async function compareAcls(options: TargetOptions): Promise<void> {
+  const address = await startedKafka(KAFKA_LAUNCHER, KAFKA_ACL_PROPERTIES);
+  const ottla = await aclAnswersOf(await startedOttla(OTTLA_ACL_PROPERTIES), options);
+  const rows = rowsOf(ottla, await aclAnswersOf(address, options));
+  const { idle, unexplained } = judge(rows, [...ACL_REASONS, ...REASONS]);
+  const unused = idle.filter((reason) => ACL_REASONS.includes(reason));
+  end(ottla.length, [
+    ...unexplained.map((row) => `no reason: ${told(row)}`),
+    ...unused.map(({ because }) => `unused reason: ${because}`),
+  ]);
+}
+
+async function startedOttla(more: object = {}): Promise<string> {
+  const cluster = await startCluster({ brokers: 3, properties: { ...PROPERTIES, ...more } });
   cleanups.push(() => cluster.stop());
   return cluster.kafkaBootstrapServers[0] as string;
 }
 
-async function startedKafka(peer: string): Promise<string> {
+async function startedKafka(peer: string, more: object = {}): Promise<string> {
   say("Kafka starts");
   cleanups.push(() => run(peer, ["down"]));
-  await run(peer, ["up", "auto.create.topics.enable=true"], { timeout: UP_MS });
+  const properties = Object.entries(more).map(([key, value]) => `${key}=${value}`);
+  await run(peer, ["up", "auto.create.topics.enable=true", ...properties], { timeout: UP_MS });
   return PEER_ADDRESS;
 }
 
@@ -109,7 +135,7 @@ async function answersOf(
   address: string,
   who: string,
   names: readonly string[],
-  options: { readonly token: string; readonly baseTimestamp: number },
+  options: TargetOptions,
 ): Promise<readonly Observation[]> {
   const target = await Target.connect(address, options);
   try {

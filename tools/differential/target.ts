@@ -5,6 +5,7 @@ import type { RequestInputs, Responses } from "../../src/kafka-wire/messages.ts"
 import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
 import { eventually } from "../support/eventually.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";
+import { LoggedInClient } from "./logged-in-client.ts";
 import { type Names, normalise, type Shape } from "./normalise.ts";
 
 export interface Observation {
@@ -13,6 +14,13 @@ export interface Observation {
   /** What was asked, in words; with API and version, unique. */
   readonly label: string;
   readonly outcome: Shape;
+}
+
+export interface TargetOptions {
+  readonly token: string;
+  readonly baseTimestamp: number;
+  /** Logs in as this user. */
+  readonly user?: string;
 }
 
 export const CLOSED = "the connection is closed";
@@ -26,28 +34,24 @@ const SHORT_BYTES = 16;
 export class Target {
   readonly observations: Observation[] = [];
   readonly #token: string;
+  readonly #user: string | undefined;
   readonly #ids = new Map<string, string>();
   readonly #baseTimestamp: number;
   readonly #bootstrap: string;
   readonly #addresses = new Map<number, string>();
   readonly #clients = new Map<number, RawKafkaClient>();
 
-  private constructor(
-    bootstrap: string,
-    options: { readonly token: string; readonly baseTimestamp: number },
-  ) {
+  private constructor(bootstrap: string, options: TargetOptions) {
     this.#bootstrap = bootstrap;
+    this.#user = options.user;
     this.#token = options.token;
     this.#baseTimestamp = options.baseTimestamp;
   }
 
   /** Waits until the three brokers are there. */
-  static async connect(
-    bootstrap: string,
-    options: { readonly token: string; readonly baseTimestamp: number },
-  ): Promise<Target> {
+  static async connect(bootstrap: string, options: TargetOptions): Promise<Target> {
     const target = new Target(bootstrap, options);
-    const first = clientOf(bootstrap);
+    const first = clientOf(bootstrap, options.user);
     await eventually(
       "three brokers",
       async () => {
@@ -273,7 +277,7 @@ export class Target {
     if (known?.isOpen) return known;
     const address = this.#addresses.get(broker);
     if (address === undefined) throw new Error(`there is no broker ${broker}`);
-    const client = clientOf(address);
+    const client = clientOf(address, this.#user);
     this.#clients.set(broker, client);
     return client;
   }
@@ -304,9 +308,10 @@ export function versionsOf(api: ApiName): readonly number[] {
   return [...new Set([lowest, Math.floor((lowest + highest) / 2), highest])];
 }
 
-function clientOf(address: string): RawKafkaClient {
+function clientOf(address: string, user?: string): RawKafkaClient {
   const colon = address.lastIndexOf(":");
-  return new RawKafkaClient(Number(address.slice(colon + 1)), address.slice(0, colon));
+  const [host, port] = [address.slice(0, colon), Number(address.slice(colon + 1))];
+  return user === undefined ? new RawKafkaClient(port, host) : new LoggedInClient(port, host, user);
 }
 
 function isLate(thrown: unknown): boolean {

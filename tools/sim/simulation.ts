@@ -7,6 +7,7 @@ import { Prng } from "../../src/base/prng.ts";
 import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
 import { ACL_PROPERTIES } from "./clients/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
+import { FIRST_GROUP_SEED } from "./clients/consumer-group-plan.ts";
 import { FIRST_TRANSACTION_SEED } from "./clients/transaction-plan.ts";
 import { Workload } from "./clients/workload.ts";
 import {
@@ -14,6 +15,7 @@ import {
   EXPIRY_CHECK_MS,
   RECORDS_PER_SECOND,
   type WorkloadPlan,
+  withConsumerProtocol,
   withTransactions,
 } from "./clients/workload-plan.ts";
 import { Cluster, type StartBroker } from "./cluster/cluster.ts";
@@ -92,8 +94,12 @@ function draw(seed: number, prng: Prng): Drawn {
   const brokersCount = prng.chance(1, 8) ? 5 : 3;
   const minIsr = prng.chance(1, 6) ? 1 : 2;
   const plain = drawWorkload(prng.fork("workload"), minIsr);
-  const hasTransactions = seed >= FIRST_TRANSACTION_SEED;
-  const workload = hasTransactions ? withTransactions(plain, prng.fork("transactions")) : plain;
+  const hasNewGroups = seed >= FIRST_GROUP_SEED;
+  const hasTransactions = hasNewGroups ? seed % 3 === 0 : seed >= FIRST_TRANSACTION_SEED;
+  const classic = hasTransactions ? withTransactions(plain, prng.fork("transactions")) : plain;
+  const workload = hasNewGroups
+    ? withConsumerProtocol(classic, prng.fork("consumer protocol"))
+    : classic;
   const extreme = prng.fork("properties");
   return {
     shape: {
@@ -119,6 +125,7 @@ function draw(seed: number, prng: Prng): Drawn {
 /** What a campaign may ask its seeds to have. */
 export const FEATURES = {
   groups: ({ groups }) => groups.length > 0,
+  "new-groups": (_workload, seed) => seed >= FIRST_GROUP_SEED,
   compaction: ({ topics }) => topics.some(({ keysCount }) => keysCount !== undefined),
   kafka: ({ kafkaListener }) => kafkaListener,
   admin: ({ admin }) => admin !== undefined,
@@ -228,6 +235,8 @@ class Run implements Play {
     await this.#come("deleted replicas leave the disks", () => this.#cluster.strays.length === 0);
     const drained = this.#workload.drainGroups();
     await this.#come("every group has read everything", () => this.#workload.groupsCaughtUp);
+    if (this.#options.seed >= FIRST_GROUP_SEED)
+      await this.#come("G15 every partition is assigned", this.#workload.watchAssignments());
     drained();
     this.#commitLate();
     await this.#loseOneAfterAnother();

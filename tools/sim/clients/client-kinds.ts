@@ -33,9 +33,7 @@ export type ReaderClient = Pick<
 };
 
 export type MemberClient = Pick<Consumer, "batches" | "close" | "commit" | "groupMetadata"> & {
-  subscribe(
-    what: Parameters<Consumer["subscribe"]>[0] & { topics: readonly string[] },
-  ): Promise<void>;
+  subscribe(what: Parameters<Consumer["subscribe"]>[0]): Promise<void>;
   committed(): Promise<readonly unknown[]>;
 };
 
@@ -120,26 +118,34 @@ export function makeReader(
   return new Consumer({ bootstrapServers, environment, isolationLevel, ...options });
 }
 
+/** The last members of a group speak Kafka's protocol, because static members come first. */
+export function isKafkaMember(plan: GroupPlan, index: number): boolean {
+  return index >= plan.membersCount - plan.kafkaCount;
+}
+
 export function makeMember(
   shared: ClientShared,
   life: ClientLife,
   plan: GroupPlan,
   index: number,
+  usesConsumerProtocol: boolean,
 ): MemberClient {
   const isStatic = index < plan.staticCount;
   const groupInstanceId = isStatic ? `${plan.groupId}-${index}` : undefined;
-  const options = {
-    groupId: plan.groupId,
+  const session = {
     sessionTimeoutMs: plan.sessionTimeoutMs,
     heartbeatIntervalMs: Math.floor(plan.sessionTimeoutMs / 4),
+  };
+  const options = {
+    groupId: plan.groupId,
     maxPollIntervalMs: plan.maxPollIntervalMs,
     autoOffsetReset: "earliest",
   } as const;
-  // The last ones: static members come first.
-  if (index >= plan.membersCount - plan.kafkaCount) {
+  if (isKafkaMember(plan, index)) {
     return new KafkaMember({
       ...kafkaOptions(shared, life, 3_000),
       ...options,
+      ...session,
       groupInstanceId: groupInstanceId ?? null,
       strategy: plan.strategy,
       autoCommitMs: plan.autoCommitMs,
@@ -153,7 +159,9 @@ export function makeMember(
     environment: life.environment,
     ...(groupInstanceId === undefined ? {} : { groupInstanceId }),
     clientId: life.process,
-    partitionAssignmentStrategy: [plan.strategy],
+    ...(usesConsumerProtocol
+      ? { groupProtocol: "consumer", groupRemoteAssignor: plan.consumerProtocol?.assignor }
+      : { ...session, partitionAssignmentStrategy: [plan.strategy] }),
     enableAutoCommit: plan.autoCommitMs > 0,
     autoCommitIntervalMs: Math.max(1, plan.autoCommitMs),
     metadataMaxAgeMs: 2_000,

@@ -5,22 +5,28 @@
  */
 import { Admin, type MessageBatch, type TopicPartition } from "../../../src/client/index.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
-import { type MemberClient, makeMember } from "./client-kinds.ts";
+import { isKafkaMember, type MemberClient, makeMember } from "./client-kinds.ts";
 import type { ClientLife } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, recordName } from "./client-shared.ts";
+import { isConsumerPhase, usesConsumerProtocol } from "./consumer-group-plan.ts";
 import type { GroupLedger } from "./group-ledger.ts";
 import type { GroupPlan } from "./workload-plan.ts";
 
 /** What says that member and coordinator misunderstand each other. */
 const NEVER = new Set([
   "CORRUPT_MESSAGE",
+  "GROUP_ID_NOT_FOUND",
   "INCONSISTENT_GROUP_PROTOCOL",
   "INVALID_ARGUMENT",
   "INVALID_GROUP_ID",
+  "INVALID_REGULAR_EXPRESSION",
   "INVALID_REQUEST",
   "INVALID_SESSION_TIMEOUT",
   "UNKNOWN_SERVER_ERROR",
+  "UNSUPPORTED_ASSIGNOR",
 ]);
+/** Another process has the static member's place, so this one ends. */
+const REPLACED = new Set(["FENCED_INSTANCE_ID", "UNRELEASED_INSTANCE_ID"]);
 const POLL_OVER = "the poll is over";
 const POLL_BATCHES = 20;
 
@@ -44,11 +50,11 @@ export async function consumeInGroup(
   // Some leave in order now and then, and come again as another process.
   const polls = prng.chance(1, 3) ? prng.between(20, 200) : Number.MAX_SAFE_INTEGER;
   for (let poll = 0; poll < polls && !life.ending; poll++) {
+    if (member.mustMigrate && !isAwaited()) break;
     const error = await member.poll();
     if (error !== undefined) {
       member.expect(error);
-      // Another process has its place: this one ends.
-      if (errorCode(error) === "FENCED_INSTANCE_ID") break;
+      if (REPLACED.has(errorCode(error))) break;
       await life.sleep(100);
     }
     if (prng.chance(1, 4)) await member.commit();
@@ -67,6 +73,9 @@ class HistoryMember {
   readonly #life: ClientLife;
   readonly #plan: GroupPlan;
   readonly #ledger: GroupLedger;
+  /** Undefined for a classic member that never changes its protocol. */
+  readonly #protocols: GroupPlan["consumerProtocol"];
+  readonly #usesConsumerProtocol: boolean;
   /** Undefined for a member that is not static. */
   readonly #instance: string | undefined;
   /** Of each partition that it owns, behind the last record that it was given. */
@@ -78,7 +87,17 @@ class HistoryMember {
     this.#plan = plan;
     this.#ledger = ledger;
     this.#instance = index < plan.staticCount ? `member ${index}` : undefined;
-    this.consumer = makeMember(shared, life, plan, index);
+    this.#protocols = isKafkaMember(plan, index) ? undefined : plan.consumerProtocol;
+    const { nowMs } = shared.cluster.world;
+    this.#usesConsumerProtocol = usesConsumerProtocol(this.#protocols, life.prng, nowMs);
+    this.consumer = makeMember(shared, life, plan, index, this.#usesConsumerProtocol);
+  }
+
+  /** Its group is moving to the other protocol, which takes a restart. */
+  get mustMigrate(): boolean {
+    if (this.#protocols?.users !== "migrating") return false;
+    const { nowMs } = this.#shared.cluster.world;
+    return isConsumerPhase(this.#protocols, nowMs) !== this.#usesConsumerProtocol;
   }
 
   /** What may be thrown; anything else ends the run. */
@@ -91,8 +110,11 @@ class HistoryMember {
   subscribe(): void {
     const topics = this.#shared.topics.map(({ name }) => name);
     const onRevoked = (partitions: readonly TopicPartition[]): void => this.#disown(partitions);
+    const mayMatch = this.#usesConsumerProtocol && this.#protocols?.hasPatterns === true;
+    const what =
+      mayMatch && this.#life.prng.chance(1, 2) ? { pattern: topics.join("|") } : { topics };
     this.consumer
-      .subscribe({ topics, onAssigned: (partitions) => this.#own(partitions), onRevoked })
+      .subscribe({ ...what, onAssigned: (partitions) => this.#own(partitions), onRevoked })
       .catch(this.expect);
   }
 

@@ -3,6 +3,7 @@ import { Consumer, Producer, type Transaction } from "../../../src/client/index.
 import { MAX_BLOCK_MS } from "./client-kinds.ts";
 import type { ClientLife } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, recordName } from "./client-shared.ts";
+import { usesConsumerProtocol } from "./consumer-group-plan.ts";
 import {
   drawWrites,
   expectPossible,
@@ -121,9 +122,13 @@ export async function transformOnSdk(
     environment,
     groupId: TRANSFORM_GROUP,
     clientId: p,
-    sessionTimeoutMs: SESSION_TIMEOUT_MS,
-    heartbeatIntervalMs: SESSION_TIMEOUT_MS / 4,
-    partitionAssignmentStrategy: [plan.strategy ?? "range"],
+    ...(usesConsumerProtocol(plan.consumerProtocol, life.prng, shared.cluster.world.nowMs)
+      ? { groupProtocol: "consumer" }
+      : {
+          sessionTimeoutMs: SESSION_TIMEOUT_MS,
+          heartbeatIntervalMs: SESSION_TIMEOUT_MS / 4,
+          partitionAssignmentStrategy: [plan.strategy ?? "range"],
+        }),
     autoOffsetReset: "earliest",
     enableAutoCommit: false,
     requestTimeoutMs: plan.requestTimeoutMs,

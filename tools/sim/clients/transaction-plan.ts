@@ -1,6 +1,7 @@
 /** What the transactional clients of one run do. */
 import type { Prng } from "../../../src/base/prng.ts";
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
+import type { ConsumerProtocolPlan } from "./consumer-group-plan.ts";
 
 /** The SDK, or the Kafka protocol in the classic flow (1) or that of KIP-890 (2). */
 export type TransactionFlow = "sdk" | 1 | 2;
@@ -21,6 +22,8 @@ export interface TransactorPlan {
   readonly delayOneIn: number;
   /** The assignor of the SDK's transformers. */
   readonly strategy?: AssignorName;
+  /** Which of the SDK's transformers use the consumer protocol. Default: none. */
+  readonly consumerProtocol?: ConsumerProtocolPlan;
 }
 
 export interface TransactionsPlan {

@@ -6,6 +6,11 @@ import type { Prng } from "../../../src/base/prng.ts";
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
 import type { Acks } from "../../history/format.ts";
 import type { ClientProtocol } from "./client-types.ts";
+import {
+  type ConsumerProtocolPlan,
+  drawConsumerProperties,
+  drawConsumerProtocol,
+} from "./consumer-group-plan.ts";
 import { drawTransactions, type TransactionsPlan } from "./transaction-plan.ts";
 
 export interface ProducerPlan {
@@ -55,6 +60,8 @@ export interface GroupPlan {
   readonly slowMs: number;
   /** Mean time until one of its members is frozen, for up to twice its session; 0: none is. */
   readonly freezeMs: number;
+  /** Default: all members are classic. */
+  readonly consumerProtocol?: ConsumerProtocolPlan;
 }
 
 export interface AdminPlan {
@@ -221,6 +228,42 @@ export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
     compactsOffsets,
     kafkaListener: true,
     groupsAge: plan.groupsAge && !transforms,
+  };
+}
+
+/** Gives a plan groups if it has none, and lets the SDK's members use the consumer protocol. */
+export function withConsumerProtocol(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
+  const { admin, transactions } = plan;
+  const classic =
+    plan.groups.length > 0
+      ? plan.groups
+      : drawGroups(prng).map((each) => ({
+          ...each,
+          kafkaCount: plan.kafkaListener ? prng.below(2) : 0,
+        }));
+  const groups = classic.map((each) => ({
+    ...each,
+    kafkaCount: Math.min(each.kafkaCount, each.membersCount - 1),
+    consumerProtocol: drawConsumerProtocol(prng),
+  }));
+  const consumerProtocol = drawConsumerProtocol(prng);
+  const transformers =
+    transactions?.transformers.map((each) => ({ ...each, consumerProtocol })) ?? [];
+  return {
+    ...plan,
+    groups,
+    ...(transactions && { transactions: { ...transactions, transformers } }),
+    admin: admin && { ...admin, grows: prng.chance(2, 3) },
+    compactsOffsets: prng.chance(1, 2),
+    // O4 reads only the records of classic groups.
+    groupsAge: false,
+    properties: {
+      ...drawCleaner(prng),
+      ...drawCoordinator(prng),
+      ...plan.properties,
+      ...drawConsumerProperties(prng),
+      "offsets.retention.check.interval.ms": "600000",
+    },
   };
 }
 

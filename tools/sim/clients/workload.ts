@@ -12,6 +12,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { bootstrapServers, kafkaServers } from "../cluster/cluster-config.ts";
 import { coordinatorLogs, offsetsRecords } from "../cluster/offsets-log.ts";
 import { keyByName, partitionByKey } from "../cluster/run-context.ts";
+import { whatIsUnassigned } from "../invariants/g14-consumer-group-log.ts";
 import { administer, HistoryAdmin } from "./admin-life.ts";
 import { churn } from "./churn-life.ts";
 import { type ClientLife, ClientMachine } from "./client-process.ts";
@@ -34,6 +35,7 @@ export interface WorkloadOptions {
 
 /** Whoever waits for groups, in the history. */
 const DRAINER = "drainer";
+const ASSIGNMENT_LOOK_MS = 20;
 const REPLICATION_FACTOR = 3;
 /** See `WorkloadPlan.relaxed`. */
 const RELAXED = { name: "relaxed", partitionsCount: 1, configs: { "flush.messages": "10000" } };
@@ -202,6 +204,30 @@ export class Workload {
     return this.#behind() === undefined;
   }
 
+  /** G15: the returned function says whether every consumer group has assigned all partitions. */
+  watchAssignments(): () => boolean {
+    const { world } = this.#cluster;
+    let nextMs = 0;
+    return () => {
+      // Reading the coordinators' logs after every event would be slow.
+      if (world.nowMs < nextMs) return false;
+      if (this.#unassigned() === undefined) return true;
+      nextMs = world.nowMs + ASSIGNMENT_LOOK_MS;
+      return false;
+    };
+  }
+
+  #unassigned(): string | undefined {
+    const { topics } = this.#cluster.newestImage();
+    const keys = [...topics.values()]
+      .filter(({ name }) => this.topics.includes(name))
+      .flatMap(({ id, partitions }) => partitions.map((_, index) => partitionKey(id, index)));
+    return this.#plan.groups
+      .filter(({ consumerProtocol }) => consumerProtocol !== undefined)
+      .map(({ groupId }) => whatIsUnassigned(this.#cluster, groupId, keys))
+      .find((lack) => lack !== undefined);
+  }
+
   /** By the log of its coordinator every group has members. */
   get groupsLive(): boolean {
     const living = new Map<string, boolean>();
@@ -262,7 +288,7 @@ export class Workload {
     const { unsettled } = this.#shared.counts;
     const sends = [...unsettled.values()].slice(0, 5).map(({ key, value }) => `${value} to ${key}`);
     const running = this.#machines.filter((each) => each.running).map(({ node }) => node.name);
-    const behind = this.#behind() ?? "none";
+    const behind = this.#behind() ?? this.#unassigned() ?? "none";
     return `groups behind: ${behind}; ${unsettled.size} sends wait (${sends.join(", ")}), running are ${running.join(", ")}`;
   }
 

@@ -15,11 +15,19 @@ import type {
   SyncGroup,
   SyncGroupResult,
 } from "../../../src/group/calls.ts";
+import type {
+  ConsumerGroupHeartbeat,
+  ConsumerGroupHeartbeatResult,
+} from "../../../src/group/consumer/calls.ts";
 
 export interface Calls {
   readonly join: { request: Omit<JoinGroup, "unique">; result: JoinGroupResult };
   readonly sync: { request: SyncGroup; result: SyncGroupResult };
   readonly heartbeat: { request: Heartbeat; result: HeartbeatResult };
+  readonly "consumer-heartbeat": {
+    request: ConsumerGroupHeartbeat;
+    result: ConsumerGroupHeartbeatResult;
+  };
   readonly leave: { request: LeaveGroup; result: LeaveGroupResult };
   readonly commit: { request: OffsetCommit; result: PartitionsResult };
   readonly fetch: { request: OffsetFetch; result: OffsetFetchResult };

@@ -40,7 +40,8 @@ export function observedGroups(api: GroupApi, incarnation: Incarnation, told: To
       ),
     deleteOffsets: (request) =>
       observed("delete-offsets", request, () => api.deleteOffsets(request)),
-    consumerGroupHeartbeat: (request) => api.consumerGroupHeartbeat(request),
+    consumerGroupHeartbeat: (request) =>
+      observed("consumer-heartbeat", request, () => api.consumerGroupHeartbeat(request)),
     consumerGroupDescribe: (groupIds) => api.consumerGroupDescribe(groupIds),
     watchGroup: (groupId, listener) => api.watchGroup(groupId, listener),
   };

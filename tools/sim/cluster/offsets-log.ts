@@ -33,16 +33,21 @@ export function coordinatorLogs(context: RunContext): readonly ObservedLog[] {
   );
 }
 
+/** A control batch has none. */
+export function recordsOfBatch(bytes: Uint8Array): ReturnType<typeof decodeRecords> {
+  const header = readBatchHeader(bytes);
+  if (isControl(header)) return [];
+  const section = decompressed(
+    compressionOf(header) ?? "none",
+    bytes.subarray(BATCH_HEADER_BYTES),
+    OPENED_BYTES_MAX,
+  );
+  return decodeRecords(header, section);
+}
+
 export function* offsetsRecords({ batches }: ObservedLog): IterableIterator<OffsetsRecord> {
   for (const { bytes } of batches) {
-    const header = readBatchHeader(bytes);
-    if (isControl(header)) continue;
-    const section = decompressed(
-      compressionOf(header) ?? "none",
-      bytes.subarray(BATCH_HEADER_BYTES),
-      OPENED_BYTES_MAX,
-    );
-    for (const { key, value, offset } of decodeRecords(header, section)) {
+    for (const { key, value, offset } of recordsOfBatch(bytes)) {
       const decoded = key === null ? undefined : decodeKey(key);
       if (decoded !== undefined) yield { key: decoded, value, offset };
     }

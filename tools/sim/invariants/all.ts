@@ -12,6 +12,8 @@ import { activeController } from "./c16-active-controller.ts";
 import { oneOwner } from "./g1-one-owner.ts";
 import { generations } from "./g2-generations.ts";
 import { fencedMembers } from "./g3-fenced-members.ts";
+import { memberEpochs } from "./g10-member-epochs.ts";
+import { consumerGroupLog } from "./g14-consumer-group-log.ts";
 import { noDuplicates } from "./i2-no-duplicates.ts";
 import { retries } from "./i3-retries.ts";
 import { producerState } from "./i5-producer-state.ts";
@@ -84,6 +86,8 @@ export function allInvariants(context: RunContext): readonly Invariant[] {
     oneOwner(context),
     generations(context),
     fencedMembers(context),
+    memberEpochs(context),
+    consumerGroupLog(context),
     offsets(context),
     offsetsStay(context),
     noDuplicates(context),

@@ -6,6 +6,7 @@
  *
  * Members see only the assignment of their own generation's leader, and only after the leader has
  * sent it. A member that got an empty assignment too early would wait for ever.
+ * G10 takes over once a group uses the consumer protocol.
  */
 import { decodeAssignment } from "../../../src/group/classic/consumer-protocol.ts";
 import type { Invariant, RunContext } from "../cluster/run-context.ts";
@@ -20,9 +21,11 @@ export function oneOwner(context: RunContext): Invariant {
   const assigned = new Map<string, Set<string>>();
   /** Groups and generations that a leader has divided. */
   const divided = new Set<string>();
+  const byMemberEpoch = new Set<string>();
 
   return {
     onGroupCall({ name, request }) {
+      if (name === "consumer-heartbeat") byMemberEpoch.add(request.groupId);
       if (name !== "sync") return;
       const { groupId, generationId } = request;
       if (request.assignments.length > 0) divided.add(`${groupId} ${generationId}`);
@@ -34,6 +37,7 @@ export function oneOwner(context: RunContext): Invariant {
     },
     onGroupAnswer(answered) {
       if (answered.name !== "sync" || answered.result.error !== undefined) return;
+      if (byMemberEpoch.has(answered.request.groupId)) return;
       const { node } = answered.call;
       const { groupId, generationId, memberId, groupInstanceId } = answered.request;
       const { assignment } = answered.result;

@@ -5,6 +5,7 @@
  * each partition has one owner.
  * Kafka is less strict: it loses an unassigned generation with its coordinator. Sources: KIP-62,
  * KIP-345.
+ * G12 takes over from G2 once a group uses the consumer protocol.
  */
 import { decodeAssignment } from "../../../src/group/classic/consumer-protocol.ts";
 import { decodeGroupValue, type GroupValue } from "../../../src/group/offsets-topic/records.ts";
@@ -27,6 +28,7 @@ export function generations(context: RunContext): Invariant {
   /** What had been told as the call came. */
   const before = new WeakMap<GroupCalled, number>();
   const deleted = new Set<string>();
+  const byMemberEpoch = new Set<string>();
 
   function checkLog(log: ObservedLog): void {
     const groups = new Map<string, GroupValue>();
@@ -50,13 +52,14 @@ export function generations(context: RunContext): Invariant {
     onGroupCall(call) {
       const { name, request } = call;
       if (name === "delete-group") deleted.add(request.groupId);
+      if (name === "consumer-heartbeat") byMemberEpoch.add(request.groupId);
       if (name === "join") before.set(call, newest.get(request.groupId) ?? 0);
     },
     onGroupAnswer(answered) {
       if (answered.name !== "join" || answered.result.error !== undefined) return;
       const { call, request, result } = answered;
       const { groupId } = request;
-      if (deleted.has(groupId)) return;
+      if (deleted.has(groupId) || byMemberEpoch.has(groupId)) return;
       const { generationId, leader, protocolName: protocol } = result;
       const least = before.get(call) ?? 0;
       if (generationId < least) {

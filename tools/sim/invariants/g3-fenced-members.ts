@@ -7,6 +7,7 @@
  * A partitioned coordinator's heartbeat responses are not judged, because they write nothing to the
  * log. A join response delayed by a hung disk does not define the newest id if the next coordinator
  * has read that join from the log and has since replaced the member.
+ * G13 takes over from G3 and G6 once a group uses the consumer protocol.
  */
 
 import { partitionOfGroup } from "../../../src/group/offsets-topic/partition-of.ts";
@@ -35,6 +36,7 @@ export function fencedMembers(context: RunContext): Invariant {
   const instances = new Map<string, Instance>();
   const known = new WeakMap<GroupCalled, Known>();
   const deleted = new Set<string>();
+  const byMemberEpoch = new Set<string>();
 
   function checkCoordinator(node: string, groupId: string): void {
     const image = context.imageOf(node);
@@ -65,6 +67,7 @@ export function fencedMembers(context: RunContext): Invariant {
     onGroupCall(call) {
       const { name, request } = call;
       if (name === "delete-group") deleted.add(request.groupId);
+      if (name === "consumer-heartbeat") byMemberEpoch.add(request.groupId);
       if (name !== "join" && name !== "sync" && name !== "commit") return;
       const { groupId, groupInstanceId } = request;
       known.set(call, {
@@ -91,7 +94,7 @@ export function fencedMembers(context: RunContext): Invariant {
         }
       }
       if ((name !== "sync" && name !== "commit") || !isTaken(answered)) return;
-      if (deleted.has(groupId)) return;
+      if (deleted.has(groupId) || byMemberEpoch.has(groupId)) return;
       const { generationId, memberId, groupInstanceId } = request;
       const then = known.get(call) ?? { generation: -1, memberId: undefined };
       const who = `${call.node} takes a ${name} of ${memberId} in generation ${generationId} of ${groupId}`;

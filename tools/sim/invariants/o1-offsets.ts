@@ -24,6 +24,7 @@ const CERTAIN: ReadonlySet<string> = new Set([
   "FENCED_INSTANCE_ID",
   "ILLEGAL_GENERATION",
   "REBALANCE_IN_PROGRESS",
+  "STALE_MEMBER_EPOCH",
   "UNKNOWN_MEMBER_ID",
 ]);
 

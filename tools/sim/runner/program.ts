@@ -1,6 +1,7 @@
 /** `npm run sim`: parses the options and runs the simulations. */
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
+import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
 import { FIRST_TRANSACTION_SEED } from "../clients/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
@@ -236,6 +237,9 @@ function jobsOf(options: Options): Jobs {
   if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
   const isPicked = features.length + without.length > 0;
   let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
+  if (features.includes("new-groups") && seed < FIRST_GROUP_SEED) {
+    seed = FIRST_GROUP_SEED + (seed % (SEED_MAX - FIRST_GROUP_SEED));
+  }
   const needsTransactions = features.includes("transactions") || features.includes("transforms");
   if (needsTransactions && seed < FIRST_TRANSACTION_SEED) {
     seed = FIRST_TRANSACTION_SEED + (seed % (SEED_MAX - FIRST_TRANSACTION_SEED));

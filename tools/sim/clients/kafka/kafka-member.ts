@@ -6,6 +6,7 @@
 import type {
   OffsetCommit,
   RebalanceCallbacks,
+  Subscription,
   TopicPartition,
 } from "../../../../src/client/index.ts";
 import { ASSIGNORS } from "../../../../src/group/assignors/all.ts";
@@ -87,9 +88,8 @@ export class KafkaMember {
     this.#coordinator = new KafkaCoordinator(options);
   }
 
-  async subscribe(
-    what: RebalanceCallbacks & { readonly topics: readonly string[] },
-  ): Promise<void> {
+  async subscribe(what: Subscription): Promise<void> {
+    if (what.topics === undefined) throw new RangeError("this client takes no pattern");
     this.#callbacks = what;
     this.#topics = what.topics;
     this.#polledMs = this.#reader.link.nowMs;

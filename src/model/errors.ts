@@ -428,7 +428,12 @@ export const ERRORS = {
     "INVALID_ARGUMENT",
     "Correct the pattern. Its syntax is that of RE2.",
   ),
-  DUPLICATE_RESOURCE: row(92, false, "INVALID_ARGUMENT", "Name each resource once in a request."),
+  DUPLICATE_RESOURCE: row(
+    92,
+    false,
+    "INVALID_ARGUMENT",
+    "Name each resource once in a request. To change an existing user, set a new password.",
+  ),
   INCONSISTENT_VOTER_SET: row(
     94,
     false,

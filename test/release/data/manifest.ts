@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
+import { SECURITY_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
@@ -27,6 +28,16 @@ export const BROKER_SETTINGS: Readonly<Record<string, string>> = {
   "log.cleaner.backoff.ms": "50",
   "metadata.log.max.record.bytes.between.snapshots": "1024",
 };
+
+/** ACLs can be stored and listed only with an authorizer. */
+export function brokerSettingsOf(formatVersion: number): Readonly<Record<string, string>> {
+  if (formatVersion < SECURITY_METADATA_VERSION) return BROKER_SETTINGS;
+  return {
+    ...BROKER_SETTINGS,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+  };
+}
 
 export interface Manifest {
   readonly contents: Contents;
@@ -86,7 +97,9 @@ export async function readContents(
   }
   const groups: Record<string, GroupContents> = {};
   for (const { groupId, protocolType } of await admin.listGroups()) {
-    const offsets = (await admin.listGroupOffsets(groupId)).map((each) => [
+    // A share group has no committed offsets.
+    const committed = protocolType === "share" ? [] : await admin.listGroupOffsets(groupId);
+    const offsets = committed.map((each) => [
       `${each.topic}-${each.partition}`,
       `${each.offset}, epoch ${each.leaderEpoch}, at ${each.commitTimestampMs}: ${each.metadata}`,
     ]);

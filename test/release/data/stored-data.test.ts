@@ -2,11 +2,28 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { TRANSACTIONS_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import {
+  CONSUMER_GROUPS_METADATA_VERSION,
+  SECURITY_METADATA_VERSION,
+  SHARE_GROUPS_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../../src/model/metadata-version.ts";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
-import { BROKER_SETTINGS, filesOf, type Manifest, readContents, SHUTDOWNS } from "./manifest.ts";
+import {
+  acquireJobs,
+  CONSUMER_GROUP,
+  CONSUMER_SETTINGS,
+  describeConsumerGroup,
+  JOBS_TOPIC,
+  SHARE_GROUP,
+  SHARE_SETTINGS,
+  storedGroupSettings,
+  withKafka,
+} from "./groups.ts";
+import { brokerSettingsOf, filesOf, type Manifest, readContents, SHUTDOWNS } from "./manifest.ts";
+import { ACL, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
 import {
   COMMITTED_OFFSET,
@@ -28,7 +45,7 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
   let cluster: MixedCluster;
 
   beforeAll(async () => {
-    cluster = await MixedCluster.create(1, BROKER_SETTINGS);
+    cluster = await MixedCluster.create(1, brokerSettingsOf(contents.metadataVersion));
     execFileSync("tar", ["-xzf", files.archive, "-C", cluster.dataOf(1)]);
     await cluster.start(1, build);
   });
@@ -37,6 +54,55 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
   it("has every topic, record, group offset and setting", async () => {
     expect(await readContents(build, cluster.bootstrapServers)).toEqual(contents);
   });
+
+  if (contents.metadataVersion >= SECURITY_METADATA_VERSION) {
+    it("has the ACL, the user and the quota", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      expect(await admin.describeAcls()).toMatchObject([ACL]);
+      expect(await admin.listUsers()).toMatchObject([{ name: USER }]);
+      expect(await admin.describeClientQuotas()).toMatchObject([QUOTA]);
+    });
+  }
+
+  if (contents.metadataVersion >= CONSUMER_GROUPS_METADATA_VERSION) {
+    it("has the consumer group's settings and members, which keep their epochs", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      expect(await storedGroupSettings(admin, CONSUMER_GROUP)).toEqual(CONSUMER_SETTINGS);
+      await withKafka(cluster.kafkaBootstrapServers, async (client) => {
+        const { groupEpoch, groupState, members } = await describeConsumerGroup(client);
+        const owning = (topicName: string, partitions: number[]) => ({
+          assignment: { topicPartitions: [{ topicName, partitions }] },
+        });
+        expect(groupState).toBe("Stable");
+        expect(Object.fromEntries(members.map((one) => [one.memberId, one]))).toMatchObject({
+          static: { instanceId: "first", ...owning("plain", [0, 1, 2]) },
+          pattern: { subscribedTopicRegex: "la.ge", ...owning("large", [0]) },
+        });
+        const request = { groupId: CONSUMER_GROUP, memberId: "pattern", memberEpoch: groupEpoch };
+        expect(await client.ask("ConsumerGroupHeartbeat", 1, request)).toMatchObject({
+          errorCode: 0,
+          memberEpoch: groupEpoch,
+        });
+      });
+    });
+  }
+
+  if (contents.metadataVersion >= SHARE_GROUPS_METADATA_VERSION) {
+    it("has the share group, and delivers only its unfinished records", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      expect(await storedGroupSettings(admin, SHARE_GROUP)).toEqual(SHARE_SETTINGS);
+      await withKafka(cluster.kafkaBootstrapServers, async (client) => {
+        const request = { groupIds: [SHARE_GROUP], includeAuthorizedOperations: false };
+        expect((await client.ask("ShareGroupDescribe", 1, request)).groups).toMatchObject([
+          { members: [{ memberId: "worker", subscribedTopicNames: [JOBS_TOPIC] }] },
+        ]);
+        expect(await acquireJobs(client, contents.topics[JOBS_TOPIC]!.id, 100)).toEqual([
+          { firstOffset: 2, lastOffset: 2, deliveryCount: 2 },
+          { firstOffset: 5, lastOffset: 7, deliveryCount: 1 },
+        ]);
+      });
+    });
+  }
 
   if (contents.metadataVersion >= TRANSACTIONS_METADATA_VERSION) {
     const values = async (topic: string, isolationLevel?: "read_uncommitted") => {

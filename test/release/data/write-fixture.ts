@@ -5,18 +5,25 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import {
+  CONSUMER_GROUPS_METADATA_VERSION,
+  SECURITY_METADATA_VERSION,
+  SHARE_GROUPS_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../../src/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
+import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
 import {
-  BROKER_SETTINGS,
+  brokerSettingsOf,
   filesOf,
   type Manifest,
   readContents,
   type Shutdown,
 } from "./manifest.ts";
+import { writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
 
@@ -49,7 +56,7 @@ export async function writeFixture(
   fixtures: FixtureSet,
   shutdown: Shutdown,
 ): Promise<void> {
-  await using cluster = await MixedCluster.create(1, BROKER_SETTINGS);
+  await using cluster = await MixedCluster.create(1, brokerSettingsOf(fixtures.formatVersion));
   const { bootstrapServers, kafkaBootstrapServers } = cluster;
   await cluster.start(1, build);
   await using admin = new build.sdk.Admin({ bootstrapServers });
@@ -75,6 +82,13 @@ export async function writeFixture(
     }
   }
   await changeMetadata(admin);
+  const { formatVersion } = fixtures;
+  if (formatVersion >= SECURITY_METADATA_VERSION) await writeSecurity(admin);
+  await withKafka(kafkaBootstrapServers, async (client) => {
+    if (formatVersion >= CONSUMER_GROUPS_METADATA_VERSION) await writeConsumerGroup(admin, client);
+    if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)
+      await writeShareGroup(build, bootstrapServers, client);
+  });
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);

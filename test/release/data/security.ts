@@ -1,0 +1,18 @@
+/** The ACL, user and quota of a fixture, from format 4 on. */
+import type { Admin } from "../../../src/client/index.ts";
+
+export const USER = "alice";
+export const ACL = {
+  principal: `User:${USER}`,
+  operation: "read",
+  resourceType: "topic",
+  resourceName: "pla",
+  patternType: "prefixed",
+} as const;
+export const QUOTA = { entity: { user: USER }, values: { producer_byte_rate: 1_000_000 } };
+
+export async function writeSecurity(admin: Admin): Promise<void> {
+  await admin.createAcls([ACL]);
+  await admin.createUser(USER, "only for this fixture");
+  await admin.alterClientQuotas([QUOTA]);
+}

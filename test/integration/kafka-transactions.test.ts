@@ -204,13 +204,21 @@ async function readCommitted(topic: string, last: string): Promise<readonly stri
   return values;
 }
 
-it("advertises transaction.version, and no supported level 0 before version 4", async () => {
+it("advertises its features, and no supported level 0 before version 4", async () => {
   const request = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
   const name = "transaction.version";
   expect(await at(1).ask("ApiVersions", 4, request)).toMatchObject({
-    supportedFeatures: [{ name, minVersion: 0, maxVersion: 2 }],
+    supportedFeatures: [
+      { name, minVersion: 0, maxVersion: 2 },
+      { name: "group.version", minVersion: 0, maxVersion: 1 },
+      { name: "share.version", minVersion: 0, maxVersion: 1 },
+    ],
     finalizedFeaturesEpoch: HIGHEST_METADATA_VERSION,
-    finalizedFeatures: [{ name, maxVersionLevel: 2 }],
+    finalizedFeatures: [
+      { name, maxVersionLevel: 2 },
+      { name: "group.version", maxVersionLevel: 1 },
+      { name: "share.version", maxVersionLevel: 1 },
+    ],
   });
   expect((await at(1).ask("ApiVersions", 3, request)).supportedFeatures).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /** UpdateFeatures (KIP-584). The only feature is `metadata.version`, with Ottla's own levels. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import type { RequestContext } from "../handler.ts";
+import { FEATURES } from "../levels.ts";
 import { errorFields, settled, waitOf } from "./shared/admin-requests.ts";
 
 export async function updateFeatures(
@@ -10,8 +11,10 @@ export async function updateFeatures(
   const refusal = broker.refusal("UpdateFeatures", "alter", "cluster");
   if (refusal !== undefined) return { ...errorFields(refusal), results: [] };
   const unknown = featureUpdates.find(({ feature }) => feature !== "metadata.version");
-  if (unknown?.feature === "transaction.version") {
-    return refused("transaction.version cannot be set: it is 2 from metadata.version 2 on");
+  const fixed = FEATURES.find(({ name }) => name === unknown?.feature);
+  if (fixed !== undefined) {
+    const { level, name, since } = fixed;
+    return refused(`${name} cannot be set: it is ${level} from metadata.version ${since} on`);
   }
   if (unknown !== undefined) {
     const name = JSON.stringify(unknown.feature.slice(0, 100));

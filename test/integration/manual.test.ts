@@ -154,6 +154,18 @@ describe("examples", () => {
     }
   });
 
+  it("two mail workers send each mail once, and dead-letter those that cannot be sent", async () => {
+    expect(await outputOf(node("examples/mail-workers/enqueue.js"))).toBe("queued 8 mails");
+    const workers = [1, 2].map(() => node("examples/mail-workers/worker.js"));
+    const sent = () => workers.flatMap(({ lines }) => lines.filter((line) => /^sent/.test(line)));
+    await eventually("six mails are sent", () => sent().length >= 6);
+    const dead = await command("consume emails.dead --from beginning --max-messages 2");
+    expect(jsonLines(dead).map(({ to }) => to).sort()).toEqual(["not-an-address", "user-7@down.example.com"]);
+    for (const { child } of workers) child.kill("SIGINT");
+    await Promise.all(workers.map(({ succeeded }) => succeeded()));
+    expect(new Set(sent()).size).toBe(sent().length);
+  });
+
   it("the order pipeline invoices each order once across a graceful restart", async () => {
     await command("topic create new-orders --partitions 3");
     const keys = Array.from({ length: 200 }, (_, index) => `order-${index}`);

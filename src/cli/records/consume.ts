@@ -22,6 +22,7 @@ import { beforeReaderless, note, UsageError, write } from "../output.ts";
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { RecordDecoder } from "../schema/record-codec.ts";
 import { BatchPrinter } from "./batch-printer.ts";
+import { consumeQueue, type QueueReading } from "./consume-queue.ts";
 import {
   describeStart,
   type FromPosition,
@@ -42,6 +43,7 @@ interface Options extends ClusterOptions, OutputOptions {
   readonly isolation: IsolationLevel;
   readonly clientRack?: string;
   readonly group?: string;
+  readonly queue?: string;
   readonly partition?: readonly PartitionRange[];
   readonly maxMessages?: number;
   readonly exitAtEnd: boolean;
@@ -69,6 +71,12 @@ export function registerConsume(program: Command): void {
         .option(
           "-g, --group <id>",
           "join this consumer group and commit the offsets of printed records",
+        )
+        .addOption(
+          new Option(
+            "--queue <id>",
+            "join this share group and accept the printed records; --from and --isolation, if given, are stored for the whole group",
+          ).conflicts(["group", "partition", "until", "exitAtEnd", "clientRack"]),
         )
         .addOption(
           new Option(
@@ -135,7 +143,8 @@ Examples:
   $ ottla consume orders --partition 0,2 --from -1h --until -30m
   $ ottla consume orders --from 2026-01-31T12:00:00Z --output json
   $ ottla consume orders --from beginning --decode
-  $ ottla consume orders returns --group billing --from beginning`,
+  $ ottla consume orders returns --group billing --from beginning
+  $ ottla consume emails --queue mail --from beginning`,
         ),
     ),
   ).action(
@@ -162,6 +171,20 @@ async function consume(
   const autoOffsetReset = resetOf(topics, options);
   const decoder = await decoderOf(options, command);
   const partitions = await partitionsOf(topics, options);
+  if (options.queue !== undefined) {
+    const isGiven = (name: string): boolean => command.getOptionValueSource(name) === "cli";
+    const start = options.from.type === "beginning" ? "earliest" : "latest";
+    const reading: QueueReading = {
+      topics,
+      groupId: options.queue,
+      autoOffsetReset: isGiven("from") || isGiven("fromBeginning") ? start : undefined,
+      isolationLevel: isGiven("isolation") ? options.isolation : undefined,
+      maxMessages: options.maxMessages,
+      decoder,
+      print,
+    };
+    return await consumeQueue(reading, options);
+  }
   const { Consumer } = await import("../../client/index.ts");
   await using consumer = new Consumer({
     bootstrapServers: options.bootstrapServer,
@@ -227,7 +250,7 @@ async function commitPartial(consumer: Consumer, at: PartitionOffset | undefined
  */
 function resetOf(
   topics: readonly string[],
-  { from, group, partition }: Options,
+  { from, group, partition, queue }: Options,
 ): "earliest" | "latest" | "none" {
   if (partition !== undefined && (group !== undefined || topics.length > 1)) {
     const why =
@@ -235,6 +258,11 @@ function resetOf(
         ? "exactly one topic"
         : "a consumer without --group, because a group assigns partitions";
     throw new UsageError(`--partition requires ${why}`);
+  }
+  if (queue !== undefined && from.type !== "beginning" && from.type !== "end") {
+    throw new UsageError(
+      "--from with --queue must be beginning or end, and applies only to partitions that the group has never read",
+    );
   }
   if (group === undefined) return from.type === "offset" ? "none" : "earliest";
   if (from.type === "beginning") return "earliest";

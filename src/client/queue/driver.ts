@@ -29,6 +29,8 @@ export class QueueDriver<Key, Value> {
   missingTopics: readonly string[] = [];
   /** The error that stopped the consumer for good. */
   failure: OttlaError | undefined;
+  /** Active runs and loops. Nothing is prefetched without one. */
+  readersCount = 0;
   readonly #cluster: ClusterClient;
   readonly #options: ResolvedQueueOptions;
   readonly #inbox: Inbox<Key, Value>;
@@ -37,8 +39,6 @@ export class QueueDriver<Key, Value> {
   readonly #stopping = new AbortController();
   readonly #wake: WakeTimer;
   #metadataTimer: Timer | undefined;
-  /** Active runs and loops. Nothing is prefetched without one. */
-  #readersCount = 0;
   #isStepDue = false;
   #isRefreshing = false;
   #isRefreshDue = false;
@@ -84,7 +84,7 @@ export class QueueDriver<Key, Value> {
 
   /** Begins a run or a loop, and joins the group at the first one. Returns a function that ends it. */
   addReader(): () => void {
-    this.#readersCount++;
+    this.readersCount++;
     if (this.#metadataTimer === undefined && !this.#stopping.signal.aborted) {
       const { timers } = this.#cluster.environment;
       this.#metadataTimer = timers.every(METADATA_MS, () => this.#refresh());
@@ -93,7 +93,7 @@ export class QueueDriver<Key, Value> {
         .catch((thrown: unknown) => this.#fail("group", toOttlaError(thrown)));
     }
     return () => {
-      this.#readersCount--;
+      this.readersCount--;
       this.#touch();
     };
   }
@@ -171,7 +171,7 @@ export class QueueDriver<Key, Value> {
     if (this.#isClosed) return;
     const { locks } = this.core;
     const isStopped = this.#stopping.signal.aborted;
-    const isRead = this.#readersCount > 0 && !isStopped;
+    const isRead = this.readersCount > 0 && !isStopped;
     if (!isRead) {
       for (const record of locks.open()) {
         if (record.state === "waiting" || (isStopped && record.state === "delayed")) {

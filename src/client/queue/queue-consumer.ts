@@ -1,5 +1,5 @@
 /** The public API of share groups: a job queue on topics. */
-import { onAbort } from "../abort.ts";
+import { abortable, onAbort } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { checkOptions } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
@@ -28,7 +28,7 @@ export interface QueueStatus extends ClientStatus {
 }
 
 export interface QueueCloseOptions {
-  /** How long to wait for running handlers, in ms. Then their messages are released. Default 30,000. */
+  /** How long to wait for messages in progress, in ms. Then they are released. Default 30,000. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -59,6 +59,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #cluster: ClusterClient;
   readonly #driver: QueueDriver<Key, Value>;
   readonly #runs = new Set<Promise<unknown>>();
+  readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
@@ -97,9 +98,12 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const end = this.#begin(owner, signal);
     const workers = Promise.all(Array.from({ length: concurrency }, work));
     this.#runs.add(workers);
-    await workers;
+    // A handler that outlasts the timeout of `close` must not keep `run` from resolving.
+    await abortable(workers, this.#closed.signal).catch(() => undefined);
     this.#runs.delete(workers);
     end();
+    // The application may exit next, so the last outcomes must be confirmed first.
+    await this.#closing;
     this.#throwIfFailed(signal);
   }
 
@@ -178,8 +182,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /**
-   * Stops fetching, waits for running handlers, releases the messages that are not settled, and
-   * leaves the group. A handler must not await it, because it waits for that handler.
+   * Stops fetching, waits for the messages of an active run or loop, releases all others, and leaves
+   * the group. A handler must not await it, because it waits for that handler.
    */
   async close(options: QueueCloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutMs(options) ?? CLOSE_MS;
@@ -196,7 +200,15 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
-    await waitAtMost(Promise.all(this.#runs), timeoutMs, timers);
+    // Without a run or a loop, nothing is left to settle the messages that have begun.
+    const isRead = driver.readersCount > 0;
+    const finished = async (): Promise<void> => {
+      await Promise.all(this.#runs);
+      while (isRead && driver.core.locks.open().some(({ state }) => state === "begun")) {
+        await driver.stepped.next;
+      }
+    };
+    await waitAtMost(finished(), timeoutMs, timers);
     driver.releaseAll();
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
@@ -205,6 +217,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     driver.close();
     await left;
     this.#cluster.close();
+    this.#closed.abort();
   }
 
   /** Throws CLOSED. Returns a function that ends the run or loop. */

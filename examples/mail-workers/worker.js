@@ -1,0 +1,41 @@
+// Sends the mails in "emails". Start as many workers as you like: each mail goes to one of them.
+// A mail is tried three times. One that is invalid, or fails each time, goes to "emails.dead".
+// SIGINT or SIGTERM starts a graceful shutdown.
+import { QueueConsumer } from "ottla";
+import { sendMail } from "./fake-sender.js";
+
+const queue = new QueueConsumer({
+  bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192",
+  groupId: "mail",
+  topics: ["emails"],
+  // Without this, a new group skips the mails that were queued before its first worker started.
+  autoOffsetReset: "earliest",
+  deadLetterTopic: "emails.dead",
+  deliveryCountLimit: 3,
+  // A record that is not JSON is rejected before it reaches the handler.
+  valueDeserializer: (bytes) => JSON.parse(String(bytes)),
+});
+
+// close() waits for the running handlers and leaves the group.
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void queue.close());
+
+try {
+  await queue.run({
+    concurrency: 2,
+    retryDelayMs: 200,
+    eachMessage: async ({ value: mail, deliveryCount, reject, signal }) => {
+      if (!String(mail.to).includes("@")) {
+        console.log(`rejected ${mail.to}`);
+        // Another attempt cannot help.
+        return reject("invalid address");
+      }
+      console.log(`attempt ${deliveryCount} for ${mail.to}`);
+      // If this throws, the mail is delivered again, to any worker.
+      await sendMail(mail, { attempt: deliveryCount, signal });
+      console.log(`sent to ${mail.to}`);
+    },
+  });
+} finally {
+  await queue.close();
+}
+console.log("stopped");

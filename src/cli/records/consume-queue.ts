@@ -1,0 +1,60 @@
+/** `ottla consume --queue`: prints records as a member of a share group. */
+import type { IsolationLevel } from "../../client/index.ts";
+import { onStopSignals } from "../../main/stop-signals.ts";
+import { toOttlaError } from "../../model/errors.ts";
+import type { ClusterOptions } from "../common.ts";
+import { note, write } from "../output.ts";
+import type { RecordDecoder } from "../schema/record-codec.ts";
+import type { PrintableRecord } from "./record-format.ts";
+
+export interface QueueReading {
+  readonly topics: readonly string[];
+  readonly groupId: string;
+  /** These two are stored for the whole group, so they are undefined unless the user gave them. */
+  readonly autoOffsetReset: "earliest" | "latest" | undefined;
+  readonly isolationLevel: IsolationLevel | undefined;
+  readonly maxMessages: number | undefined;
+  readonly decoder: RecordDecoder | undefined;
+  readonly print: (record: PrintableRecord) => Uint8Array;
+}
+
+/** On a stop, output counts as printed only if it is read within this time. */
+const PRINTED_MS = 1_000;
+
+/** Accepts each record once it is written. */
+export async function consumeQueue(reading: QueueReading, options: ClusterOptions): Promise<void> {
+  const { autoOffsetReset, decoder, groupId, isolationLevel, print, topics } = reading;
+  const { QueueConsumer } = await import("../../client/index.ts");
+  await using queue = new QueueConsumer({
+    bootstrapServers: options.bootstrapServer,
+    ...options.security,
+    groupId,
+    topics,
+    autoOffsetReset,
+    isolationLevel,
+  });
+  queue.on("error", ({ error, operation }) => {
+    if (operation !== "acknowledge") return;
+    note(`a printed record may be delivered again: ${toOttlaError(error).message}`);
+  });
+  if (process.stderr.isTTY) {
+    const hint = "; a new group starts at the end unless --from beginning is given";
+    note(`Taking records from share group ${groupId}${autoOffsetReset === undefined ? hint : ""}.`);
+  }
+  let left = reading.maxMessages ?? Number.POSITIVE_INFINITY;
+  const printAll = async (): Promise<void> => {
+    for await (const message of queue) {
+      const records = decoder === undefined ? [message] : await decoder.decode([message]);
+      await write(Buffer.concat(records.map(print)));
+      void message.ack();
+      if (--left === 0) return;
+    }
+  };
+  await new Promise<void>((resolve, reject) => {
+    const onStop = (): void => {
+      queue.close({ timeoutMs: PRINTED_MS }).then(resolve, reject);
+    };
+    onStopSignals({ onStop });
+    printAll().then(resolve, reject);
+  });
+}

@@ -11,7 +11,7 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
   uid: "ottla-consumers",
   file: "consumers.json",
   title: "Ottla / Consumers and lag",
-  description: "Consumer groups, their lag and progress, and transactions.",
+  description: "Consumer and share groups, their lag and progress, and transactions.",
   variables: [CLUSTER, GROUP, TOPIC],
   panels: [
     row("At a glance"),
@@ -29,7 +29,7 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
     }),
     stat(
       "Rebalancing groups",
-      `count(ottla_consumergroup_state{${G}, state=~"PreparingRebalance|CompletingRebalance"}) or vector(0)`,
+      `count(ottla_consumergroup_state{${G}, state=~"PreparingRebalance|CompletingRebalance|Assigning|Reconciling"}) or vector(0)`,
       { width: 4 },
     ),
     stat("Groups without members", `count(kafka_consumergroup_members{${G}} == 0) or vector(0)`, {
@@ -79,6 +79,32 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
       ],
       { unit: "cps" },
     ),
+    row("Share groups"),
+    lines(
+      "Records by outcome",
+      [
+        {
+          expr: `sum by (event) (rate(ottla_share_records_total{${C}}${RATE}))`,
+          legend: "{{event}}",
+        },
+      ],
+      {
+        width: 12,
+        unit: "cps",
+        description: "Of all share groups. The lag of each group is in the Lag row.",
+      },
+    ),
+    lines(
+      "Locked records and pending dead letters",
+      [
+        { expr: `sum(ottla_share_locked_records{${C}})`, legend: "locked" },
+        { expr: `sum(ottla_share_pending_dead_letters{${C}})`, legend: "pending dead letters" },
+      ],
+      { width: 6 },
+    ),
+    lines("Share sessions", [{ expr: `ottla_share_sessions{${C}}`, legend: "{{instance}}" }], {
+      width: 6,
+    }),
     row("Transactions"),
     lines(
       "Committed and aborted transactions",

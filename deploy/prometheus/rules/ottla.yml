@@ -185,6 +185,15 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
+      - alert: OttlaShareRecordsFailing
+        expr: increase(ottla_share_records_total{event="exhausted"}[10m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share groups on {{ $labels.instance }} gave up on records"
+          description: The records reached the delivery count limit and will not be delivered again.
+          runbook: docs/runbook.md#ottlasharerecordsfailing
 
   - name: ottla-transactions
     rules:

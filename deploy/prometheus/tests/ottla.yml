@@ -460,6 +460,30 @@ tests:
               summary: "Group late is 6m 40s behind"
               description: "This is the age of the oldest record that the group has not committed."
               runbook: "docs/runbook.md#ottlaconsumerlate"
+  - name: "records of a share group that use up their deliveries"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_records_total{event="exhausted",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '0x20 3x80'
+      - series: 'ottla_share_records_total{event="accepted",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '0+50x100'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaShareRecordsFailing
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaShareRecordsFailing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              event: exhausted
+              instance: ottla
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "Share groups on ottla gave up on records"
+              description: "The records reached the delivery count limit and will not be delivered again."
+              runbook: "docs/runbook.md#ottlasharerecordsfailing"
   - name: "a transaction that stays open until its timeout"
     interval: 15s
     input_series:

@@ -85,8 +85,8 @@ async function committed(groupId: string): Promise<Readonly<Record<string, numbe
 describe("a group with a member", () => {
   it("is listed", async () => {
     expect(rowsOf((await done("list")).stdout)).toEqual([
-      ["GROUP", "PROTOCOL-TYPE", "STATE", "#MEMBERS"],
-      ["live", "consumer", "Stable", "1"],
+      ["GROUP", "PROTOCOL-TYPE", "STATE", "#MEMBERS", "TYPE"],
+      ["live", "consumer", "Stable", "1", "classic"],
     ]);
     expect((await done("list", "--state", "Empty", "--output", "json")).stdout).toBe("");
     const both = await done("list", "--state", "empty,STABLE", "--output", "json");

@@ -50,7 +50,7 @@ describe("an empty group", () => {
     expect(offsets[0]?.commitTimestampMs).toBeGreaterThan(0);
     const partitions = [{ topic: TOPIC, partition: 1 }];
     expect(await admin.listGroupOffsets("batch", { partitions })).toMatchObject([{ offset: -1 }]);
-    const empty = { groupId: "batch", state: "Empty", protocolType: "" };
+    const empty = { groupId: "batch", type: "classic", state: "Empty", protocolType: "" };
     expect(await admin.listGroups()).toEqual([{ ...empty, membersCount: 0 }]);
     expect(await admin.describeGroups(["batch"])).toMatchObject([{ ...empty, members: [] }]);
   });

@@ -3,6 +3,8 @@ import { describe, expect, test } from "vitest";
 import { ottla } from "../../../src/gen/ottla.js";
 import type { JoinGroup, OffsetCommit } from "../../../src/group/calls.ts";
 import { REFUSED } from "../../../src/group/calls.ts";
+import { refusedDescription } from "../../../src/group/consumer/calls.ts";
+import { refusedShareDescription } from "../../../src/group/share/calls.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
 import {
   callRaw,
@@ -261,6 +263,8 @@ describe("administration of groups", () => {
         coordinator: { brokerId: 1, leaderEpoch: 4 },
       }),
       describeGroups: async () => [REFUSED.describe(none, "x"), REFUSED.describe(moved, "y")],
+      consumerGroupDescribe: async (ids) => ids.map((id) => refusedDescription(none, id)),
+      shareGroupDescribe: async (ids) => ids.map((id) => refusedShareDescription(none, id)),
       deleteGroups: async () => [
         { groupId: "x", error: none },
         { groupId: "y", error: undefined },

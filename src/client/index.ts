@@ -47,6 +47,21 @@ export type {
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
 export type {
+  BrokerLoad,
+  ExecutablePlan,
+  ExecuteReassignmentOptions,
+  NewPartitionReassignment,
+  PartitionAssignment,
+  PartitionMove,
+  PartitionReassignment,
+  PlannedBroker,
+  PlanOptions,
+  ReassignmentJob,
+  ReassignmentKind,
+  ReassignmentPlan,
+  ReassignmentState,
+} from "./admin/reassignment-types.ts";
+export type {
   AclBinding,
   AclExplanation,
   AclFilter,

@@ -1,0 +1,117 @@
+/** The types of `Admin`'s methods that move partitions between brokers. */
+import type { BrokerId } from "../../model/ids.ts";
+import type { TopicPartition } from "../consumer/types.ts";
+import type { CallOptions } from "./types.ts";
+
+export interface PartitionAssignment extends TopicPartition {
+  /** The first replica is the preferred leader. */
+  readonly replicas: readonly BrokerId[];
+}
+
+export interface NewPartitionReassignment extends TopicPartition {
+  /** Null cancels the partition's reassignment. */
+  readonly replicas: readonly BrokerId[] | null;
+}
+
+/** A reassignment in progress. `replicas` includes those that are being added and removed. */
+export interface PartitionReassignment extends PartitionAssignment {
+  readonly addingReplicas: readonly BrokerId[];
+  readonly removingReplicas: readonly BrokerId[];
+}
+
+export type ReassignmentKind = "reassign" | "rebalance" | "decommission";
+
+export interface PartitionMove extends TopicPartition {
+  readonly from: readonly BrokerId[];
+  readonly to: readonly BrokerId[];
+  /** The partition's size times the number of new replicas. 0 if only the order changes. */
+  readonly bytes: number;
+}
+
+export interface BrokerLoad {
+  readonly replicas: number;
+  /** The partitions whose preferred leader the broker is. */
+  readonly leaders: number;
+  readonly bytes: number;
+}
+
+export interface PlannedBroker {
+  readonly id: BrokerId;
+  readonly rack: string | null;
+  readonly before: BrokerLoad;
+  readonly after: BrokerLoad;
+}
+
+/** Plain data, so it can be saved as JSON and executed later. */
+export interface ReassignmentPlan {
+  readonly kind: ReassignmentKind;
+  /** The broker to decommission. Null for the other kinds. */
+  readonly brokerId: BrokerId | null;
+  readonly allowFewerRacks: boolean;
+  readonly moves: readonly PartitionMove[];
+  /** The bytes to copy. */
+  readonly bytes: number;
+  readonly brokers: readonly PlannedBroker[];
+  /** Why the plan cannot be executed, in sentences. Empty if it can. */
+  readonly refusals: readonly string[];
+  /** What else the operator must know or do, in sentences. */
+  readonly warnings: readonly string[];
+}
+
+export interface PlanOptions extends CallOptions {
+  /** Accepts moves that leave a partition on fewer racks. Default false. */
+  readonly allowFewerRacks?: boolean | undefined;
+}
+
+/** The part of a plan that `executeReassignment` reads. */
+export interface ExecutablePlan {
+  readonly kind: ReassignmentKind;
+  readonly brokerId?: BrokerId | null | undefined;
+  readonly allowFewerRacks?: boolean | undefined;
+  readonly moves: readonly Omit<PartitionMove, "bytes">[];
+}
+
+export interface ExecuteReassignmentOptions extends CallOptions {
+  /** The most that each broker sends, and receives, for the job. Default: no limit. */
+  readonly throttleBytesPerSecond?: number | undefined;
+  /** How many replicas each broker copies at once. Default 5. */
+  readonly maxMovesPerBroker?: number | undefined;
+}
+
+/**
+ * `running`, `cancelling` and `drained` are active. In `drained`, a decommissioned broker is empty
+ * but still running; the controller unregisters it when it stops.
+ */
+export type ReassignmentState =
+  | "running"
+  | "cancelling"
+  | "drained"
+  | "completed"
+  | "cancelled"
+  | "failed";
+
+export interface ReassignmentJob {
+  readonly id: string;
+  readonly kind: ReassignmentKind;
+  readonly brokerId: BrokerId | null;
+  readonly state: ReassignmentState;
+  /** What the job waits for, or why it failed. Otherwise empty. */
+  readonly message: string;
+  readonly throttleBytesPerSecond: number | null;
+  readonly maxMovesPerBroker: number;
+  readonly startedMs: number;
+  /** Until now, or until the last move ended. */
+  readonly elapsedMs: number;
+  readonly movesTotal: number;
+  readonly movesDone: number;
+  /** Moves that were cancelled, or whose partition was deleted or reassigned by another request. */
+  readonly movesSkipped: number;
+  /** The moves in progress. */
+  readonly moving: readonly PartitionMove[];
+  /** Byte counts use the partitions' sizes at the start of the job. */
+  readonly bytesTotal: number;
+  readonly bytesMoved: number;
+  readonly bytesLeft: number;
+  /** Estimated from the average rate so far. Null until there is one. */
+  readonly timeLeftMs: number | null;
+}

@@ -1,6 +1,5 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
 import type { GroupDescription, GroupMemberDescription } from "../client/index.ts";
-import { STATIC_LEAVE_EPOCH } from "../group/consumer/calls.ts";
 import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
 import {
   ago,
@@ -27,6 +26,8 @@ export interface Explanation {
   readonly findings: readonly Finding[];
 }
 
+/** The epoch of a static member that has left and keeps its partitions. */
+const STATIC_LEAVE_EPOCH = -2;
 /** Three auto-commit intervals. */
 const SILENT_MS = 15_000;
 const WHY_SILENT = "it is not polling, is still processing, or does not commit";

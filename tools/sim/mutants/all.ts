@@ -1,6 +1,7 @@
 /** Every mutant. */
 import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
+import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
@@ -17,6 +18,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,
+  ...CONSUMER_GROUP_MUTANTS,
   ...KAFKA_LISTENER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...ACL_MUTANTS,

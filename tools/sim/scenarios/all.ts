@@ -5,6 +5,7 @@ import { brokenDiskAtStart } from "./broken-disk-at-start.ts";
 import { cleanFlag } from "./clean-flag.ts";
 import { clockJump } from "./clock-jump.ts";
 import { compactedTransactions } from "./compacted-transactions.ts";
+import { CONSUMER_GROUP_SCENARIOS } from "./consumer-groups.ts";
 import { commitThatNobodyHas, coordinatorDiesInARebalance } from "./coordinator-dies.ts";
 import { corruptedSnapshot } from "./corrupted-snapshot.ts";
 import { cleaningBelowHighWatermark, crashAmidACleaning } from "./crash-amid-a-cleaning.ts";
@@ -130,6 +131,7 @@ export const SCENARIOS: readonly Scenario[] = [
   offsetsOfALiveGroup,
   coordinatorDiesInARebalance,
   commitThatNobodyHas,
+  ...CONSUMER_GROUP_SCENARIOS,
   crashAmidACleaning,
   cleaningBelowHighWatermark,
   compactedTransactions,

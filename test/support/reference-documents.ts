@@ -4,6 +4,7 @@ import {
   BROKER_CONFIG_KEYS,
   type ConfigDefinition,
   describeAllowed,
+  GROUP_CONFIG_KEYS,
   TOPIC_CONFIG_KEYS,
 } from "../../src/config/definitions.ts";
 import { consequenceOf } from "../../src/config/keys/consequences.ts";
@@ -13,6 +14,7 @@ import { ERRORS } from "../../src/model/errors.ts";
 
 export function renderConfigDocument(): string {
   const topics = [...TOPIC_CONFIG_KEYS.values()];
+  const groups = [...GROUP_CONFIG_KEYS.values()];
   const brokers = [...BROKER_CONFIG_KEYS.values()];
   const ofTopic = ({ synonyms }: ConfigDefinition) => listOf(synonyms.map(({ key }) => key));
   const isDynamic = ({ update }: ConfigDefinition) => (update === "read-only" ? "" : "yes");
@@ -22,7 +24,7 @@ export function renderConfigDocument(): string {
   );
   return `# Configuration
 
-Brokers recognize every setting of Kafka 4.3. The first two tables list the settings that take effect.
+Brokers recognize every setting of Kafka 4.3. The first three tables list the settings that take effect.
 [Refused](#refused) and [ignored](#ignored) settings follow them.
 [Deployment](deployment.md#settings) says how a broker gets its settings.
 
@@ -35,6 +37,13 @@ Set these with \`--config\` in \`ottla topic create\` or \`ottla topic alter\`. 
 first of the listed broker keys that is set.
 
 ${tableOf("Broker keys", topics.filter(isUsed), ofTopic)}
+## Group settings
+
+Set these with \`kafka-configs --entity-type groups\` or the SDK's \`alterGroupConfigs\`, from \`metadata.version\` 5 on.
+The group need not exist, and its settings stay when it is deleted. A group without its own value uses the listed broker
+key. That key's \`min\` and \`max\` keys bound the group's value. Naming a dead-letter topic needs Write on that topic.
+
+${tableOf("Broker key", groups.filter(isUsed), ofTopic)}
 ## Broker settings
 
 Dynamic settings can be changed at run time, for one broker or for all, with
@@ -57,6 +66,9 @@ When one of these keys differs from its default, the broker logs its name and th
 ### Ignored topic keys
 
 ${ignoredOf(topics)}
+### Ignored group keys
+
+${ignoredOf(groups)}
 ### Ignored broker keys
 
 ${ignoredOf(brokers.filter(({ name }) => !PROTECTION_KEYS.has(name)))}`;

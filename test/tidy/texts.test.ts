@@ -5,7 +5,11 @@ import { dirname, join, normalize } from "node:path";
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 import { makeProgram } from "../../src/cli/program.ts";
-import { BROKER_CONFIG_KEYS, TOPIC_CONFIG_KEYS } from "../../src/config/definitions.ts";
+import {
+  BROKER_CONFIG_KEYS,
+  GROUP_CONFIG_KEYS,
+  TOPIC_CONFIG_KEYS,
+} from "../../src/config/definitions.ts";
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
 import { API_NAMES } from "../../src/kafka-wire/api-keys.ts";
 import { ERRORS } from "../../src/model/errors.ts";
@@ -106,12 +110,16 @@ it("error codes and settings named in the docs exist", () => {
     "zookeeper.connect",
     "metadata.version",
     "transaction.version",
+    "group.version",
+    "share.version",
+    "group.protocol",
     "transactional.id",
     "isolation.level",
     "schema.registry.url",
   ]);
   const misnamed = settings.filter(
     ([, key]) =>
+      !GROUP_CONFIG_KEYS.has(key) &&
       !BROKER_CONFIG_KEYS.has(key) &&
       !TOPIC_CONFIG_KEYS.has(key) &&
       !PROTECTION_KEYS.has(key) &&

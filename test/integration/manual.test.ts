@@ -160,7 +160,11 @@ describe("examples", () => {
     const sent = () => workers.flatMap(({ lines }) => lines.filter((line) => /^sent/.test(line)));
     await eventually("six mails are sent", () => sent().length >= 6);
     const dead = await command("consume emails.dead --from beginning --max-messages 2");
-    expect(jsonLines(dead).map(({ to }) => to).sort()).toEqual(["not-an-address", "user-7@down.example.com"]);
+    expect(
+      jsonLines(dead)
+        .map(({ to }) => to)
+        .sort(),
+    ).toEqual(["not-an-address", "user-7@down.example.com"]);
     for (const { child } of workers) child.kill("SIGINT");
     await Promise.all(workers.map(({ succeeded }) => succeeded()));
     expect(new Set(sent()).size).toBe(sent().length);

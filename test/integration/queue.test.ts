@@ -80,7 +80,7 @@ it.concurrent("gives each of four workers one record of a single partition", asy
   );
   await eventually("all records arrive", () => seen.length >= 100);
   await Promise.all([...queues.map((queue) => queue.close()), ...runs]);
-  expect(seen.sort()).toEqual(numbers(100).sort());
+  expect([seen.length, new Set(seen)]).toEqual([100, new Set(numbers(100))]);
 });
 
 it.concurrent("retries a failed record, and dead-letters records with their reasons", async () => {
@@ -105,7 +105,9 @@ it.concurrent("retries a failed record, and dead-letters records with their reas
   });
   await eventually("all attempts are made", () => attempts.length >= 6);
   await Promise.all([queue.close(), run]);
-  expect(attempts.sort().join()).toBe("broken 1,broken 2,broken 3 last,flaky 1,flaky 2,refused 1");
+  expect(attempts.sort((left, right) => left.localeCompare(right)).join()).toBe(
+    "broken 1,broken 2,broken 3 last,flaky 1,flaky 2,refused 1",
+  );
 });
 
 it.concurrent("renews a lock past its duration, until maxProcessingMs", async () => {
@@ -169,7 +171,10 @@ it.concurrent("fails with the broker's reason for a bad setting or a group of an
   await expect(queue.run({ eachMessage })).rejects.toMatchObject({ code: "INVALID_CONFIG" });
   expect(queue.status().problems.join()).toMatch(/share\.delivery\.count\.limit/);
 
-  await using classic = new Consumer({ bootstrapServers: cluster.bootstrapServers, groupId: "old" });
+  await using classic = new Consumer({
+    bootstrapServers: cluster.bootstrapServers,
+    groupId: "old",
+  });
   await classic.commit([{ topic: "refused", partition: 0, offset: 0 }]);
   await using other = new QueueConsumer({ ...options, groupId: "old" });
   await expect(other.run({ eachMessage })).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });

@@ -51,7 +51,11 @@ function setUp(leaders: readonly number[]) {
       batches: [],
       acquired: count === 0 ? [] : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount }],
     };
-    const response = { correlationId: ids.get(call)!, lockDurationMs: 10_000, deliveryCountLimit: 5 };
+    const response = {
+      correlationId: ids.get(call)!,
+      lockDurationMs: 10_000,
+      deliveryCountLimit: 5,
+    };
     const acquired = core.onResponse(broker, { ...response, partitions: [partition] }, nowMs);
     const records = acquired.flatMap((each) => each.records);
     for (const record of records) core.locks.begin(record, nowMs);
@@ -122,6 +126,19 @@ describe("locks", () => {
     expect([step(0, 15_000), lost]).toEqual([[], [0]]);
   });
 
+  it("stops waiting for a silent broker soon after its partitions have moved", () => {
+    const { answer, core, step } = setUp([1]);
+    step(1);
+    const [record] = answer("1 fetch 1", { count: 1 });
+    core.locks.settle(record!, "accept", "");
+    step(0);
+    step(0, 4_000);
+    expect(endOf(record!)).toBe("settling");
+    core.assign([{ topic: "t", topicId: "id", partition: 1, leader: 2 }]);
+    step(0, 4_000);
+    expect(endOf(record!)).toBe("REQUEST_TIMED_OUT");
+  });
+
   it("loses the records of a stream that ends, and sends no outcome on the next one", () => {
     const { answer, core, lost, step } = setUp([1]);
     step(3);
@@ -143,6 +160,11 @@ it.each([
   [{ deadLetterTopic: "emails" }, /is also in topics/],
   [{ fromBeginning: true }, /set autoOffsetReset: "earliest"/],
 ])("refuses the options %j", (given, message) => {
-  const options = { bootstrapServers: "127.0.0.1:1", groupId: "mail", topics: ["emails"], ...given };
+  const options = {
+    bootstrapServers: "127.0.0.1:1",
+    groupId: "mail",
+    topics: ["emails"],
+    ...given,
+  };
   expect(() => new QueueConsumer(options as never)).toThrow(message);
 });

@@ -22,6 +22,8 @@ import { isOpen, type LockEvents, Locks } from "./locks.ts";
 const WAIT_MS = 1_000;
 /** A fetch that is this late gives its credit to other leaders, and makes the client check metadata. */
 const STALL_MS = 500;
+/** The timeout of a broker that leads none of the assigned partitions any more. It may be frozen. */
+const FORMER_LEADER_MS = 3_000;
 const RETRY: RetryLimits = { minMs: 20, maxMs: 1_000 };
 /** Errors of a stream that opening another one cannot cure. */
 const FATAL = new Set(["UNSUPPORTED_VERSION", "INVALID_GROUP_ID", "INVALID_REQUEST"]);
@@ -253,8 +255,10 @@ export class QueueCore {
     const never = Number.POSITIVE_INFINITY;
     const sentMs = Math.min(oldest?.sentMs ?? never, (fetch?.sentMs ?? never) + WAIT_MS);
     const { requestTimeoutMs } = this.#options;
-    if (!this.#isBefore(sentMs + requestTimeoutMs, nowMs)) {
-      const message = `broker ${brokerId} did not answer within ${requestTimeoutMs} ms`;
+    const isFormer = this.#assigned.length > 0 && !this.#byLeader.has(brokerId);
+    const limitMs = isFormer ? Math.min(FORMER_LEADER_MS, requestTimeoutMs) : requestTimeoutMs;
+    if (!this.#isBefore(sentMs + limitMs, nowMs)) {
+      const message = `broker ${brokerId} did not answer within ${limitMs} ms`;
       this.onStreamEnd(brokerId, new OttlaError("REQUEST_TIMED_OUT", message), nowMs);
     } else if (fetch !== undefined && !this.#isBefore(fetch.stallAtMs, nowMs)) {
       fetch.isStalled = true;

@@ -62,7 +62,8 @@ describe("configuration", () => {
     ["a value of the wrong kind", ["log.retention.ms=soon"], ["log.retention.ms", "soon"]],
     ["a value out of range", ["min.insync.replicas=0"], ["min.insync.replicas", "0"]],
     ["a malformed listener", ["listeners=GRPC:9192"], ["listeners", "NAME://host:port"]],
-    ["an unknown listener", ["listeners=SSL://:1"], ["SSL", "GRPC"]],
+    ["an unknown listener", ["listeners=QUIC://:1"], ["QUIC", "GRPC"]],
+    ["TLS without a key", ["listeners=SSL://:1"], ["SSL", "ssl.keystore.location"]],
     ["malformed voters", ["controller.quorum.voters=1:9392"], ["id@host:port"]],
     ["a negative id", ["node.id=-4"], ["node.id", "-4"]],
   ];

@@ -385,11 +385,17 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "The preferred replica is already the leader.",
   ),
+  REASSIGNMENT_IN_PROGRESS: row(
+    60,
+    false,
+    "FAILED_PRECONDITION",
+    "Another reassignment job is active. Wait for it, or cancel it.",
+  ),
   NO_REASSIGNMENT_IN_PROGRESS: row(
     85,
     false,
     "FAILED_PRECONDITION",
-    "The partition has no reassignment to cancel.",
+    "There is no reassignment to cancel or throttle.",
   ),
   GROUP_SUBSCRIBED_TO_TOPIC: row(
     86,

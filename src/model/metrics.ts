@@ -341,6 +341,14 @@ export const GAUGES = {
     help: "Requests queued in the active controller.",
     labels: [],
   },
+  ottla_controller_reassignment_remaining_moves: {
+    help: "Moves of the reassignment job that are waiting or in progress.",
+    labels: [],
+  },
+  ottla_controller_reassignment_remaining_bytes: {
+    help: "Bytes of the reassignment job's moves that are waiting or in progress.",
+    labels: [],
+  },
   kafka_log_log_logendoffset: {
     help: "Log end offset of the local replica.",
     labels: ["topic", "partition"],

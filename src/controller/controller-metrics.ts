@@ -3,7 +3,8 @@ import type { MetadataImage } from "../metadata/image.ts";
 import { NONE } from "../model/ids.ts";
 import type { SetGauge } from "../ports/meter.ts";
 
-export function showCluster(set: SetGauge, { brokers, topics }: MetadataImage): void {
+export function showCluster(set: SetGauge, image: MetadataImage): void {
+  const { brokers, topics, reassignmentJob: job } = image;
   let partitionsCount = 0;
   let offlineCount = 0;
   let imbalancedCount = 0;
@@ -23,4 +24,8 @@ export function showCluster(set: SetGauge, { brokers, topics }: MetadataImage): 
   set("kafka_controller_kafkacontroller_globalpartitioncount", {}, partitionsCount);
   set("kafka_controller_kafkacontroller_offlinepartitionscount", {}, offlineCount);
   set("kafka_controller_kafkacontroller_preferredreplicaimbalancecount", {}, imbalancedCount);
+  const moves = [...(job?.moving ?? []), ...(job?.waiting ?? [])];
+  const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);
+  set("ottla_controller_reassignment_remaining_moves", {}, moves.length);
+  set("ottla_controller_reassignment_remaining_bytes", {}, bytes);
 }

@@ -14,11 +14,13 @@ import type { DecideContext, Decision } from "../metadata/decide/decision.ts";
 import { decideBalance } from "../metadata/decide/elect-leaders.ts";
 import { decideFenceBrokers } from "../metadata/decide/fence-brokers.ts";
 import { decideFoundCluster } from "../metadata/decide/found-cluster.ts";
+import { decideReassignmentStep } from "../metadata/decide/reassignment-step.ts";
 import { decideReconcile } from "../metadata/decide/reconcile.ts";
 import { decideRegisterBroker } from "../metadata/decide/register-broker.ts";
 import { decideAssignDirectories } from "../metadata/decide/replica-reports.ts";
 import { decideUnfenceBroker } from "../metadata/decide/unfence-broker.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
+import { isActive } from "../metadata/reassignment-job.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import type { ControllerDown, ControllerUp, Heartbeat } from "../metadata/session-messages.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
@@ -89,6 +91,8 @@ export class Controller implements LeadershipListener {
   #unsettled = new Set<TopicId>();
   readonly #timers: readonly Timer[];
   #active: ActiveTerm | undefined;
+  /** The last image in which the reassignment job had to wait. */
+  #jobWaitsIn: MetadataImage | undefined;
   #leaderId: BrokerId = NONE;
   #term: Term = 0;
   #requestsInFlight = 0;
@@ -313,6 +317,7 @@ export class Controller implements LeadershipListener {
     this.#lastTickMs = nowMs;
     this.#fenceDeadBrokers();
     if (this.#active?.accepting === true) this.#settle(this.#active);
+    if (this.#active?.accepting === true) this.#advanceJob(this.#active);
     const { brokers } = this.#loader.image;
     this.#liveness.forget(
       nowMs,
@@ -399,6 +404,23 @@ export class Controller implements LeadershipListener {
     this.#commit(active, records).catch((error: unknown) => {
       for (const { id } of topics) this.#unsettled.add(id);
       this.#failed(unfenced === undefined ? "elect leaders" : "unfence", error);
+    });
+  }
+
+  #advanceJob(active: ActiveTerm): void {
+    const { image } = active;
+    if (!isActive(image.reassignmentJob) || image === this.#jobWaitsIn) return;
+    const records = decideReassignmentStep(image, Math.floor(this.#ports.clock.wallMs()));
+    this.#jobWaitsIn = records.length === 0 ? image : undefined;
+    this.#change(active, "advance the reassignment job", records, () => {
+      const last = records.at(-1);
+      if (last?.type !== "reassignment-job-change" || last.state === undefined) return;
+      const { id, kind } = image.reassignmentJob ?? {};
+      this.#ports.logger.info("the reassignment job changed state", {
+        id,
+        kind,
+        state: last.state,
+      });
     });
   }
 
@@ -584,6 +606,7 @@ export class Controller implements LeadershipListener {
       seed: random.below(2 ** 32),
       topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),
       limit: PARTITIONS_PER_DECISION,
+      wallMs: Math.floor(this.#ports.clock.wallMs()),
     };
   }
 

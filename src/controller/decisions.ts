@@ -12,6 +12,12 @@ import { decideDeleteTopics } from "../metadata/decide/delete-topics.ts";
 import { decideElectLeaders } from "../metadata/decide/elect-leaders.ts";
 import { decideAllocateProducerIds } from "../metadata/decide/producer-ids.ts";
 import { decideReassignPartitions } from "../metadata/decide/reassign-partitions.ts";
+import {
+  decideCancelReassignment,
+  decideDescribeReassignment,
+  decideStartReassignment,
+  decideThrottleReassignment,
+} from "../metadata/decide/reassignment-job.ts";
 import { decideReplicasFailed } from "../metadata/decide/replica-reports.ts";
 import { decideAlterUserScramCredentials } from "../metadata/decide/scram-credentials.ts";
 import { decideUnregisterBroker } from "../metadata/decide/unregister-broker.ts";
@@ -41,6 +47,10 @@ export const DECISIONS: {
   "create-partitions": decideCreatePartitions,
   "alter-configs": decideAlterConfigs,
   "reassign-partitions": decideReassignPartitions,
+  "start-reassignment": decideStartReassignment,
+  "describe-reassignment": decideDescribeReassignment,
+  "throttle-reassignment": decideThrottleReassignment,
+  "cancel-reassignment": decideCancelReassignment,
   "elect-leaders": decideElectLeaders,
   "allocate-producer-ids": decideAllocateProducerIds,
   "replicas-failed": decideReplicasFailed,

@@ -2,6 +2,7 @@
 import type { ControllerRequestName, ControllerRequests } from "../metadata/commands.ts";
 import type { Heartbeat } from "../metadata/session-messages.ts";
 import { LIMITS } from "../model/limits.ts";
+import { REASSIGNMENT_LIMITS } from "../model/reassignment-limits.ts";
 import { SECURITY_SHAPES } from "./security-shapes.ts";
 import {
   boolean,
@@ -115,6 +116,20 @@ export const REQUEST_SHAPES: {
     partitions: partitions(object({ topic: name, partition, replicas: nullable(brokerIds) })),
     allowReplicationFactorChange: boolean,
   }),
+  "start-reassignment": object({
+    id: identifier,
+    kind: oneOf("reassign", "rebalance", "decommission"),
+    brokerId: nullable(brokerId),
+    throttleBytesPerSecond: nullable(integer(1)),
+    maxMovesPerBroker: integer(1, REASSIGNMENT_LIMITS.movingCount),
+    moves: list(
+      object({ topic: name, partition, from: brokerIds, to: brokerIds, bytes: integer(0) }),
+      REASSIGNMENT_LIMITS.movesCount,
+    ),
+  }),
+  "describe-reassignment": object({}),
+  "throttle-reassignment": object({ throttleBytesPerSecond: nullable(integer(1)) }),
+  "cancel-reassignment": object({}),
   "elect-leaders": object({
     type: oneOf("preferred", "unclean"),
     partitions: nullable(partitions(object({ topic: name, partition }))),

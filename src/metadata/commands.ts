@@ -19,6 +19,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../model/ids.ts";
+import type { ReassignmentRequests } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { SecurityRequests } from "./security-commands.ts";
 
@@ -226,7 +227,7 @@ export interface QuorumMember {
 }
 
 /** Request and reply by name. */
-export interface ControllerRequests extends SecurityRequests {
+export interface ControllerRequests extends SecurityRequests, ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;
     readonly reply: { readonly brokerEpoch: BrokerEpoch; readonly index: LogIndex };

@@ -23,6 +23,7 @@ import {
   type TopicImage,
 } from "./image.ts";
 import { configResource } from "./image-configs.ts";
+import { changeJob, type ReassignmentJob } from "./reassignment-job.ts";
 import type {
   BrokerChangeRecord,
   ConfigRecord,
@@ -53,6 +54,7 @@ export class MetadataDelta {
   #lastBrokerEpoch: number;
   #nextProducerId: number;
   #uncleanElectionsCount: number;
+  #reassignmentJob: ReassignmentJob | undefined;
   #recordsCount = 0;
 
   constructor(base: MetadataImage) {
@@ -67,6 +69,7 @@ export class MetadataDelta {
     this.#lastBrokerEpoch = base.lastBrokerEpoch;
     this.#nextProducerId = base.nextProducerId;
     this.#uncleanElectionsCount = base.uncleanElectionsCount;
+    this.#reassignmentJob = base.reassignmentJob;
   }
 
   /** Computes the delta between two complete images, for loading a snapshot. */
@@ -184,6 +187,14 @@ export class MetadataDelta {
         this.#lastBrokerEpoch = Math.max(this.#lastBrokerEpoch, record.lastBrokerEpoch);
         this.#uncleanElectionsCount = record.uncleanElectionsCount;
         return;
+      case "reassignment-job": {
+        const { type: _type, ...job } = record;
+        this.#reassignmentJob = job;
+        return;
+      }
+      case "reassignment-job-change":
+        this.#reassignmentJob = changeJob(this.#reassignmentJob, record);
+        return;
       case "acl":
       case "remove-acl":
       case "scram-credential":
@@ -210,6 +221,7 @@ export class MetadataDelta {
       ...this.#security.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
+      ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
     };
   }
 
@@ -375,6 +387,8 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
     }
   }
   yield* securityRecords(image);
+  if (image.reassignmentJob !== undefined)
+    yield { type: "reassignment-job", ...image.reassignmentJob };
   const { nextProducerId, lastBrokerEpoch, uncleanElectionsCount } = image;
   yield { type: "producer-ids", brokerId: NONE, brokerEpoch: NONE, nextProducerId };
   yield { type: "counters", lastBrokerEpoch, uncleanElectionsCount };

@@ -15,6 +15,7 @@ import type {
 import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
+import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 
 export interface BrokerRegistration {
@@ -60,6 +61,8 @@ export interface MetadataImage {
   readonly nextProducerId: number;
   /** The number of unclean elections in the cluster's history, kept so that none goes unnoticed. */
   readonly uncleanElectionsCount: number;
+  /** The current or last job. Absent if there has been none. */
+  readonly reassignmentJob?: ReassignmentJob;
 }
 
 export const EMPTY_IMAGE: MetadataImage = {

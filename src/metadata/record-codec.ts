@@ -9,6 +9,7 @@ import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  OPERATIONS_METADATA_VERSION,
   requireMetadataVersion,
   SECURITY_METADATA_VERSION,
 } from "../model/metadata-version.ts";
@@ -100,6 +101,40 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     version: 1,
     since: SECURITY_METADATA_VERSION,
     required: ["entity", "key", "value"],
+  },
+  "reassignment-job": {
+    version: 1,
+    since: OPERATIONS_METADATA_VERSION,
+    required: [
+      "id",
+      "kind",
+      "brokerId",
+      "state",
+      "throttleBytesPerSecond",
+      "maxMovesPerBroker",
+      "startedMs",
+      "endedMs",
+      "movesTotal",
+      "movesDone",
+      "bytesTotal",
+      "bytesDone",
+      "waiting",
+      "moving",
+    ],
+  },
+  "reassignment-job-change": {
+    version: 1,
+    since: OPERATIONS_METADATA_VERSION,
+    required: [],
+    optional: [
+      "started",
+      "dropped",
+      "done",
+      "abandoned",
+      "state",
+      "endedMs",
+      "throttleBytesPerSecond",
+    ],
   },
 };
 

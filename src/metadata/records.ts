@@ -17,6 +17,7 @@ import type {
 import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
+import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -204,4 +205,6 @@ export type MetadataRecord =
   | ConfigRecord
   | ProducerIdsRecord
   | CountersRecord
+  | ReassignmentJobRecord
+  | ReassignmentJobChangeRecord
   | SecurityRecord;

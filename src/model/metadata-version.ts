@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 6];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 7];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -24,6 +24,9 @@ export const CONSUMER_GROUPS_METADATA_VERSION = 5;
 
 /** Share groups (KIP-932) and the state of their partitions in `__consumer_offsets`. */
 export const SHARE_GROUPS_METADATA_VERSION = 6;
+
+/** The reassignment job in the metadata log. */
+export const OPERATIONS_METADATA_VERSION = 7;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

@@ -55,6 +55,7 @@ const REPEATABLE: ReadonlySet<ControllerRequestName> = new Set<ControllerRequest
   "replicas-failed",
   "assign-directories",
   "describe-quorum",
+  "describe-reassignment",
 ]);
 
 /** Session timeouts that the first registration waits for the previous incarnation to expire. */

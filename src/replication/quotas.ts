@@ -7,8 +7,9 @@
  * Each leader takes an equal share, which it computes from the metadata. The total never exceeds
  * the rate, and stays below it when one leader has nothing to send.
  */
-import type { BrokerId } from "../model/ids.ts";
+import type { BrokerId, TopicPartition } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
+import type { JobRates } from "./job-throttle.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 
 export interface ReplicationQuotasOptions {
@@ -17,6 +18,8 @@ export interface ReplicationQuotasOptions {
   readonly leaderRate: () => number;
   /** `follower.replication.throttled.rate` of a broker, divided by the leaders that send to it. */
   readonly followerShare: (follower: BrokerId) => number;
+  /** The rates of the reassignment job, if it throttles this copy. */
+  readonly jobRates: (partition: TopicPartition, follower: BrokerId) => JobRates | undefined;
 }
 
 /** The burst size, as the time that it takes to accumulate at the throttled rate. */
@@ -60,11 +63,20 @@ export interface Allowance {
 
 export const UNLIMITED: Allowance = { bytes: Number.POSITIVE_INFINITY, waitMs: 0 };
 
+interface Limit {
+  readonly bucket: Bucket;
+  readonly rate: number;
+}
+
+const NO_LIMITS: readonly Limit[] = [];
+
 export class ReplicationQuotas {
   readonly #ports: Ports;
   readonly #options: ReplicationQuotasOptions;
   readonly #sent = new Bucket();
   readonly #received = new Map<BrokerId, Bucket>();
+  readonly #jobSent = new Bucket();
+  readonly #jobReceived = new Map<BrokerId, Bucket>();
 
   constructor(ports: Ports, options: ReplicationQuotasOptions) {
     this.#ports = ports;
@@ -72,49 +84,49 @@ export class ReplicationQuotas {
   }
 
   allowance(leader: LeaderReplica, follower: BrokerId): Allowance {
-    const { byLeader, byFollower } = this.#throttles(leader, follower);
-    if (!byLeader && !byFollower) return UNLIMITED;
+    const limits = this.#limits(leader, follower);
+    if (limits.length === 0) return UNLIMITED;
     const nowMs = this.#ports.clock.monotonicMs();
     let bytes = Number.POSITIVE_INFINITY;
     let waitMs = 0;
-    const within = (bucket: Bucket, rate: number): void => {
+    for (const { bucket, rate } of limits) {
       bytes = Math.min(bytes, bucket.fill(rate, nowMs));
       waitMs = Math.max(waitMs, bucket.waitMs(rate));
-    };
-    if (byLeader) within(this.#sent, this.#options.leaderRate());
-    if (byFollower) within(this.#bucketOf(follower), this.#options.followerShare(follower));
+    }
     if (waitMs === 0) return { bytes: Math.max(1, Math.floor(bytes)), waitMs };
     return { bytes: 0, waitMs: Math.min(RECHECK_MAX_MS, Math.max(RECHECK_MIN_MS, waitMs)) };
   }
 
   spend(leader: LeaderReplica, follower: BrokerId, bytes: number): void {
-    const { byLeader, byFollower } = this.#throttles(leader, follower);
-    if (!byLeader && !byFollower) return;
-    if (byLeader) this.#sent.spend(bytes);
-    if (byFollower) this.#bucketOf(follower).spend(bytes);
+    const limits = this.#limits(leader, follower);
+    if (limits.length === 0) return;
+    for (const { bucket } of limits) bucket.spend(bytes);
     this.#ports.meter.count("ottla_replica_throttled_bytesout_total", {}, bytes);
   }
 
-  #throttles(
-    { config, isr, name }: LeaderReplica,
-    follower: BrokerId,
-  ): { readonly byLeader: boolean; readonly byFollower: boolean } {
-    const { leader, follower: followers } = config.throttledReplicas;
-    const none = leader.length === 0 && followers.length === 0;
-    if (none || isr.includes(follower)) return { byLeader: false, byFollower: false };
-    return {
-      byLeader: isListed(leader, name.partition, this.#options.self),
-      byFollower: isListed(followers, name.partition, follower),
-    };
+  #limits({ config, isr, name }: LeaderReplica, follower: BrokerId): readonly Limit[] {
+    if (isr.includes(follower)) return NO_LIMITS;
+    const { self, leaderRate, followerShare, jobRates } = this.#options;
+    const limits: Limit[] = [];
+    if (isListed(config.throttledReplicas.leader, name.partition, self)) {
+      limits.push({ bucket: this.#sent, rate: leaderRate() });
+    }
+    if (isListed(config.throttledReplicas.follower, name.partition, follower)) {
+      limits.push({ bucket: bucketOf(this.#received, follower), rate: followerShare(follower) });
+    }
+    const job = jobRates(name, follower);
+    if (job !== undefined) {
+      limits.push({ bucket: this.#jobSent, rate: job.leader });
+      limits.push({ bucket: bucketOf(this.#jobReceived, follower), rate: job.follower });
+    }
+    return limits;
   }
+}
 
-  #bucketOf(follower: BrokerId): Bucket {
-    const known = this.#received.get(follower);
-    if (known !== undefined) return known;
-    const fresh = new Bucket();
-    this.#received.set(follower, fresh);
-    return fresh;
-  }
+function bucketOf(buckets: Map<BrokerId, Bucket>, follower: BrokerId): Bucket {
+  const bucket = buckets.get(follower) ?? new Bucket();
+  buckets.set(follower, bucket);
+  return bucket;
 }
 
 /** List entries have the form `partition:broker` or `*`. */

@@ -30,6 +30,7 @@ import { ReplicationFetchers } from "./fetchers.ts";
 import type { FollowerReplica } from "./follower-replica.ts";
 import type { Lookup } from "./follower-stream.ts";
 import { IsrProposals } from "./isr-proposals.ts";
+import { JobThrottle } from "./job-throttle.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { isListed, ReplicationQuotas } from "./quotas.ts";
 import { type Assignment, ReplicaHost, type ReplicaOwner } from "./replica-host.ts";
@@ -78,6 +79,7 @@ export class ReplicaManager implements ReplicaOwner {
   /** The number of throttling leaders per follower, cached for the image in `#throttledOf`. */
   readonly #throttledLeaders = new Map<BrokerId, number>();
   #throttledOf: MetadataImage | undefined;
+  readonly #jobThrottle = new JobThrottle();
   #lastCheckMs = 0;
   #retaining = false;
   #closed = false;
@@ -98,6 +100,8 @@ export class ReplicaManager implements ReplicaOwner {
         leaderRate: () => options.replicationRate("leader", self),
         followerShare: (follower) =>
           options.replicationRate("follower", follower) / this.#throttledLeadersOf(follower),
+        jobRates: (partition, follower) =>
+          this.#jobThrottle.ratesOf(this.#image, partition, follower),
       }),
     });
     this.#proposals = new IsrProposals(ports, {

@@ -1,10 +1,18 @@
 /** Assigns replicas to new partitions, from an explicit assignment or by automatic placement. */
 import { OttlaError } from "../../model/errors.ts";
 import { type BrokerId, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
-import type { MetadataImage } from "../image.ts";
+import type { BrokerRegistration, MetadataImage } from "../image.ts";
+import { holdsPartitions, partitionHosts } from "../node-roles.ts";
 import { electableIn } from "../partition-change.ts";
 import { placeReplicas } from "../placement.ts";
+import { drainingBroker } from "../reassignment-job.ts";
 import type { PartitionRecord } from "../records.ts";
+
+/** The brokers that may get new replicas. */
+export function placeableBrokers(image: MetadataImage): readonly BrokerRegistration[] {
+  const draining = drainingBroker(image.reassignmentJob);
+  return partitionHosts(image).filter(({ id }) => id !== draining);
+}
 
 /**
  * Registered brokers that are down get replicas if the live ones are too few, as in Kafka. Throws
@@ -19,7 +27,7 @@ export function placePartitions(
   },
 ): readonly (readonly BrokerId[])[] {
   const { partitionsCount, replicationFactor, seed } = options;
-  const brokers = [...image.brokers.values()].map(({ id, rack, fenced, inControlledShutdown }) => ({
+  const brokers = placeableBrokers(image).map(({ id, rack, fenced, inControlledShutdown }) => ({
     id,
     rack,
     live: !fenced && !inControlledShutdown,
@@ -34,7 +42,7 @@ export function placePartitions(
   if (replicationFactor < 1 || replicationFactor > brokers.length) {
     throw new OttlaError(
       "INVALID_REPLICATION_FACTOR",
-      `replication factor is ${replicationFactor}; it must be from 1 to ${brokers.length}, the number of registered brokers`,
+      `replication factor is ${replicationFactor}; it must be from 1 to ${brokers.length}, the number of registered brokers${brokers.length < image.brokers.size ? " that accept new replicas" : ""}`,
       { field: "replicationFactor" },
     );
   }
@@ -60,8 +68,10 @@ export function checkAssignment(
     }
     if (new Set(replicas).size !== replicas.length)
       refuse(`${shown}: a broker is listed more than once`);
-    const unknown = replicas.find((id) => !image.brokers.has(id));
+    const unknown = replicas.find((id) => !holdsPartitions(image, id));
     if (unknown !== undefined) refuse(`${shown}: broker ${unknown} is not registered`);
+    const draining = replicas.find((id) => id === drainingBroker(image.reassignmentJob));
+    if (draining !== undefined) refuse(`${shown}: broker ${draining} is being decommissioned`);
     if (replicas.every((id) => electable(id) === "no")) refuse(`${shown}: none of them is alive`);
   });
 }

@@ -11,7 +11,13 @@ import type { CreateTopicResult, CreateTopics, NewTopic } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../image-configs.ts";
 import type { MetadataRecord } from "../records.ts";
-import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
+import {
+  checkAssignment,
+  newPartition,
+  partitionsCountIn,
+  placeableBrokers,
+  placePartitions,
+} from "./assignment.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkTopicName, NameCollisions } from "./topic-names.ts";
 
@@ -103,7 +109,7 @@ function clampedReplicationFactor(
       { field: "replicationFactor" },
     );
   }
-  return Math.min(configured, Math.max(1, registered));
+  return Math.min(configured, Math.max(1, placeableBrokers(image).length));
 }
 
 function checkConfiguredFactor(
@@ -114,7 +120,7 @@ function checkConfiguredFactor(
   if (clampedReplicationFactor(image, configured, context) === configured) return;
   throw new OttlaError(
     "INVALID_REPLICATION_FACTOR",
-    `${REPLICATION_FACTOR} is ${configured}; it must be from 1 to ${image.brokers.size}, the number of registered brokers`,
+    `${REPLICATION_FACTOR} is ${configured}; it must be from 1 to ${placeableBrokers(image).length}, the number of registered brokers`,
     { field: "replicationFactor" },
   );
 }

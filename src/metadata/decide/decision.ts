@@ -18,6 +18,8 @@ export interface DecideContext {
   readonly topicIds: readonly TopicId[];
   /** The maximum number of partitions that change in one part. Default: no limit. */
   readonly limit?: number;
+  /** The controller's wall clock, for the times of a reassignment job. Default 0. */
+  readonly wallMs?: number;
 }
 
 /** The records are ordered so that the image is valid after each one (see `encodeInEntries`). */

@@ -13,7 +13,9 @@ import type {
 } from "../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { minIsrOf } from "../image-configs.ts";
+import { holdsPartitions } from "../node-roles.ts";
 import { changePartition, electableIn, withEnd } from "../partition-change.ts";
+import { drainingBroker } from "../reassignment-job.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "../records.ts";
 import { type Decision, itemErrorOf } from "./decision.ts";
 
@@ -89,8 +91,12 @@ function begun(
   };
   if (target.length === 0) refuse("at least one is needed");
   if (new Set(target).size !== target.length) refuse("a broker is listed more than once");
-  const unknown = target.find((id) => !image.brokers.has(id));
+  const unknown = target.find((id) => !holdsPartitions(image, id));
   if (unknown !== undefined) refuse(`broker ${unknown} is not registered`);
+  const draining = target.find((id) => id === drainingBroker(image.reassignmentJob));
+  if (draining !== undefined && !state.replicas.includes(draining)) {
+    refuse(`broker ${draining} is being decommissioned`);
+  }
   const before = originals(state);
   if (!mayChangeFactor && target.length !== before.length) {
     throw new OttlaError(

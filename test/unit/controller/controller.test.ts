@@ -650,6 +650,8 @@ describe("what people see", () => {
         // Another replica took over from the broker that fell silent.
         ["kafka_controller_kafkacontroller_preferredreplicaimbalancecount{}", 1],
         ["ottla_controller_pending_requests{}", 0],
+        ["ottla_controller_reassignment_remaining_moves{}", 0],
+        ["ottla_controller_reassignment_remaining_bytes{}", 0],
       ]),
     );
     const elections = memory.meter.counter("ottla_controller_leader_elections_total", {

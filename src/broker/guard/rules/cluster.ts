@@ -1,5 +1,6 @@
 /** The rules for the cluster as a whole, and the table of the requests that go to the controller. */
 import type { ControllerRequests } from "../../../metadata/commands.ts";
+import type { JobReply, ReassignmentRequests } from "../../../metadata/reassignment-commands.ts";
 import type { SecurityRequests } from "../../../metadata/security-commands.ts";
 import { type AclOperation, formatAcl } from "../../../security/acl/binding.ts";
 import type { AdminRequestName } from "../../broker-api.ts";
@@ -38,8 +39,23 @@ const electLeaders = onCluster<"elect-leaders">(
   }),
 );
 
+/** Hides the moves of topics that the caller may not describe. */
+function withVisibleMoves<Name extends keyof ReassignmentRequests>(
+  rule: AdminRule<Name>,
+): AdminRule<Name> {
+  return async (call, asked, send) => {
+    const { job }: JobReply = await rule(call, asked, send);
+    if (job === null) return { job };
+    const moving = job.moving.filter(({ topic }) => call.rights.allows("describe", "topic", topic));
+    return { job: { ...job, moving } };
+  };
+}
+
 export const ADMIN_RULES: {
-  readonly [Name in AdminRequestName | keyof SecurityRequests]: AdminRule<Name>;
+  readonly [Name in
+    | AdminRequestName
+    | keyof SecurityRequests
+    | keyof ReassignmentRequests]: AdminRule<Name>;
 } = {
   "create-topics": createTopics,
   "delete-topics": deleteTopics,
@@ -60,6 +76,25 @@ export const ADMIN_RULES: {
       ),
     };
   },
+  "start-reassignment": withVisibleMoves<"start-reassignment">(
+    onCluster("StartReassignment", "alter", ({ brokerId, id, kind, moves }) => ({
+      resources: [
+        `${kind} job ${id} with ${moves.length} moves${brokerId === null ? "" : ` off broker ${brokerId}`}`,
+      ],
+    })),
+  ),
+  "describe-reassignment": withVisibleMoves<"describe-reassignment">(async (call, asked, send) => {
+    call.rights.require("DescribeReassignment", "describe", "cluster");
+    return await send(asked);
+  }),
+  "throttle-reassignment": withVisibleMoves<"throttle-reassignment">(
+    onCluster("ThrottleReassignment", "alter", ({ throttleBytesPerSecond }) => ({
+      resources: [`reassignment job at ${throttleBytesPerSecond ?? "unlimited"} bytes per second`],
+    })),
+  ),
+  "cancel-reassignment": withVisibleMoves<"cancel-reassignment">(
+    onCluster("CancelReassignment", "alter", () => ({ resources: ["reassignment job"] })),
+  ),
   "unregister-broker": onCluster("UnregisterBroker", "alter", ({ brokerId }) => ({
     resources: [`broker ${brokerId}`],
   })),

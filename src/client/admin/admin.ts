@@ -22,6 +22,7 @@ import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
 import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
 import { describeConfigs, describeLogDirs, type LogDirDescription } from "./broker-calls.ts";
+import { planDecommission, planRebalance } from "./core/planner.ts";
 import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
 import * as groups from "./group-admin.ts";
@@ -33,6 +34,18 @@ import {
   listReachableGroups,
 } from "./group-listing.ts";
 import { PendingCalls } from "./pending-calls.ts";
+import * as jobs from "./reassignment-admin.ts";
+import * as parseJob from "./reassignment-arguments.ts";
+import type {
+  ExecutablePlan,
+  ExecuteReassignmentOptions,
+  NewPartitionReassignment,
+  PartitionAssignment,
+  PartitionReassignment,
+  PlanOptions,
+  ReassignmentJob,
+  ReassignmentPlan,
+} from "./reassignment-types.ts";
 import type {
   AclBinding,
   AclExplanation,
@@ -402,6 +415,112 @@ export class Admin implements AsyncDisposable {
   async unregisterBroker(brokerId: BrokerId, options: CallOptions = {}): Promise<void> {
     const request = { brokerId: int32(brokerId, "brokerId") };
     await this.#change("UnregisterBroker", request, parse.callOptions(options));
+  }
+
+  /**
+   * Starts or cancels reassignments at once, as Kafka's AlterPartitionReassignments does: without a
+   * throttle, and without the checks of `planReassignment`.
+   */
+  async alterPartitionReassignments(
+    reassignments: readonly NewPartitionReassignment[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    const partitions = parseJob
+      .reassignments(reassignments, "reassignments")
+      .map(({ replicas, ...each }) => ({ ...each, replicas: replicas ?? [], cancel: !replicas }));
+    const call = parse.callOptions(options);
+    const reply = await this.#change("AlterPartitionReassignments", { partitions }, call);
+    for (const each of reply.partitions) throwItem(each.error, `${each.topic}-${each.partition}`);
+  }
+
+  /** The partitions that are being reassigned, by a job or otherwise. */
+  async listPartitionReassignments(
+    options: CallOptions = {},
+  ): Promise<readonly PartitionReassignment[]> {
+    const reply = await this.#read("ListPartitionReassignments", {}, parse.callOptions(options));
+    return reply.partitions.map(
+      ({ topic, partition, replicas, addingReplicas, removingReplicas }) => {
+        return { topic, partition, replicas, addingReplicas, removingReplicas };
+      },
+    );
+  }
+
+  /** Plans an even spread of replicas and leaders. A rebalance never costs a partition a rack. */
+  async planRebalance(options: PlanOptions = {}): Promise<ReassignmentPlan> {
+    const checked = parseJob.planOptions(options);
+    return planRebalance(await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call)));
+  }
+
+  /** Plans to move every replica off a broker, which may be running or down. */
+  async planDecommission(brokerId: BrokerId, options: PlanOptions = {}): Promise<ReassignmentPlan> {
+    const id = parseJob.id(brokerId, "brokerId");
+    const { allowFewerRacks = false, ...checked } = parseJob.planOptions(options);
+    const layout = await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call));
+    return planDecommission(layout, id, allowFewerRacks);
+  }
+
+  /** Checks and measures hand-written assignments. */
+  async planReassignment(
+    assignments: readonly PartitionAssignment[],
+    options: PlanOptions = {},
+  ): Promise<ReassignmentPlan> {
+    const wanted = parseJob.assignments(assignments, "assignments");
+    const { allowFewerRacks = false, ...checked } = parseJob.planOptions(options);
+    const request = { kind: "reassign", brokerId: null, allowFewerRacks } as const;
+    return await this.#run(checked, (call) =>
+      jobs.checkAssignments(this.#cluster, request, wanted, call),
+    );
+  }
+
+  /**
+   * Checks a plan again and hands it to the controller, which carries it out without this client.
+   * Resolves when the job has started. Rejects with INVALID_REPLICA_ASSIGNMENT if the plan is
+   * refused or out of date, and with REASSIGNMENT_IN_PROGRESS while another job is active.
+   */
+  async executeReassignment(
+    plan: ExecutablePlan,
+    options: ExecuteReassignmentOptions = {},
+  ): Promise<ReassignmentJob> {
+    const wanted = parseJob.plan(plan, "plan");
+    const checked = parseJob.executeOptions(options);
+    return await this.#run(checked, (call) => jobs.execute(this.#cluster, wanted, checked, call));
+  }
+
+  /** The progress of the current job, or the result of the last one. Null if there has been none. */
+  async describeReassignment(options: CallOptions = {}): Promise<ReassignmentJob | null> {
+    return await this.#run(parse.callOptions(options), async (call) => {
+      const { job } = await this.#cluster.find(
+        "DescribeReassignment",
+        {},
+        { ...call, hedge: true },
+      );
+      return job === null ? null : await jobs.withProgress(this.#cluster, job, call);
+    });
+  }
+
+  /** Changes the job's throttle. Null removes it. Rejects with NO_REASSIGNMENT_IN_PROGRESS. */
+  async throttleReassignment(
+    bytesPerSecond: number | null,
+    options: CallOptions = {},
+  ): Promise<ReassignmentJob> {
+    const rate = bytesPerSecond === null ? 0 : parseJob.rate(bytesPerSecond, "bytesPerSecond");
+    const checked = parse.callOptions(options);
+    const reply = await this.#change(
+      "ThrottleReassignment",
+      { throttleBytesPerSecond: rate },
+      checked,
+    );
+    return await this.#run(checked, (call) => jobs.changedJob(this.#cluster, reply, call));
+  }
+
+  /**
+   * Drops the job's waiting moves and reverts those in progress. Completed moves stay. Rejects with
+   * NO_REASSIGNMENT_IN_PROGRESS.
+   */
+  async cancelReassignment(options: CallOptions = {}): Promise<ReassignmentJob> {
+    const checked = parse.callOptions(options);
+    const reply = await this.#change("CancelReassignment", {}, checked);
+    return await this.#run(checked, (call) => jobs.changedJob(this.#cluster, reply, call));
   }
 
   /**

@@ -42,7 +42,7 @@ import type {
   UpgradeClusterOptions,
 } from "./types.ts";
 
-const CALL: Fields<CallOptions> = {
+export const CALL: Fields<CallOptions> = {
   timeoutMs: optional(timeout),
   signal: optional((value) => {
     checkSignal(value);
@@ -52,7 +52,10 @@ const CALL: Fields<CallOptions> = {
 const CHANGE: Fields<ChangeOptions> = { ...CALL, validateOnly: optional(boolean) };
 const PARTITION: Fields<TopicPartition> = { topic: string, partition: int32 };
 
-function options<Options>(call: string, fields: Fields<Options>): (value: Options) => Options {
+export function options<Options>(
+  call: string,
+  fields: Fields<Options>,
+): (value: Options) => Options {
   const parse = optionsObject(call, "admin", fields);
   return (value) => parse(value ?? {}, "options");
 }

@@ -69,6 +69,7 @@ export interface ExecutablePlan {
   readonly brokerId?: BrokerId | null | undefined;
   readonly allowFewerRacks?: boolean | undefined;
   readonly moves: readonly Omit<PartitionMove, "bytes">[];
+  readonly refusals?: readonly string[] | undefined;
 }
 
 export interface ExecuteReassignmentOptions extends CallOptions {

@@ -1,0 +1,197 @@
+/**
+ * Chooses the replicas that move. Counts are evened out with the fewest moves, and those moves are
+ * chosen by size to even out the bytes too. More data moves only for brokers whose bytes are still
+ * far from the mean.
+ */
+import type { BrokerId } from "../../../model/ids.ts";
+import type { Draft, DraftBroker, DraftPartition } from "./layout.ts";
+
+/** A broker's bytes may differ from the mean by this share, or by `SLACK_BYTES` if that is more. */
+const TOLERANCE = 0.1;
+const SLACK_BYTES = 1024 * 1024;
+
+/** Moves every replica off the brokers that `leaves` selects, if another live broker can take it. */
+export function evacuate(draft: Draft, leaves: (id: BrokerId) => boolean): void {
+  const targets = draft.brokers.filter(({ id, live }) => live && !leaves(id));
+  const affected = draft.partitions.filter(({ replicas }) => replicas.some(leaves));
+  for (const partition of affected.sort(largestFirst)) {
+    for (const id of partition.replicas.filter(leaves)) {
+      // A target without room is still chosen, so that the plan's refusal can name its disk.
+      const to = least(
+        targets.filter((broker) => !partition.replicas.includes(broker.id)),
+        (broker) => [
+          Number(draft.hasRack(partition, broker.rack, id)),
+          Number(!draft.fits(partition, broker)),
+          broker.partitions.size,
+          broker.bytes,
+        ],
+      );
+      if (to !== undefined) draft.move(partition, id, to);
+    }
+  }
+}
+
+/** Moves replicas that share a rack to racks that the partition does not use. */
+export function spreadRacks(draft: Draft): void {
+  const racks = [...new Set(draft.brokers.map(({ rack }) => rack))];
+  if (racks.length < 2) return;
+  for (const partition of draft.partitions) {
+    for (;;) {
+      const crowded = partition.replicas
+        .flatMap((id) => draft.broker(id) ?? [])
+        .filter(({ id, rack }) => draft.hasRack(partition, rack, id));
+      const from = least(crowded, (broker) => [-broker.partitions.size, -broker.bytes]);
+      if (from === undefined) break;
+      const unused = racks.filter((rack) => !draft.hasRack(partition, rack, from.id));
+      const to = least(
+        draft.brokers.filter((each) => unused.includes(each.rack) && draft.fits(partition, each)),
+        (broker) => [broker.partitions.size, broker.bytes],
+      );
+      if (to === undefined) break;
+      draft.move(partition, from.id, to);
+    }
+  }
+}
+
+/** Ends because each step lowers the variance of the counts, or keeps it and lowers the bytes'. */
+export function balanceReplicas(draft: Draft): void {
+  for (let changed = true; changed; ) {
+    changed = false;
+    for (const step of [evenCounts, evenBytes]) {
+      const pass = new Pass(draft);
+      while (step(pass)) changed = true;
+    }
+  }
+}
+
+/** Moves one replica from the fullest broker to the emptiest one that can take it. */
+function evenCounts(pass: Pass): boolean {
+  const { meanBytes, meanCount } = pass;
+  const ascending = pass.brokers.sort(
+    (left, right) => left.partitions.size - right.partitions.size || left.bytes - right.bytes,
+  );
+  for (const to of ascending) {
+    for (let index = ascending.length - 1; index >= 0; index--) {
+      const from = ascending[index] as DraftBroker;
+      if (from.partitions.size - to.partitions.size < 2) break;
+      // The size at which the remaining moves would bring either broker to the mean.
+      const wanted = Math.min(
+        (meanBytes - to.bytes) / Math.max(1, meanCount - to.partitions.size),
+        (from.bytes - meanBytes) / Math.max(1, from.partitions.size - meanCount),
+      );
+      const partition = pass.nearest(from, to, wanted);
+      if (partition === undefined) continue;
+      pass.draft.move(partition, from.id, to);
+      return true;
+    }
+  }
+  return false;
+}
+
+function evenBytes(pass: Pass): boolean {
+  const slack = Math.max(SLACK_BYTES, pass.meanBytes * TOLERANCE);
+  const ascending = pass.brokers.sort((left, right) => left.bytes - right.bytes);
+  for (const light of ascending) {
+    for (let index = ascending.length - 1; index >= 0; index--) {
+      const heavy = ascending[index] as DraftBroker;
+      const off = Math.max(heavy.bytes - pass.meanBytes, pass.meanBytes - light.bytes);
+      if (off <= slack || heavy.bytes - light.bytes <= slack) break;
+      if (exchange(pass, heavy, light)) return true;
+    }
+  }
+  return false;
+}
+
+/** Moves a large replica to `light`, and a small one back if the counts require it. */
+function exchange(pass: Pass, heavy: DraftBroker, light: DraftBroker): boolean {
+  const gap = heavy.bytes - light.bytes;
+  const isSwap = heavy.partitions.size <= light.partitions.size;
+  const small = isSwap ? pass.nearest(light, heavy, 0) : undefined;
+  if (isSwap && small === undefined) return false;
+  const backBytes = small?.source.sizeBytes ?? 0;
+  const large = pass.nearest(heavy, light, backBytes + gap / 2);
+  if (large === undefined) return false;
+  const shifted = large.source.sizeBytes - backBytes;
+  const narrowed = gap - Math.abs(gap - 2 * shifted);
+  // Copying is worthwhile only if it narrows the gap by half of the bytes copied.
+  if (narrowed <= 0 || 2 * narrowed < large.source.sizeBytes + backBytes) return false;
+  pass.draft.move(large, heavy.id, light);
+  if (small !== undefined) pass.draft.move(small, light.id, heavy);
+  return true;
+}
+
+/** Caches the replicas that can move between two brokers. A later pass sees those it misses. */
+class Pass {
+  readonly draft: Draft;
+  readonly brokers: DraftBroker[];
+  readonly meanBytes: number;
+  readonly meanCount: number;
+  readonly #sources = new Map<
+    DraftBroker,
+    { readonly all: readonly DraftPartition[]; readonly to: Map<DraftBroker, DraftPartition[]> }
+  >();
+
+  constructor(draft: Draft) {
+    this.draft = draft;
+    this.brokers = [...draft.brokers];
+    const mean = (of: (broker: DraftBroker) => number): number =>
+      this.brokers.reduce((sum, broker) => sum + of(broker), 0) / this.brokers.length;
+    this.meanBytes = mean(({ bytes }) => bytes);
+    this.meanCount = mean(({ partitions }) => partitions.size);
+  }
+
+  /** The movable replica whose size is nearest to `bytes`. */
+  nearest(from: DraftBroker, to: DraftBroker, bytes: number): DraftPartition | undefined {
+    const list = this.#movable(from, to);
+    const sizeAt = (index: number): number =>
+      list[index]?.source.sizeBytes ?? Number.POSITIVE_INFINITY;
+    while (list.length > 0) {
+      let low = 0;
+      for (let high = list.length; low < high; ) {
+        const middle = (low + high) >>> 1;
+        if (sizeAt(middle) >= bytes) low = middle + 1;
+        else high = middle;
+      }
+      const index = sizeAt(low - 1) - bytes <= Math.abs(bytes - sizeAt(low)) ? low - 1 : low;
+      const partition = list[index] as DraftPartition;
+      if (this.draft.canMove(partition, from, to)) return partition;
+      list.splice(index, 1);
+    }
+    return undefined;
+  }
+
+  #movable(from: DraftBroker, to: DraftBroker): DraftPartition[] {
+    const source = this.#sources.get(from) ?? {
+      all: [...from.partitions].sort(largestFirst),
+      to: new Map<DraftBroker, DraftPartition[]>(),
+    };
+    this.#sources.set(from, source);
+    const list =
+      source.to.get(to) ?? source.all.filter((each) => this.draft.canMove(each, from, to));
+    source.to.set(to, list);
+    return list;
+  }
+}
+
+/** Equal sizes are ordered by partition number, so that moves are spread over the topics. */
+function largestFirst({ source: left }: DraftPartition, { source: right }: DraftPartition): number {
+  return right.sizeBytes - left.sizeBytes || left.partition - right.partition;
+}
+
+/** The first broker with the lowest cost. Costs are compared element by element. */
+function least(
+  brokers: readonly DraftBroker[],
+  costOf: (broker: DraftBroker) => readonly number[],
+): DraftBroker | undefined {
+  let best: DraftBroker | undefined;
+  let bestCost: readonly number[] = [];
+  for (const broker of brokers) {
+    const cost = costOf(broker);
+    const index = cost.findIndex((value, place) => value !== bestCost[place]);
+    if (best === undefined || (cost[index] ?? 0) < (bestCost[index] ?? 0)) {
+      best = broker;
+      bestCost = cost;
+    }
+  }
+  return best;
+}

@@ -1,0 +1,171 @@
+/** Turns target assignments into a plan, with its effect on each broker and its refusals. */
+import type { BrokerId } from "../../../model/ids.ts";
+import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+import type {
+  PartitionAssignment,
+  PartitionMove,
+  ReassignmentPlan,
+} from "../reassignment-types.ts";
+import type { Layout, LayoutBroker, LayoutPartition } from "./layout.ts";
+
+export interface PlanRequest
+  extends Pick<ReassignmentPlan, "kind" | "brokerId" | "allowFewerRacks"> {
+  /** `min.insync.replicas` by topic. Needed only for topics that lose replicas. */
+  readonly minIsr?: ReadonlyMap<string, number>;
+}
+
+export interface PlannedAssignment extends PartitionAssignment {
+  /** The replicas that the partition had when the plan was made. */
+  readonly from?: readonly BrokerId[];
+}
+
+type Brokers = ReadonlyMap<BrokerId, LayoutBroker>;
+
+const REFUSALS_SHOWN = 10;
+const MIB = 1024 * 1024;
+
+export function nameOf(each: { readonly topic: string; readonly partition: number }): string {
+  return `${each.topic}-${each.partition}`;
+}
+
+export function checkPlan(
+  layout: Layout,
+  request: PlanRequest,
+  assignments: readonly PlannedAssignment[],
+): ReassignmentPlan {
+  const { kind, brokerId, allowFewerRacks } = request;
+  const brokers: Brokers = new Map(layout.brokers.map((broker) => [broker.id, broker]));
+  const partitions = new Map(layout.partitions.map((each) => [nameOf(each), each]));
+  const targets = new Map<LayoutPartition, readonly BrokerId[]>();
+  const incoming = new Map<BrokerId, number>();
+  const moves: PartitionMove[] = [];
+  const refusals: string[] = [];
+  for (const assignment of assignments) {
+    const { topic, partition, replicas: to } = assignment;
+    const name = nameOf(assignment);
+    const current = partitions.get(name);
+    if (current === undefined || targets.has(current)) {
+      refusals.push(`${name} ${current ? "is listed more than once" : "does not exist"}.`);
+      continue;
+    }
+    targets.set(current, to);
+    const { replicas: from, sizeBytes } = current;
+    if (!current.moving && from.join() === to.join()) continue;
+    const refusal = refusalOf(brokers, request, current, assignment);
+    if (refusal !== undefined) refusals.push(`${name} ${refusal}.`);
+    const added = to.filter((id) => !from.includes(id));
+    for (const id of added) incoming.set(id, (incoming.get(id) ?? 0) + sizeBytes);
+    moves.push({ topic, partition, from, to, bytes: sizeBytes * added.length });
+  }
+  const after = (each: LayoutPartition): readonly BrokerId[] => targets.get(each) ?? each.replicas;
+  const general = [
+    ...(brokerId === null ? [] : drainRefusals(layout, brokerId, after)),
+    ...diskRefusals(layout, incoming),
+  ];
+  if (moves.length > REASSIGNMENT_LIMITS.movesCount) {
+    general.push(
+      `The plan has ${moves.length} moves; the limit is ${REASSIGNMENT_LIMITS.movesCount}.`,
+    );
+  }
+  const hidden = refusals.splice(REFUSALS_SHOWN).length;
+  if (hidden > 0) refusals.push(`More partitions are refused: ${hidden}.`);
+  const loadBefore = loadsOf(layout, ({ replicas }) => replicas);
+  const loadAfter = loadsOf(layout, after);
+  return {
+    kind,
+    brokerId,
+    allowFewerRacks,
+    moves,
+    bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0),
+    brokers: layout.brokers
+      .map(({ id, rack }) => ({ id, rack, before: loadBefore(id), after: loadAfter(id) }))
+      .sort((left, right) => left.id - right.id),
+    refusals: [...general, ...refusals],
+    warnings:
+      brokerId !== null && layout.voters.includes(brokerId)
+        ? [
+            `Broker ${brokerId} is a voter. Before you stop it, remove it from controller.quorum.voters on all brokers and do a rolling restart. Until then the quorum counts on it, and tolerates one failure fewer.`,
+          ]
+        : [],
+  };
+}
+
+function refusalOf(
+  brokers: Brokers,
+  { allowFewerRacks, minIsr }: PlanRequest,
+  { topic, replicas: from, moving, hasLeader }: LayoutPartition,
+  { replicas: to, from: planned = from }: PlannedAssignment,
+): string | undefined {
+  if (moving) return "is already being reassigned";
+  if (planned.join() !== from.join()) {
+    return `is on brokers ${from}, but the plan expects ${planned}. Plan again`;
+  }
+  if (to.length === 0) return "would have no replicas";
+  if (new Set(to).size !== to.length) return `lists a broker more than once: ${to}`;
+  for (const id of to) {
+    const live = brokers.get(id)?.live;
+    if (live === true) continue;
+    const why = live === false ? "is down" : "is not registered or holds no partitions";
+    return `would have a replica on broker ${id}, which ${why}`;
+  }
+  if (!hasLeader) return "has no leader to copy from";
+  const needed = minIsr?.get(topic) ?? 1;
+  if (to.length < Math.min(from.length, needed)) {
+    return `would go from ${from.length} replicas to ${to.length}, below its min.insync.replicas of ${needed}`;
+  }
+  const racksOf = (ids: readonly BrokerId[]): number =>
+    new Set(ids.filter((id) => brokers.has(id)).map((id) => brokers.get(id)?.rack)).size;
+  if (!allowFewerRacks && racksOf(to) < Math.min(racksOf(from), to.length)) {
+    return `would go from ${racksOf(from)} racks to ${racksOf(to)}. Use a broker in another rack, or allow fewer racks`;
+  }
+  return undefined;
+}
+
+function drainRefusals(
+  layout: Layout,
+  brokerId: BrokerId,
+  after: (partition: LayoutPartition) => readonly BrokerId[],
+): readonly string[] {
+  if (!layout.brokers.some(({ id }) => id === brokerId)) {
+    return [`Broker ${brokerId} is not registered, or holds no partitions.`];
+  }
+  const left = layout.partitions.filter((each) => after(each).includes(brokerId));
+  const [first] = left;
+  if (first === undefined) return [];
+  const others = layout.brokers.filter(({ id, live }) => live && id !== brokerId).length;
+  const why =
+    first.replicas.length > others
+      ? `its replication factor is ${first.replicas.length}, and the other live brokers are only ${others}. Add a broker first`
+      : "the plan does not move it. Plan again";
+  const more = left.length > 1 ? ` (and ${left.length - 1} more)` : "";
+  return [`${nameOf(first)}${more} cannot leave broker ${brokerId}: ${why}.`];
+}
+
+function diskRefusals(layout: Layout, incoming: ReadonlyMap<BrokerId, number>): readonly string[] {
+  return layout.brokers.flatMap(({ id, roomBytes }) => {
+    const bytes = incoming.get(id) ?? 0;
+    if (bytes <= roomBytes) return [];
+    return `Broker ${id} would receive ${Math.ceil(bytes / MIB)} MiB, but its disks have room for ${Math.floor(roomBytes / MIB)} MiB.`;
+  });
+}
+
+function loadsOf(
+  layout: Layout,
+  replicasOf: (partition: LayoutPartition) => readonly BrokerId[],
+): (id: BrokerId) => { replicas: number; leaders: number; bytes: number } {
+  const loads = new Map<BrokerId, { replicas: number; leaders: number; bytes: number }>();
+  const loadOf = (id: BrokerId) => {
+    const load = loads.get(id) ?? { replicas: 0, leaders: 0, bytes: 0 };
+    loads.set(id, load);
+    return load;
+  };
+  for (const partition of layout.partitions) {
+    replicasOf(partition).forEach((id, index) => {
+      const load = loadOf(id);
+      load.replicas++;
+      load.bytes += partition.sizeBytes;
+      if (index === 0) load.leaders++;
+    });
+  }
+  return loadOf;
+}

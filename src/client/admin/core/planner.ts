@@ -1,0 +1,55 @@
+/** Makes reassignment plans. Every plan, computed or hand-written, passes the same checks. */
+import type { BrokerId } from "../../../model/ids.ts";
+import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+import type { PartitionAssignment, ReassignmentPlan } from "../reassignment-types.ts";
+import { balanceLeaders } from "./balance-leaders.ts";
+import { balanceReplicas, evacuate, spreadRacks } from "./balance-replicas.ts";
+import { checkPlan, type PlanRequest } from "./check-plan.ts";
+import { Draft, type DraftPartition, type Layout } from "./layout.ts";
+
+export function planRebalance(layout: Layout): ReassignmentPlan {
+  const request: PlanRequest = { kind: "rebalance", brokerId: null, allowFewerRacks: false };
+  const obstacles = layout.brokers
+    .filter(({ live }) => !live)
+    .map(({ id }) => `Broker ${id} is down. Start it, or decommission it first.`);
+  const movingCount = layout.partitions.filter(({ moving }) => moving).length;
+  if (movingCount > 0) {
+    obstacles.push(`Reassignments are in progress (${movingCount}). Wait for them or cancel them.`);
+  }
+  if (obstacles.length > 0) return { ...checkPlan(layout, request, []), refusals: obstacles };
+  const draft = new Draft(layout);
+  evacuate(draft, (id) => draft.broker(id) === undefined);
+  spreadRacks(draft);
+  balanceReplicas(draft);
+  balanceLeaders(draft, () => true);
+  const all = assignmentsOf(draft);
+  const plan = checkPlan(layout, request, all.slice(0, REASSIGNMENT_LIMITS.movesCount));
+  if (all.length === plan.moves.length) return plan;
+  const warning = `The plan has the first ${plan.moves.length} of ${all.length} moves. Rebalance again when it has finished.`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
+}
+
+/** Changes only the partitions that have a replica on the broker. */
+export function planDecommission(
+  layout: Layout,
+  brokerId: BrokerId,
+  allowFewerRacks: boolean,
+): ReassignmentPlan {
+  const draft = new Draft(layout);
+  if (draft.broker(brokerId) !== undefined) {
+    evacuate(draft, (id) => id === brokerId);
+    balanceLeaders(draft, isChanged);
+  }
+  const request: PlanRequest = { kind: "decommission", brokerId, allowFewerRacks };
+  return checkPlan(layout, request, assignmentsOf(draft));
+}
+
+function isChanged({ replicas, source }: DraftPartition): boolean {
+  return replicas.some((id, index) => id !== source.replicas[index]);
+}
+
+function assignmentsOf(draft: Draft): readonly PartitionAssignment[] {
+  return draft.partitions
+    .filter(isChanged)
+    .map(({ replicas, source: { topic, partition } }) => ({ topic, partition, replicas }));
+}

@@ -1,0 +1,215 @@
+/** Reads the cluster's layout for the planner, starts jobs, and measures their progress. */
+import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import { type BrokerId, NONE, uuidFrom } from "../../model/ids.ts";
+import { LIMITS } from "../../model/limits.ts";
+import type { ClusterClient } from "../cluster/cluster-client.ts";
+import type { ReassignmentJobMessage, ReassignmentJobResponse } from "../cluster/messages.ts";
+import type { CallOptions } from "../cluster/transport.ts";
+import { throwIf } from "../errors.ts";
+import { describeLogDirs, type LogDirDescription } from "./broker-calls.ts";
+import { checkPlan, nameOf, type PlannedAssignment, type PlanRequest } from "./core/check-plan.ts";
+import type { Layout } from "./core/layout.ts";
+import { CONFIG_RESOURCE_TYPE } from "./enums.ts";
+import type {
+  ExecutablePlan,
+  ExecuteReassignmentOptions,
+  ReassignmentJob,
+  ReassignmentKind,
+  ReassignmentPlan,
+  ReassignmentState,
+} from "./reassignment-types.ts";
+
+const MIB = 1024 * 1024;
+/** A broker that does not answer in this time is left out of a job's progress. */
+const PROGRESS_WAIT_MS = 1_000;
+
+export async function readLayout(cluster: ClusterClient, call: CallOptions): Promise<Layout> {
+  const read = { ...call, hedge: true };
+  const everything = { topics: [], noTopics: false, allowAutoTopicCreation: false };
+  const [described, { topics }, reassignments] = await Promise.all([
+    cluster.find("DescribeCluster", {}, read),
+    cluster.find("Metadata", everything, read),
+    cluster.find("ListPartitionReassignments", {}, read),
+  ]);
+  const sizes = new Map<string, number>();
+  const brokers = await Promise.all(
+    described.brokers.map(async ({ id, rack, fenced, inControlledShutdown }) => {
+      const live = !fenced && !inControlledShutdown;
+      const directories = live ? await describeLogDirs(cluster, id, call) : [];
+      for (const replica of directories.flatMap(({ replicas }) => replicas)) {
+        const name = nameOf(replica);
+        sizes.set(name, Math.max(sizes.get(name) ?? 0, replica.sizeBytes));
+      }
+      return { id, rack: rack || null, live, roomBytes: roomIn(directories) };
+    }),
+  );
+  const moving = new Set(reassignments.partitions.map(nameOf));
+  return {
+    brokers,
+    voters: described.quorum?.voters.map(({ id }) => id) ?? [],
+    partitions: [...topics]
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+      .flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partition, replicas, leader }) => {
+          const name = nameOf({ topic, partition });
+          const sizeBytes = sizes.get(name) ?? 0;
+          const hasLeader = leader !== NONE;
+          return { topic, partition, replicas, sizeBytes, hasLeader, moving: moving.has(name) };
+        }),
+      ),
+  };
+}
+
+/**
+ * The free space beyond a reserve of 5 % of each disk, from 512 MiB to 10 GiB. Directories that
+ * report the same figures are taken to share a disk.
+ */
+export function roomIn(directories: readonly LogDirDescription[]): number {
+  const disks = new Map<string, number>();
+  for (const { totalBytes, usableBytes } of directories) {
+    if (usableBytes < 0) continue;
+    const reserve = Math.min(Math.max(totalBytes / 20, 512 * MIB), 10_240 * MIB);
+    disks.set(`${totalBytes}/${usableBytes}`, Math.max(0, usableBytes - reserve));
+  }
+  if (disks.size === 0) return Number.POSITIVE_INFINITY;
+  return [...disks.values()].reduce((sum, bytes) => sum + bytes, 0);
+}
+
+export async function checkAssignments(
+  cluster: ClusterClient,
+  request: PlanRequest,
+  assignments: readonly PlannedAssignment[],
+  call: CallOptions,
+): Promise<ReassignmentPlan> {
+  const layout = await readLayout(cluster, call);
+  const plan = checkPlan(layout, request, assignments);
+  const shrinking = plan.moves.filter(({ from, to }) => to.length < from.length);
+  const topics = [...new Set(shrinking.map(({ topic }) => topic))];
+  if (topics.length === 0) return plan;
+  const minIsr = new Map<string, number>();
+  while (topics.length > 0) {
+    const resources = topics
+      .splice(0, LIMITS.topicsPerRequestCount)
+      .map((name) => ({ type: CONFIG_RESOURCE_TYPE.topic, name }));
+    const reply = await cluster.find("DescribeConfigs", { resources }, { ...call, hedge: true });
+    for (const { entries, error, resource } of reply.resources) {
+      throwIf(error);
+      const value = entries.find(({ key }) => key === "min.insync.replicas")?.value;
+      minIsr.set(resource?.name ?? "", Number(value ?? 1));
+    }
+  }
+  return checkPlan(layout, { ...request, minIsr }, assignments);
+}
+
+export async function execute(
+  cluster: ClusterClient,
+  { kind, brokerId = null, allowFewerRacks = false, moves, refusals = [] }: ExecutablePlan,
+  { throttleBytesPerSecond = 0, maxMovesPerBroker = 0 }: ExecuteReassignmentOptions,
+  call: CallOptions,
+): Promise<ReassignmentJob> {
+  if ((kind === "decommission") !== (brokerId !== null)) {
+    const message = `plan.brokerId is ${brokerId}; a decommission needs one, and other plans take none`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "plan.brokerId" });
+  }
+  if (refusals.length > 0) throw refused(refusals);
+  const { job: current } = await cluster.find("DescribeReassignment", {}, { ...call, hedge: true });
+  const assignments = moves.map(({ to, ...move }) => ({ ...move, replicas: to }));
+  const asked = { kind, brokerId, allowFewerRacks };
+  const plan = await checkAssignments(cluster, asked, assignments, call);
+  if (plan.refusals.length > 0) {
+    // An active job is the likely cause of the refusals, and the more useful error.
+    if (current?.state === "running" || current?.state === "cancelling") {
+      const message = `a ${current.kind} job is ${current.state}; wait for it, or cancel the job`;
+      throw new OttlaError("REASSIGNMENT_IN_PROGRESS", message);
+    }
+    throw refused(plan.refusals);
+  }
+  const request = {
+    id: uuidFrom(cluster.environment.random.bytes(16)),
+    kind,
+    brokerId: brokerId ?? 0,
+    throttleBytesPerSecond,
+    maxMovesPerBroker,
+    moves: plan.moves,
+  };
+  const reply = await cluster.find("StartReassignment", request, { ...call, hedge: false });
+  return await changedJob(cluster, reply, call);
+}
+
+function refused(refusals: readonly string[]): OttlaError {
+  const message = `the plan is refused: ${refusals.join(" ")}`;
+  return new OttlaError("INVALID_REPLICA_ASSIGNMENT", message, { field: "plan" });
+}
+
+/** The job in the response to a change, which always has one. */
+export async function changedJob(
+  cluster: ClusterClient,
+  { job }: ReassignmentJobResponse,
+  call: CallOptions,
+): Promise<ReassignmentJob> {
+  if (job === null) throw new OttlaError("UNKNOWN_SERVER_ERROR", "the response has no job");
+  return await withProgress(cluster, job, call);
+}
+
+export async function withProgress(
+  cluster: ClusterClient,
+  job: ReassignmentJobMessage,
+  call: CallOptions,
+): Promise<ReassignmentJob> {
+  const copied = await copiedBytes(cluster, job, call);
+  const bytesMoved = job.bytesDone + copied;
+  const bytesLeft = job.bytesLeft - copied;
+  const movesLeft = job.movesTotal - job.movesDone - job.movesSkipped;
+  const [done, left] = bytesLeft > 0 ? [bytesMoved, bytesLeft] : [job.movesDone, movesLeft];
+  return {
+    id: job.id,
+    kind: job.kind as ReassignmentKind,
+    brokerId: job.kind === "decommission" ? job.brokerId : null,
+    state: job.state as ReassignmentState,
+    message: job.message,
+    throttleBytesPerSecond: job.throttleBytesPerSecond || null,
+    maxMovesPerBroker: job.maxMovesPerBroker,
+    startedMs: job.startedMs,
+    elapsedMs: job.elapsedMs,
+    movesTotal: job.movesTotal,
+    movesDone: job.movesDone,
+    movesSkipped: job.movesSkipped,
+    moving: job.moving.map(({ topic, partition, from, to, bytes }) => {
+      return { topic, partition, from, to, bytes };
+    }),
+    bytesTotal: job.bytesTotal,
+    bytesMoved,
+    bytesLeft,
+    timeLeftMs: left === 0 ? 0 : done === 0 ? null : Math.round((job.elapsedMs * left) / done),
+  };
+}
+
+/** The bytes that the moves in progress have copied, according to the receiving brokers. */
+async function copiedBytes(
+  cluster: ClusterClient,
+  { moving }: ReassignmentJobMessage,
+  call: CallOptions,
+): Promise<number> {
+  const copies = new Map<BrokerId, Map<string, number>>();
+  for (const move of moving) {
+    const added = move.to.filter((id) => !move.from.includes(id));
+    for (const id of added) {
+      copies.set(id, (copies.get(id) ?? new Map()).set(nameOf(move), move.bytes / added.length));
+    }
+  }
+  const brief = { ...call, timeoutMs: Math.min(call.timeoutMs, PROGRESS_WAIT_MS) };
+  let bytes = 0;
+  await Promise.all(
+    [...copies].map(async ([id, expected]) => {
+      const directories = await describeLogDirs(cluster, id, brief).catch((thrown: unknown) => {
+        const { code } = toOttlaError(thrown);
+        if (code === "ABORTED" || code === "CLOSED") throw thrown;
+        return [];
+      });
+      for (const replica of directories.flatMap(({ replicas }) => replicas)) {
+        bytes += Math.min(replica.sizeBytes, expected.get(nameOf(replica)) ?? 0);
+      }
+    }),
+  );
+  return Math.floor(bytes);
+}

@@ -18,6 +18,7 @@ import {
   topicMessage,
 } from "./image-messages.ts";
 import { type AdminCall, type AdminMethod, method } from "./method.ts";
+import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
 import { errorMessage, invalid } from "./status.ts";
 
@@ -53,6 +54,7 @@ export const ADMIN_METHODS = {
   UpgradeCluster: method(v1.UpgradeClusterRequest, v1.UpgradeClusterResponse, upgradeCluster),
   DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
+  ...REASSIGNMENT_METHODS,
   ...SECURITY_METHODS,
 } as const;
 

@@ -8,6 +8,7 @@ import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
 import { ACL_PROPERTIES } from "./clients/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
 import { FIRST_GROUP_SEED } from "./clients/consumer-group-plan.ts";
+import { QUEUE_PROPERTIES, QueueWorkload, seedHasQueue } from "./clients/queue-workload.ts";
 import { FIRST_TRANSACTION_SEED } from "./clients/transaction-plan.ts";
 import { Workload } from "./clients/workload.ts";
 import {
@@ -107,7 +108,11 @@ function draw(seed: number, prng: Prng): Drawn {
       votersCount: 3,
       kafkaListener: workload.kafkaListener,
       properties: new Map(
-        Object.entries({ ...workload.properties, ...(seedHasAcls(seed) ? ACL_PROPERTIES : {}) }),
+        Object.entries({
+          ...workload.properties,
+          ...(seedHasAcls(seed) ? ACL_PROPERTIES : {}),
+          ...(seedHasQueue(seed) ? QUEUE_PROPERTIES : {}),
+        }),
       ),
       ...(extreme.chance(1, 3) ? { propertiesOf: drawnOf(brokersCount, extreme) } : {}),
       snapshotBytes: prng.pick([600, 3_000, 20 * 1024 * 1024]),
@@ -132,6 +137,7 @@ export const FEATURES = {
   reassignments: ({ moveMs }) => moveMs > 0,
   transactions: ({ transactions }) => transactions !== undefined,
   transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
+  queues: (_workload, seed) => seedHasQueue(seed),
   acls: (_workload, seed) => seedHasAcls(seed),
   /** As many faults as any, at half the cost. */
   light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
@@ -175,6 +181,7 @@ class Run implements Play {
   readonly #probes: ProbeCounts;
   readonly #workload: Workload;
   readonly #acls: AclWorkload | undefined;
+  readonly #queue: QueueWorkload | undefined;
   readonly #commitLate: () => void;
   #unknown: string | undefined;
 
@@ -197,6 +204,9 @@ class Run implements Play {
     this.#acls = seedHasAcls(options.seed)
       ? new AclWorkload(cluster, this.#own("ACLs"))
       : undefined;
+    this.#queue = seedHasQueue(options.seed)
+      ? new QueueWorkload(cluster, this.#own("queue"))
+      : undefined;
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
@@ -215,7 +225,9 @@ class Run implements Play {
     world.note(`${JSON.stringify(this.#drawn, jsonMap)} faults ${this.#nemesis.kinds.join(" ")}`);
     await this.#form();
     await this.#acls?.createTopic((what, condition) => this.#come(what, condition));
+    await this.#queue?.createTopics((what, condition) => this.#come(what, condition));
     this.#workload.start();
+    this.#queue?.start();
     this.#acls?.start();
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
@@ -223,6 +235,7 @@ class Run implements Play {
       await this.#endBeyond();
       return;
     }
+    this.#queue?.heal();
     await this.#heal();
     this.#workload.heal();
     await world.runFor(1_500);
@@ -233,6 +246,7 @@ class Run implements Play {
     await this.#come("T10 every transaction ends", () => hangingIn(this.#cluster) === undefined);
     await this.#come("the cluster comes to rest", () => this.#cluster.atRest);
     await this.#come("deleted replicas leave the disks", () => this.#cluster.strays.length === 0);
+    await this.#queue?.drain((what, condition) => this.#come(what, condition));
     const drained = this.#workload.drainGroups();
     await this.#come("every group has read everything", () => this.#workload.groupsCaughtUp);
     if (this.#options.seed >= FIRST_GROUP_SEED)
@@ -259,6 +273,7 @@ class Run implements Play {
   /** More was lost than is promised to survive: little is left to demand, and that is demanded. */
   async #endBeyond(): Promise<void> {
     this.#acls?.stop();
+    this.#queue?.heal();
     this.#nemesis.heal();
     this.#workload.heal();
     await this.#beyond.demand();

@@ -15,6 +15,7 @@ import type { Incarnation } from "../world/sim-node.ts";
 import { heardOnce } from "./heard-once.ts";
 import type { Told } from "./observation.ts";
 import { observedGroups } from "./observed-groups.ts";
+import { observedShares } from "./observed-shares.ts";
 import { type FetchStarted, keyByName, type Where } from "./run-context.ts";
 
 const MAGIC_AT = 16;
@@ -62,8 +63,7 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
     listTransactions: (request) => api.listTransactions(request),
     abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
     abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
-    shareFetch: (request) => api.shareFetch(request),
-    shareAcknowledge: (request) => api.shareAcknowledge(request),
+    ...observedShares(api, incarnation, told),
     shareGroupHeartbeat: (request) => api.shareGroupHeartbeat(request),
     shareGroupDescribe: (groupIds) => api.shareGroupDescribe(groupIds),
     describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),

@@ -7,6 +7,7 @@ import type {
 } from "../../../src/broker/fetch/fetch-api.ts";
 import type { ListOffsetOne, ListOffsetResult } from "../../../src/broker/fetch/offsets-api.ts";
 import type { ProduceOne, ProduceResult } from "../../../src/broker/produce/produce-api.ts";
+import type { ShareAcknowledgeRequest, ShareResult } from "../../../src/broker/share/share-api.ts";
 import type { ControllerRequestName, ItemError } from "../../../src/metadata/commands.ts";
 import type { MetadataImage, PartitionImage } from "../../../src/metadata/image.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
@@ -160,6 +161,14 @@ export interface ListCall {
   readonly item: ListOffsetOne;
 }
 
+export interface ShareCall {
+  readonly where: Where;
+  /** A fetch also carries acknowledgements. */
+  readonly request: ShareAcknowledgeRequest;
+  /** As in `ProduceCall`. */
+  readonly image: MetadataImage;
+}
+
 export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
   /** A process starts on the machine; its disk is as the last life left it. */
   onLife?(incarnation: Incarnation): void;
@@ -201,6 +210,9 @@ export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
   ): void;
   onGroupCall?(call: GroupCalled): void;
   onGroupAnswer?(answered: GroupAnswered): void;
+  onShareCall?(call: ShareCall): void;
+  /** `image` is the broker's metadata at the time of the answer. */
+  onShareAnswer?(call: ShareCall, result: ShareResult, image: MetadataImage): void;
   /** A write was handed to a store after it had refused one. */
   onWriteAfterFailure?(node: string, path: string): void;
   /** A broker applied metadata. */

@@ -8,6 +8,7 @@
 import { isInternalTopic } from "../../../src/model/internal-topics.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import { kindOf } from "../cluster/observed-outcomes.ts";
+import { recordsOfBatch } from "../cluster/offsets-log.ts";
 import { PlaceMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
@@ -39,7 +40,7 @@ export function storedBytes(context: RunContext): Invariant {
     )
       return;
     const stamped = ((batch.bytes[ATTRIBUTES_AT] ?? 0) & LOG_APPEND_TIME) !== 0;
-    if (stamped || sent.get(key)?.has(batch.crc) === true) return;
+    if (stamped || sent.get(key)?.has(batch.crc) === true || holdsDeadLetters(batch)) return;
     context.fail(
       "P21 only what was sent is stored",
       `${who} stores ${key}${describeBatch(batch)}, which nobody sent`,
@@ -87,6 +88,12 @@ export function storedBytes(context: RunContext): Invariant {
       }
     },
   };
+}
+
+/** Brokers write them for share groups, and Q3 and Q4 judge them. */
+function holdsDeadLetters(batch: ObservedBatch): boolean {
+  const records = isSound(batch) ? recordsOfBatch(batch.bytes) : [];
+  return records[0]?.headers.some(({ key }) => key === "__dlq.errors.group") === true;
 }
 
 function isSound({ bytes, crc }: ObservedBatch): boolean {

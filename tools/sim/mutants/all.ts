@@ -1,4 +1,5 @@
 /** Every mutant. */
+
 import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
@@ -6,6 +7,7 @@ import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import type { Mutant } from "./mutant.ts";
+import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
@@ -21,5 +23,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSUMER_GROUP_MUTANTS,
   ...KAFKA_LISTENER_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...QUEUE_MUTANTS,
   ...ACL_MUTANTS,
 ];

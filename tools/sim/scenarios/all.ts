@@ -1,4 +1,5 @@
 /** Every scenario, in the order in which they run. */
+
 import { ACL_SCENARIOS } from "./acls.ts";
 import { bitFlip } from "./bit-flip.ts";
 import { brokenDiskAtStart } from "./broken-disk-at-start.ts";
@@ -43,6 +44,7 @@ import { oneWayVoter } from "./one-way-voter.ts";
 import { partialPartition } from "./partial-partition.ts";
 import { powerLossEverywhere } from "./power-loss-everywhere.ts";
 import { producerIdBlocks } from "./producer-id-blocks.ts";
+import { QUEUE_SCENARIOS } from "./queues.ts";
 import { readBound } from "./read-bound.ts";
 import { reassignmentGivenUp, reassignmentUnderDeaths } from "./reassignment.ts";
 import { rebalanceStorm } from "./rebalance-storm.ts";
@@ -140,5 +142,6 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
+  ...QUEUE_SCENARIOS,
   ...ACL_SCENARIOS,
 ];

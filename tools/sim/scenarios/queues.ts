@@ -1,0 +1,226 @@
+/** Share groups: locks, the stored state and its fencing, dead letters, and a log that changes. */
+import { scenario, TOPIC } from "./story.ts";
+import { ask, COORDINATOR, DEAD_LETTER_LEADER, QUEUE_SHAPE, StoryQueue } from "./story-queue.ts";
+import { StoryTransactor, untilMarked } from "./story-transactions.ts";
+
+const [CONTROLLER, A, B, C] = [1, 2, 3, 4];
+
+const locks = scenario(
+  "queue-locks",
+  "a lock excludes other members, outlasts a stall of the leader, and ends with its connection",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story, { "share.record.lock.duration.ms": "1000" });
+    await queue.produce("m0", "m1");
+    const [first, second] = [queue.member(), queue.member()];
+    await first.expectFetch("one record is locked", [0], 1);
+    await second.expectFetch("the rest of the batch goes to another member", [1]);
+    await second.expectOutcome(second.send("accept", 0), "INVALID_RECORD_STATE");
+    await second.disconnect();
+    await first.expectFetch("the connection's record is released", [1]);
+    story.pause(A);
+    await story.wait(1_100);
+    story.resume(A);
+    await story.wait(50);
+    await first.acknowledge("accept", 0, 1);
+    queue.invariants.checkDrained();
+  },
+);
+
+const nothingEarly = scenario(
+  "queue-outcomes-wait-for-the-log",
+  "no acknowledgement is confirmed, and no dead letter written, before the state is committed",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0", "m1");
+    const member = queue.member();
+    await member.expectFetch("both records are locked", [0, 1]);
+    story.cut([COORDINATOR], [6, 7]);
+    const accepted = member.send("accept", 0);
+    await story.wait(500);
+    story.expectEqual("the acceptance waits for the coordinator's replicas", accepted(), "waiting");
+    story.kill(COORDINATOR);
+    await member.expectOutcome(accepted, "confirmed");
+    await queue.failOver();
+    await queue.member().expectFetch("the next coordinator has the acceptance", [1]);
+  },
+);
+
+const deadLetters = scenario(
+  "queue-dead-letters-across-leaders",
+  "a dead letter follows its committed rejection, and a new leader writes it if the old one could not",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0", "m1", "m2");
+    const member = queue.member();
+    await member.expectFetch("all records are locked", [0, 1, 2]);
+    story.cut([A], [DEAD_LETTER_LEADER]);
+    await member.acknowledge("reject", 0);
+    story.cut([A], [COORDINATOR]);
+    member.send("reject", 1);
+    await story.wait(100);
+    story.join([A], [DEAD_LETTER_LEADER]);
+    await story.wait(500);
+    story.expectEqual(
+      "only the stored rejection has a letter",
+      queue.invariants.deadLetters(0),
+      [0],
+    );
+    await queue.failOver();
+    const next = queue.member();
+    await next.expectFetch("the unconfirmed rejection is lost", [1, 2]);
+    await next.acknowledge("accept", 1);
+    story.cut([story.leader], [DEAD_LETTER_LEADER]);
+    await next.acknowledge("reject", 2);
+    story.join([A], [COORDINATOR]);
+    story.start(A);
+    await story.untilIsr(A, B, C);
+    await queue.failOver();
+    await queue.member().expectFetch("nothing is left to deliver", []);
+    queue.invariants.checkDrained();
+  },
+);
+
+const replacedLeader = scenario(
+  "queue-replaced-leader",
+  "a write of the old leader that arrives after the new leader's read is refused",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0");
+    const old = queue.member();
+    await old.expectFetch("the old leader delivers the record", [0]);
+    story.cut([A], [CONTROLLER, B, C, COORDINATOR]);
+    const accepted = old.send("accept", 0);
+    await story.untilLeader(B);
+    const next = queue.member();
+    await next.expectFetch("the new leader delivers it too", [0]);
+    story.join([A], [COORDINATOR]);
+    await old.expectOutcome(accepted, "NOT_LEADER_OR_FOLLOWER");
+    await next.acknowledge("reject", 0);
+  },
+);
+
+const firstStartOffset = scenario(
+  "queue-starts-at-latest",
+  "the latest offset is taken from a settled leader, and stored before the first delivery",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story, { "share.auto.offset.reset": "latest" });
+    // B has the record, and does not learn that it is committed.
+    story.mute([A], [C]);
+    const before = story.send("before the group");
+    await story.wait(100);
+    story.mute([A], [B]);
+    story.unmute([A], [C]);
+    story.expectEqual("the record is committed", await story.answer(before), "acknowledged");
+    story.cut([B], [C]);
+    await queue.failOver();
+    const member = queue.member();
+    await member.expectFetch("an unsettled leader delivers nothing", []);
+    story.join([B], [A, C]);
+    story.start(A);
+    await story.untilAtRest();
+    await member.expectFetch("the older record is not delivered", []);
+    await story.wait(600);
+    await queue.produce("after the group");
+    await member.expectFetch("the newer record is", [1]);
+    await queue.failOver();
+    await queue.member().expectFetch("the next leader does not skip it", [1]);
+  },
+);
+
+const reset = scenario(
+  "queue-reset-under-a-window",
+  "a reset of the offsets replaces the window that the leader has cached",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0", "m1");
+    const member = queue.member();
+    await member.expectFetch("the first record is locked", [0], 1);
+    await member.acknowledge("accept", 0);
+    await member.disconnect();
+    await queue.reset(0);
+    await queue.member().expectFetch("the group starts again", [0, 1]);
+  },
+);
+
+const poison = scenario(
+  "queue-poisonous-record",
+  "a record that kills its consumers becomes a dead letter, and its neighbours do not",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0", "poison", "m2");
+    for (let workers = 0; workers < 8; workers++) {
+      const member = queue.member();
+      const offsets = await member.fetch();
+      if (offsets.length > 0 && !offsets.includes(1))
+        await member.acknowledge("accept", ...offsets);
+      await member.disconnect();
+    }
+    story.expectEqual("the dead letters", queue.invariants.deadLetters(0), [1]);
+    queue.invariants.checkDrained();
+  },
+);
+
+const readCommitted = scenario(
+  "queue-read-committed",
+  "a read_committed group gets no open or aborted record, and no marker",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story, { "share.isolation.level": "read_committed" });
+    const producer = await StoryTransactor.start(story, "ledger", { flow: 2 });
+    const member = queue.member();
+    await producer.send("aborted");
+    await member.expectFetch("an open transaction is not delivered", []);
+    await producer.abort();
+    await producer.send("committed");
+    await producer.commit();
+    await untilMarked(story);
+    await member.expectFetch("only the committed record is", [2]);
+  },
+);
+
+const logChanges = scenario(
+  "queue-log-loses-records",
+  "records that deletion or compaction has removed are skipped, not acquired",
+  {
+    ...QUEUE_SHAPE,
+    configs: {
+      "cleanup.policy": "compact,delete",
+      "internal.segment.bytes": "300",
+      "min.cleanable.dirty.ratio": "0",
+    },
+    properties: { ...QUEUE_SHAPE.properties, "log.cleaner.backoff.ms": "50" },
+  },
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("deleted=".padEnd(200, "x"));
+    const member = queue.member();
+    await member.expectFetch("the first record is locked", [0]);
+    await member.acknowledge("release", 0);
+    await queue.produce("a=1", "b=2", "b=3");
+    for (const key of ["c", "d"]) await queue.produce(`${key}=`.padEnd(200, "x"));
+    await story.until("the batch is compacted", () => story.log(A)?.at(1)?.compacted !== undefined);
+    await ask(story, A, "delete records", (api) =>
+      api.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 1 }], 5_000),
+    );
+    await member.expectFetch("the remaining records are delivered", [1, 3, 4, 5]);
+  },
+);
+
+export const QUEUE_SCENARIOS = [
+  locks,
+  nothingEarly,
+  deadLetters,
+  replacedLeader,
+  firstStartOffset,
+  reset,
+  poison,
+  readCommitted,
+  logChanges,
+];

@@ -3,6 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { beforeAll, expect, test, vi } from "vitest";
 import { ADMIN_METHODS, type AdminMethod } from "../../../src/api/grpc/admin.ts";
 import { GROUP_METHODS } from "../../../src/api/grpc/groups.ts";
+import { QUEUE_METHODS } from "../../../src/api/grpc/queues.ts";
 import { TRANSACTION_METHODS } from "../../../src/api/grpc/transactions.ts";
 import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { RULES } from "../../../src/broker/guard/rules/all.ts";
@@ -12,10 +13,12 @@ import { ERRORS, type ErrorCode, OttlaError } from "../../../src/model/errors.ts
 import { aclOf, GuardedBroker } from "./guard-fixture.ts";
 import { GRPC_CASES, KAFKA_CASES } from "./request-cases.ts";
 
-const METHODS = { ...ADMIN_METHODS, ...GROUP_METHODS, ...TRANSACTION_METHODS } as Record<
-  string,
-  AdminMethod<object, object>
->;
+const METHODS = {
+  ...ADMIN_METHODS,
+  ...GROUP_METHODS,
+  ...QUEUE_METHODS,
+  ...TRANSACTION_METHODS,
+} as Record<string, AdminMethod<object, object>>;
 /** The connection answers these before a caller exists. */
 const LOGIN = ["SaslHandshake", "SaslAuthenticate"];
 /** Only streams use these operations. revocation.test.ts has their cases. */

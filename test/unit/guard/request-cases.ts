@@ -282,6 +282,10 @@ const resource = { type: 2, name: "t" };
 
 export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   DescribeCluster: [[], {}],
+  ShareGroupHeartbeat: [
+    ["read group queue", topic("describe")],
+    { groupId: "queue", memberId: "grpc", memberEpoch: 0, topics: ["t"] },
+  ],
   ListGroups: [[], {}],
   ListTransactions: [[], {}],
   Metadata: [[topic("describe")], { topics: ["t"] }],

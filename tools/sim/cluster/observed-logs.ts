@@ -222,9 +222,11 @@ export class ObservedLogs {
   ): boolean {
     const index = log.indexOf(end - 1);
     const batch = log.batches[index];
-    if (batch?.endOffset !== end || isInJournalOnly(batch) === (store === undefined)) return false;
+    if (batch?.endOffset !== end || (!isInJournalOnly(batch) && store !== undefined)) return false;
     const entry = journal.find(log.key, batch);
     if (entry === undefined) return false;
+    // Recovery deletes a copy that a power loss damaged. The journal still has the batch.
+    if (isInJournalOnly(batch) && store === undefined) return true;
     for (let at = log.indexOf(entry.batch.header.baseOffset); at <= index; at++) {
       (log.batches[at] as ObservedBatch).store = store ?? entry.path;
     }

@@ -41,6 +41,7 @@ test.each([
   [4_000_006_099, 30_000],
   [4_040_394_007, 30_000],
   [4_041_240_834, 30_000],
+  [4_200_000_012, 30_000],
 ])("seed %i raises no false alarm in %i ms of faults", async (seed, faultsMs) => {
   expect((await runSimulation({ seed, startBroker, faultsMs })).failure).toBeUndefined();
 });

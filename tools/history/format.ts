@@ -71,6 +71,7 @@
  *   offsets of the next record of each key; `auto: true` says that the client commits by itself, and
  *   what, the history does not know. `drain`, at rest: as it begins everything acknowledged before
  *   is there, and as it is ok the group has been given all of it.
+ * - With the consumer group protocol, `generation` in `own` and `commit` is the member's epoch.
  * - `deleteGroup` {group} and `deleteGroupOffsets` {group, keys} are `admin` calls after which a group
  *   may start over.
  * - `admin` calls that are judged (they must be linearizable): `createTopic` {topic, partitions?,

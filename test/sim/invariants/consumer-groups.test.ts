@@ -4,8 +4,18 @@ import { encodeGroupKey, encodeGroupValue } from "../../../src/group/offsets-top
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import { BatchBuilder } from "../../../src/record/records.ts";
 import { memberEpochs } from "../../../tools/sim/invariants/g10-member-epochs.ts";
-import { consumerGroupLog, whatIsUnassigned } from "../../../tools/sim/invariants/g14-consumer-group-log.ts";
-import { type Make, partitionState, play, type Stage, TOPIC, TOPIC_ID } from "../../../tools/sim/invariants/stage.ts";
+import {
+  consumerGroupLog,
+  whatIsUnassigned,
+} from "../../../tools/sim/invariants/g14-consumer-group-log.ts";
+import {
+  type Make,
+  partitionState,
+  play,
+  type Stage,
+  TOPIC,
+  TOPIC_ID,
+} from "../../../tools/sim/invariants/stage.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about consumer groups is broken once on purpose, and once almost.
@@ -20,7 +30,12 @@ interface LogRecord {
 type Step = (stage: Stage) => Promise<void>;
 
 /** Writes the records as one batch to the ISR, or to `brokers`, and then takes the steps. */
-function run(make: Make, records: readonly LogRecord[], steps: readonly Step[], brokers = [1, 2, 3]) {
+function run(
+  make: Make,
+  records: readonly LogRecord[],
+  steps: readonly Step[],
+  brokers = [1, 2, 3],
+) {
   return play(make, async (stage) => {
     await stage.commit(
       { type: "feature-level", name: "metadata.version", level: 1 },
@@ -39,11 +54,24 @@ function run(make: Make, records: readonly LogRecord[], steps: readonly Step[], 
 
 function member(id: string, epoch: number, partitions: readonly number[]): LogRecord[] {
   const metadata = encodeValue("member", {
-    instanceId: null, rackId: null, clientId: id, clientHost: "/", topics: [TOPIC], pattern: "",
-    rebalanceTimeoutMs: 1, assignor: null, classic: undefined,
+    instanceId: null,
+    rackId: null,
+    clientId: id,
+    clientHost: "/",
+    topics: [TOPIC],
+    pattern: "",
+    rebalanceTimeoutMs: 1,
+    assignor: null,
+    classic: undefined,
   });
   const assigned = new Map([[topicId, new Map(partitions.map((index) => [index, epoch]))]]);
-  const current = { epoch, previousEpoch: 0, state: "stable", assigned, revoking: new Map() } as const;
+  const current = {
+    epoch,
+    previousEpoch: 0,
+    state: "stable",
+    assigned,
+    revoking: new Map(),
+  } as const;
   return [
     { key: encodeKey("member", groupId, id), value: metadata },
     { key: encodeKey("current", groupId, id), value: encodeValue("current", current) },
@@ -55,7 +83,10 @@ const removed = (id: string): LogRecord => ({ key: encodeKey("member", groupId, 
 function epochs(epoch: number, target = epoch): LogRecord[] {
   return [
     { key: encodeKey("group", groupId), value: encodeValue("group", { epoch, metadataHash: 0 }) },
-    { key: encodeKey("targetEpoch", groupId), value: encodeValue("targetEpoch", { epoch: target, timestampMs: 0 }) },
+    {
+      key: encodeKey("targetEpoch", groupId),
+      value: encodeValue("targetEpoch", { epoch: target, timestampMs: 0 }),
+    },
   ];
 }
 
@@ -71,7 +102,12 @@ function answered(name: string, request: object, result: object): Step {
 function beat(memberId: string, [from, to]: [number, number], owned: number[], assigned: number[]) {
   return answered(
     "consumer-heartbeat",
-    { memberId, memberEpoch: from, instanceId: null, ownedPartitions: [{ topicId, partitions: owned }] },
+    {
+      memberId,
+      memberEpoch: from,
+      instanceId: null,
+      ownedPartitions: [{ topicId, partitions: owned }],
+    },
     { memberId, memberEpoch: to, assignment: [{ topicId, partitions: assigned }] },
   );
 }
@@ -130,8 +166,13 @@ test("G14: two owners, epochs out of order, and half a conversion", async () => 
   const classic = {
     key: encodeGroupKey(groupId),
     value: encodeGroupValue({
-      protocolType: "consumer", generation: 1, protocol: null, leader: null, stateTimestampMs: 1,
-      completing: false, members: [],
+      protocolType: "consumer",
+      generation: 1,
+      protocol: null,
+      leader: null,
+      stateTimestampMs: 1,
+      completing: false,
+      members: [],
     }),
   };
   expect(await logged(epochs(3), member("a", 2, [0]), member("b", 3, [0]))).toMatch(/^G14/);

@@ -8,6 +8,10 @@
  * The coordinator refuses commits of an earlier generation once a later one has begun, so generation
  * order is real-time order here. Commits of unknown outcome may replace the last definite one. A
  * group is not judged after its offsets, or the group itself, may have been deleted.
+ *
+ * With the consumer group protocol (KIP-848), a generation is a member epoch. Members differ in their
+ * epochs, but a partition's next owner always has a higher one than its last, whose commits are then
+ * refused. So the same order holds for each key.
  */
 import type { Findings } from "../findings.ts";
 import type { JsonObject } from "../format.ts";

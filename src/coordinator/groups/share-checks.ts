@@ -9,6 +9,7 @@ import { LIMITS } from "../../model/limits.ts";
 
 export function checkShareHeartbeat(request: ShareGroupHeartbeat): GroupError | undefined {
   const { memberEpoch, memberId, rackId, subscribedTopicNames: names } = request;
+  if (request.groupId === "") return invalid("group.id", "empty", "a name");
   if (memberId.trim() === "") return invalid("member.id", "empty", "an id that the client chose");
   if (rackId?.trim() === "") return invalid("rack.id", "empty", "a name or null");
   if (!Number.isInteger(memberEpoch) || memberEpoch < LEAVE_EPOCH) {

@@ -120,7 +120,8 @@ export class ShareFetch {
     const offset = partition.deliverable()?.nextOffset(claim, floor);
     partition.changed();
     const endOffset = partition.pages.endOffset(this.#options.settings.isolationLevel);
-    return offset !== undefined && offset < endOffset ? offset : undefined;
+    if (offset === undefined || offset >= endOffset) return undefined;
+    return partition.confirmLeader() ? offset : undefined;
   }
 
   async #acquire(

@@ -40,6 +40,8 @@ interface Commit {
 
 /** Long enough for a coordinator's failover, and shorter than clients' request timeouts. */
 export const COMMIT_TIMEOUT_MS = 10_000;
+/** How long the coordinator's last answer allows deliveries. It is shorter than a broker's session. */
+const CONFIRMED_MS = 1_000;
 const FIRST_RETRY_MS = 20;
 const LAST_RETRY_MS = 500;
 const LAST_DEAD_LETTER_RETRY_MS = 2_000;
@@ -64,6 +66,8 @@ export class SharePartition implements LeaderListener {
   #committedVersion = 0;
   /** Nothing is delivered until this version is committed. */
   #requiredVersion = 0;
+  /** When the coordinator last accepted this leader epoch, on a clock that runs during a stall. */
+  #confirmedAtMs = 0;
   /** In the order of their versions. */
   #commits: Commit[] = [];
   #isWriting = false;
@@ -120,6 +124,16 @@ export class SharePartition implements LeaderListener {
     window.touch();
     this.#requiredVersion = window.version;
     this.changed();
+  }
+
+  /**
+   * Whether the coordinator has recently accepted this leader, and asks it if not. A leader that was
+   * replaced without knowing it would otherwise deliver records that its successor has finished.
+   */
+  confirmLeader(): boolean {
+    if (this.#context.ports.clock.monotonicMs() - this.#confirmedAtMs < CONFIRMED_MS) return true;
+    this.verify();
+    return false;
   }
 
   holdsLastDelivery(owner: string): boolean {
@@ -247,6 +261,7 @@ export class SharePartition implements LeaderListener {
       if (isNew) window.touch();
       this.#window = window;
       this.#stateEpoch = stateEpoch;
+      this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
       this.#requiredVersion = window.version;
       this.changed();
       this.#startLetters(window);
@@ -292,6 +307,7 @@ export class SharePartition implements LeaderListener {
   #onCommitted(window: ShareWindow, version: number): void {
     if (this.#committedVersion < this.#requiredVersion) this.#wake.schedule();
     this.#committedVersion = version;
+    this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
     for (const commit of this.#commits) if (commit.version <= version) commit.resolve(undefined);
     this.#commits = this.#commits.filter((commit) => commit.version > version);
     this.#startLetters(window);

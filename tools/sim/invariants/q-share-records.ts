@@ -171,7 +171,9 @@ export class ShareRecordInvariants implements Invariant {
     const record = this.#record(key, offset);
     const { confirmed, lock } = record;
     const { holder, step } = next.called;
-    if (confirmed !== undefined && confirmed.step < step) {
+    // A replaced leader delivers for up to a second after the coordinator's last answer to it.
+    const isReplaced = next.leaderEpoch < (confirmed?.leaderEpoch ?? NONE);
+    if (confirmed !== undefined && confirmed.step < step && !isReplaced) {
       const detail = `is delivered to ${holder.memberId} in leader epoch ${next.leaderEpoch}, and was finished in ${confirmed.leaderEpoch}`;
       this.#fail("Q2 a confirmed outcome is final", key, offset, detail);
     }

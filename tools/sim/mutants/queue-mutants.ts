@@ -91,6 +91,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "isolated-leader-keeps-delivering",
+    file: "src/broker/share/share-fetch.ts",
+    find: "return partition.confirmLeader() ? offset : undefined;",
+    replace: "return offset;",
+    scenario: "queue-isolated-leader",
+    seeds: "cluster",
+  },
+  {
     name: "latest-from-an-unsettled-leader",
     file: "src/broker/share/share-partition.ts",
     find: "    if (!settled) return undefined;\n",

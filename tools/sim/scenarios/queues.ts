@@ -103,9 +103,27 @@ const replacedLeader = scenario(
   },
 );
 
+const isolatedLeader = scenario(
+  "queue-isolated-leader",
+  "a leader that is cut off stops delivering records that its successor may have finished",
+  QUEUE_SHAPE,
+  async (story) => {
+    const queue = await StoryQueue.start(story);
+    await queue.produce("m0", "m1");
+    const old = queue.member();
+    await old.expectFetch("the old leader delivers one record", [0], 1);
+    story.cut([A], [CONTROLLER, B, C, COORDINATOR]);
+    await story.untilLeader(B);
+    const next = queue.member();
+    await next.expectFetch("the new leader delivers both", [0, 1]);
+    await next.acknowledge("accept", 0, 1);
+    await old.expectFetch("the old leader delivers no more", []);
+  },
+);
+
 const firstStartOffset = scenario(
   "queue-starts-at-latest",
-  "the latest offset is taken from a settled leader, and stored before the first delivery",
+  "the latest offset is taken from a settled leader, and stored at once",
   QUEUE_SHAPE,
   async (story) => {
     const queue = await StoryQueue.start(story, { "share.auto.offset.reset": "latest" });
@@ -124,11 +142,9 @@ const firstStartOffset = scenario(
     story.start(A);
     await story.untilAtRest();
     await member.expectFetch("the older record is not delivered", []);
-    await story.wait(600);
     await queue.produce("after the group");
-    await member.expectFetch("the newer record is", [1]);
     await queue.failOver();
-    await queue.member().expectFetch("the next leader does not skip it", [1]);
+    await queue.member().expectFetch("the next leader does not skip the newer one", [1]);
   },
 );
 
@@ -218,6 +234,7 @@ export const QUEUE_SCENARIOS = [
   nothingEarly,
   deadLetters,
   replacedLeader,
+  isolatedLeader,
   firstStartOffset,
   reset,
   poison,

@@ -68,7 +68,7 @@ test.each<[Partial<ShareGroupHeartbeat>, string]>([
   [{ subscribedTopicNames: null }, "subscribed.topic.names"],
   [{ subscribedTopicNames: ["x".repeat(40_000)] }, "subscribed.topic.names"],
 ])("invalid heartbeat %# is refused with its field", async (change, field) => {
-  expect((await heartbeat("root", change)).error?.field).toBe(field);
+  expect((await heartbeat("root", change)).error).toMatchObject({ code: "INVALID_REQUEST", field });
 });
 
 test("a negative start offset is refused", async () => {

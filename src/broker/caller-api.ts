@@ -2,8 +2,10 @@
  * The only way from a listener into the broker. Every request of every protocol passes through a
  * `CallerApi`, so a rule about callers belongs in `guard/rules` and not in a listener.
  */
+
 import type { ControllerRequests, ItemError } from "../metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage } from "../metadata/image.ts";
+import { partitionHosts } from "../metadata/node-roles.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { BrokerId, TopicId } from "../model/ids.ts";
 import {
@@ -167,7 +169,7 @@ export class CallerApi implements Operations {
 
   /** The registered brokers. Without Describe on the cluster, each has only the caller's listener. */
   describeBrokers(): readonly BrokerRegistration[] {
-    const brokers = [...this.image().brokers.values()];
+    const brokers = partitionHosts(this.image());
     if (this.allows("describe", "cluster")) return brokers;
     const { listenerName } = this.caller;
     return brokers.map((broker) => ({

@@ -5,6 +5,7 @@
 
 import { assert } from "../base/assert.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
+import { hasOnlyRole } from "../config/roles.ts";
 import { Controller } from "../controller/controller.ts";
 import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
@@ -14,7 +15,10 @@ import { configResource, MIN_INSYNC_REPLICAS } from "../metadata/image-configs.t
 import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, IncarnationId } from "../model/ids.ts";
 import { NONE, uuidFrom } from "../model/ids.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../model/metadata-version.ts";
+import {
+  OPERATIONS_METADATA_VERSION,
+  SUPPORTED_METADATA_VERSIONS,
+} from "../model/metadata-version.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import { ControllerSession } from "../quorum/controller-session.ts";
@@ -212,11 +216,20 @@ export class Lifecycle {
     const { image } = this.loader;
     const own = image.brokers.get(this.config.nodeId);
     if (image.clusterId === undefined) return "the cluster has not formed yet";
+    if (this.#waitsForUpgrade()) {
+      return `process.roles=controller needs metadata.version ${OPERATIONS_METADATA_VERSION}: run ottla cluster upgrade`;
+    }
     if (own?.incarnationId !== this.incarnationId) return "the broker is not registered yet";
     if (!this.#replicasStarted) return "replicas are being opened";
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
     return own.fenced ? "the controller keeps the broker fenced" : "";
+  }
+
+  /** An older controller would place replicas on a controller-only node, so it must not register. */
+  #waitsForUpgrade(): boolean {
+    const isTooOld = this.loader.image.metadataVersion < OPERATIONS_METADATA_VERSION;
+    return isTooOld && hasOnlyRole(this.config.properties, "controller");
   }
 
   /**
@@ -265,7 +278,7 @@ export class Lifecycle {
   }
 
   #maybeStartSession(): void {
-    if (!this.#isSessionDue) return;
+    if (!this.#isSessionDue || this.#waitsForUpgrade()) return;
     const address = ownAddressState(this.config, this.#discovery);
     if (address === "pending") return;
     this.#isSessionDue = false;
@@ -334,7 +347,7 @@ export class Lifecycle {
       clusterId: this.#clusterId,
       endpoints: advertisedEndpoints(config, this.#discovery.ownVoter, this.internalAddress),
       rack: config.rack,
-      directories: logs.directories,
+      directories: hasOnlyRole(config.properties, "controller") ? [] : logs.directories,
       features: SUPPORTED_METADATA_VERSIONS,
       // The clean shutdown marker is valid only for this incarnation's first registration.
       cleanShutdownEpoch: this.#registeredBefore ? NONE : logs.cleanShutdownEpoch,

@@ -19,6 +19,7 @@ import {
 import { refuseProtection } from "./protection.ts";
 import { parseBootstrapServers } from "./quorum-bootstrap.ts";
 import { refuse } from "./refuse.ts";
+import { advertisedBeside, hasOnlyRole, withControllerListener } from "./roles.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 
@@ -40,7 +41,6 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
   for (const [key, value] of properties) {
     if (!isForeignKey(key)) validateConfigValue("broker", key, value);
   }
-  refuseControllerOnly(properties);
   groupsConfig(properties);
   const sources = { properties };
   const number = (key: string): number => configNumber("broker", key, sources);
@@ -53,7 +53,15 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
   const listenersText =
     properties.get("listeners") ??
     listenersFor(properties.get("advertised.listeners"), text("listeners"), protocols);
-  const { listeners: declared, interBroker } = brokerListeners(listenersText, {
+  const hasInternal = splitList(listenersText).some(
+    (entry) => protocols.get(entry.toUpperCase().split("://")[0] ?? "")?.protocol === "INTERNAL",
+  );
+  const name = hasInternal ? undefined : controllerNames[0];
+  const { text: allListeners, hostOf } = withControllerListener(properties, {
+    listenersText,
+    name,
+  });
+  const { listeners: declared, interBroker } = brokerListeners(allListeners, {
     protocols,
     interBrokerName: properties.get("inter.broker.listener.name"),
     controllerNames,
@@ -75,17 +83,20 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
   // With bootstrap servers, the broker finds out at run time whether it votes.
   const isBrokerOnly = bootstrapServers.length > 0 && text("process.roles").trim() === "broker";
   checkRoles(properties, { nodeId, voters: isBrokerOnly ? [] : voters });
+  const added = hostOf === undefined ? undefined : listeners.at(-1);
+  const advertised = advertisedListeners(properties.get("advertised.listeners"), {
+    listeners: listeners.filter((listener) => listener !== added),
+    protocols,
+    addressIsKnown: voters.length === 1 || voters.some(({ id }) => id === nodeId),
+  });
   return {
     clusterId: parseClusterId(properties),
     nodeId,
     rack: properties.get("broker.rack") ?? null,
     logDirs: parseLogDirs(properties),
     listeners,
-    advertisedListeners: advertisedListeners(properties.get("advertised.listeners"), {
-      listeners,
-      protocols,
-      addressIsKnown: voters.length === 1 || voters.some(({ id }) => id === nodeId),
-    }),
+    advertisedListeners:
+      added === undefined ? advertised : advertisedBeside(advertised, added, hostOf as string),
     interBrokerListenerName: interBroker.name,
     voters,
     bootstrapServers,
@@ -137,17 +148,6 @@ function withFittingSession(properties: ReadonlyMap<string, string>): ReadonlyMa
   return new Map([...properties, [key, String(kafkaDefault)]]);
 }
 
-function refuseControllerOnly(properties: ReadonlyMap<string, string>): void {
-  const key = "process.roles";
-  const value = properties.get(key);
-  if (value !== "controller") return;
-  refuse(
-    key,
-    value,
-    "broker,controller, with a listener for clients such as PLAINTEXT://:9092 in listeners: Ottla has no controller-only nodes",
-  );
-}
-
 /** Accepts Kafka's random cluster ids, and any other id that is safe in a file and in a URL. */
 function parseClusterId(properties: ReadonlyMap<string, string>): ClusterId | null {
   const key = "cluster.id";
@@ -159,7 +159,7 @@ function parseClusterId(properties: ReadonlyMap<string, string>): ClusterId | nu
   return value;
 }
 
-/** Every Ottla node is a broker. Nodes in the voter list are also controllers. */
+/** A node has the controller role exactly if the voter list names it. */
 function checkRoles(
   properties: ReadonlyMap<string, string>,
   own: { readonly nodeId: BrokerId; readonly voters: readonly VoterAddress[] },
@@ -169,9 +169,9 @@ function checkRoles(
   if (value === undefined) return;
   const roles = splitList(value);
   const votes = own.voters.some(({ id }) => id === own.nodeId);
-  if (roles.includes("broker") && roles.includes("controller") === votes) return;
+  if (roles.length > 0 && roles.includes("controller") === votes) return;
   const reason = `controller.quorum.voters ${votes ? "names" : "does not name"} node ${own.nodeId}`;
-  refuse(key, value, `${votes ? "broker,controller" : "broker"}: ${reason}`);
+  refuse(key, value, `${votes ? "broker,controller or controller" : "broker"}: ${reason}`);
 }
 
 /** A standalone broker needs no id. In a cluster, each broker must be given its own. */
@@ -192,7 +192,10 @@ function parseNodeId(properties: ReadonlyMap<string, string>): BrokerId {
 }
 
 function parseLogDirs(properties: ReadonlyMap<string, string>): readonly string[] {
-  const value = properties.get("log.dirs") ?? properties.get("log.dir");
+  const value =
+    properties.get("log.dirs") ??
+    properties.get("log.dir") ??
+    (hasOnlyRole(properties, "controller") ? properties.get("metadata.log.dir") : undefined);
   const allowed = "one or more directories, separated by commas, each once";
   const directories = splitList(value ?? "");
   if (directories.length === 0 || new Set(directories).size !== directories.length) {

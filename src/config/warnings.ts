@@ -5,6 +5,7 @@ import { type ConfigScope, configKeys } from "./definitions.ts";
 import { httpApisOf, isListenerApisKey } from "./http-config.ts";
 import { consequenceOf } from "./keys/consequences.ts";
 import { isLoopback } from "./quorum-bootstrap.ts";
+import { hasOnlyRole } from "./roles.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
 
 export interface ConfigWarning {
@@ -33,7 +34,15 @@ export function configWarnings({
       fields: { logDir, logDirs },
     });
   }
-  if (!listeners.some(({ protocol }) => protocol === "GRPC")) {
+  const internal = listeners.find(({ protocol }) => protocol === "INTERNAL");
+  if (hasOnlyRole(properties, "broker") && internal?.port === 0) {
+    warnings.push({
+      message: `other brokers replicate from this one over a free port; for a fixed port, add ${internal.name}://:9093 to listeners`,
+      fields: { listener: internal.name },
+    });
+  }
+  const servesClients = !hasOnlyRole(properties, "controller");
+  if (servesClients && !listeners.some(({ protocol }) => protocol === "GRPC")) {
     warnings.push({
       message:
         "this broker has no gRPC listener; the ottla command and the Node client need one: add GRPC://:9192 to listeners",

@@ -19,7 +19,8 @@ export interface ClusterProblem {
 
 export interface ClusterState {
   readonly hasController: boolean;
-  readonly brokers: readonly BrokerState[];
+  /** A controller-only node has an empty list of directories. */
+  readonly brokers: readonly (BrokerState & { readonly directories?: readonly string[] })[];
   readonly topics: readonly TopicState[];
   /** The topic's `min.insync.replicas`. */
   readonly minIsrOf: (topic: string) => number;
@@ -59,11 +60,12 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     underMinIsr(state),
     "fewer in-sync replicas than min.insync.replicas: writes with acks=all fail, and new records stay unreadable.",
   );
-  for (const { fenced, id, inControlledShutdown } of state.brokers) {
-    if (!fenced && !inControlledShutdown) continue;
+  for (const { directories, fenced, id, inControlledShutdown } of state.brokers) {
+    const isBroker = directories?.length !== 0;
+    if (!fenced && !(inControlledShutdown && isBroker)) continue;
     const kind = fenced ? "broker-fenced" : "broker-shutting-down";
     const sentence = fenced
-      ? `Broker ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
+      ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
       : `Broker ${id} is shutting down and handing its partitions to other brokers.`;
     problems.push({ kind, severity: "warning", sentence, topics: [] });
   }

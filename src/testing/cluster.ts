@@ -3,6 +3,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describeValue, invalidArgument } from "../client/arguments.ts";
 import { HTTP_APIS } from "../config/http-config.ts";
+import { hasOnlyRole } from "../config/roles.ts";
 import { BrokerProcess } from "../main/broker-process.ts";
 import {
   freePorts,
@@ -30,6 +31,7 @@ const STOP_TIMEOUT_MS = 45_000;
 const START_TRIES = 4;
 const LOG_TAIL_LINES = 40;
 const PORTS_PER_BROKER = 4;
+const CONTROLLERS_MAX = 9;
 
 interface Member {
   readonly broker: LocalBroker;
@@ -98,31 +100,42 @@ export class Cluster implements AsyncDisposable {
         field: "brokers",
       });
     }
-    const votersCount = options.voters ?? votersCountOf(count);
+    const { controllers = 0 } = options;
+    if (controllers < 0 || controllers > CONTROLLERS_MAX) {
+      throw invalidArgument("controllers", controllers, `0 to ${CONTROLLERS_MAX}`);
+    }
+    if (controllers > 0 && options.voters !== undefined) {
+      throw invalidArgument("voters", options.voters, "unset, because the controllers vote");
+    }
+    const votersCount = controllers || (options.voters ?? votersCountOf(count));
     if (votersCount < 1) throw invalidArgument("voters", votersCount, "at least 1");
     const directory = options.directory ?? (await makeTemporaryDirectory());
     await mkdir(directory, { recursive: true }).catch((thrown: unknown) => {
       const message = `cannot create directory ${directory}: ${(thrown as Error).message}`;
       throw new OttlaError("INVALID_ARGUMENT", message, { field: "directory", cause: thrown });
     });
-    const ports = await freePorts(count * PORTS_PER_BROKER);
-    const brokers: readonly LocalBroker[] = Array.from({ length: count }, (_, index) => ({
-      id: index + 1,
-      grpcPort: ports[index * PORTS_PER_BROKER] as number,
-      httpPort: ports[index * PORTS_PER_BROKER + 1] as number,
-      internalPort: ports[index * PORTS_PER_BROKER + 2] as number,
-      kafkaPort: ports[index * PORTS_PER_BROKER + 3] as number,
-    }));
+    const ports = await freePorts((count + controllers) * PORTS_PER_BROKER);
+    const brokers: readonly LocalBroker[] = Array.from(
+      { length: count + controllers },
+      (_, index) => ({
+        id: index + 1,
+        grpcPort: ports[index * PORTS_PER_BROKER] as number,
+        httpPort: ports[index * PORTS_PER_BROKER + 1] as number,
+        internalPort: ports[index * PORTS_PER_BROKER + 2] as number,
+        kafkaPort: ports[index * PORTS_PER_BROKER + 3] as number,
+      }),
+    );
     const security = await prepareSecurity(directory, brokers, options);
     const members = new Map<BrokerId, Member>();
     for (const broker of brokers) {
       const brokerDirectory = join(directory, `broker-${broker.id}`);
       const properties = localBrokerProperties({
         broker,
-        brokers,
+        brokers: controllers > 0 ? brokers.slice(count) : brokers,
         votersCount,
         logDirs: [join(brokerDirectory, "data")],
       });
+      if (broker.id > count) properties.set("process.roles", "controller");
       properties.set("http.apis", HTTP_APIS.join());
       if (options.autoCreateTopics === true) properties.set("auto.create.topics.enable", "true");
       const secured = security ? localSecuritySettings(security.directory, broker) : [];
@@ -154,12 +167,12 @@ export class Cluster implements AsyncDisposable {
 
   /** The gRPC `host:port` of every broker, running or not. */
   get bootstrapServers(): readonly string[] {
-    return [...this.#members.values()].map(({ broker }) => `${LOOPBACK}:${broker.grpcPort}`);
+    return this.brokerIds.map((id) => `${LOOPBACK}:${this.portsOf(id).grpcPort}`);
   }
 
   /** The Kafka protocol `host:port` of every broker, running or not. */
   get kafkaBootstrapServers(): readonly string[] {
-    return [...this.#members.values()].map(({ broker }) => `${LOOPBACK}:${broker.kafkaPort}`);
+    return this.brokerIds.map((id) => `${LOOPBACK}:${this.portsOf(id).kafkaPort}`);
   }
 
   /** The origin of the first running broker's HTTP API, such as `http://127.0.0.1:10002`. */
@@ -177,7 +190,14 @@ export class Cluster implements AsyncDisposable {
   }
 
   get brokerIds(): readonly BrokerId[] {
-    return [...this.#members.keys()];
+    return [...this.#members.keys()].filter((id) => !this.controllerIds.includes(id));
+  }
+
+  /** The controller-only nodes. The methods that take a broker id also take these. */
+  get controllerIds(): readonly BrokerId[] {
+    return [...this.#members.values()]
+      .filter(({ properties }) => hasOnlyRole(properties, "controller"))
+      .map(({ broker }) => broker.id);
   }
 
   isRunning(id: BrokerId): boolean {
@@ -284,7 +304,7 @@ export class Cluster implements AsyncDisposable {
     if (member === undefined) {
       throw new OttlaError(
         "INVALID_ARGUMENT",
-        `broker is ${describeValue(id)}; this cluster has ${this.brokerIds.join(", ")}`,
+        `broker is ${describeValue(id)}; this cluster has ${[...this.#members.keys()].join(", ")}`,
         { field: "broker" },
       );
     }

@@ -24,6 +24,11 @@ export interface StartClusterOptions {
    */
   readonly voters?: number | undefined;
   /**
+   * Number of additional nodes with `process.roles=controller`, 0 to 9. They are then the only
+   * voters, and their ids follow the brokers'. Default 0.
+   */
+  readonly controllers?: number | undefined;
+  /**
    * Topics to create, each a name or an argument of `Admin.createTopics`. Every broker knows them
    * when `startCluster` resolves.
    */
@@ -74,6 +79,7 @@ const systemString: Shape<string> = (value, field) => {
 const startOptions = optionsObject<StartClusterOptions>("startCluster()", "call", {
   brokers: optional(int32),
   voters: optional(int32),
+  controllers: optional(int32),
   topics: optional(
     arrayOf((value, field) => (typeof value === "string" ? value : newTopic(value, field))),
   ),

@@ -1,7 +1,9 @@
 /** Finds the SCRAM verifier of a name. An unknown name gets a made-up one that no password matches. */
+
 import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import { ADMIN_USER } from "../../config/security/access-config.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
+import { partitionHosts } from "../../metadata/node-roles.ts";
 import type { Hashes } from "../../ports/login-crypto.ts";
 import type { Random } from "../../ports/random.ts";
 import { keysOf, type ScramVerifier } from "../../security/sasl/scram.ts";
@@ -103,8 +105,9 @@ export class Users {
    */
   #madeUp(user: string, mechanism: ScramMechanism): Account {
     const { hashes, image } = this.#options;
-    const { brokers, clusterId } = image();
-    const directory = brokers.get(Math.min(...brokers.keys()))?.directories[0];
+    const { clusterId } = image();
+    const [first] = partitionHosts(image()).toSorted((left, right) => left.id - right.id);
+    const directory = first?.directories[0];
     const key = utf8(`${clusterId},${directory}`);
     const salt = hashes["SCRAM-SHA-256"].hmac(key, utf8(`${mechanism},${user}`));
     const keys = keysOf(hashes[mechanism], this.#unguessable);

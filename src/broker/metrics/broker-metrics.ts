@@ -2,6 +2,7 @@
 
 import { RecentRate } from "../../base/recent-rate.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
+import { partitionHosts } from "../../metadata/node-roles.ts";
 import { type BrokerId, NONE } from "../../model/ids.ts";
 import type { SetGauge } from "../../ports/meter.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -59,7 +60,7 @@ export function registerBrokerMetrics(ports: Ports, options: BrokerMetricsOption
 
 function cluster(set: SetGauge, { image: imageOf }: BrokerMetricsOptions): void {
   const image = imageOf();
-  const unfenced = [...image.brokers.values()].filter(({ fenced }) => !fenced);
+  const unfenced = partitionHosts(image).filter(({ fenced }) => !fenced);
   set("kafka_brokers", {}, unfenced.length);
   set("kafka_server_broker_metadata_metrics_last_applied_record_offset", {}, image.index);
   set("kafka_server_metadataloader_currentmetadataversion", {}, image.metadataVersion);

@@ -1,4 +1,5 @@
 /** `ottla health`: a container health check that needs no `curl` in the image. */
+
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -6,6 +7,7 @@ import { addAbortSignal } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { Command } from "commander";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import { hasOnlyRole } from "../../config/roles.ts";
 import { tlsSettingsOf } from "../../config/security/tls-config.ts";
 import { version } from "../../main/version.ts";
 import { OttlaError } from "../../model/errors.ts";
@@ -40,7 +42,8 @@ Reads the broker's configuration from the same options and environment as ottla 
 (exit code 0) or the reason for the failure (exit code 4). The check uses the broker's HTTP
 listener. Without one, as in a configuration written for Kafka's image, it uses the Kafka listener,
 which responds once the broker has become ready. With TLS it does not verify the broker's
-certificate, and presents that certificate if the listener demands one.
+certificate, and presents that certificate if the listener demands one. A controller-only node with
+neither listener counts as ready once its controller listener accepts connections.
 
 Examples:
   $ ottla health --config broker.properties
@@ -50,6 +53,7 @@ Examples:
       const { config } = await brokerConfig(options);
       const http = config.listeners.find(({ protocol }) => protocol === "HTTP");
       const kafka = config.listeners.find(({ protocol }) => protocol === "PLAINTEXT");
+      const internal = config.listeners.find(({ protocol }) => protocol === "INTERNAL");
       const print = (status: string): Promise<void> =>
         options.output === "json" ? writeJson({ status }) : writeLine(status);
       if (http !== undefined) {
@@ -58,6 +62,9 @@ Examples:
         await print(await ask(url, await connectTo(config, http), options.timeoutMs));
       } else if (kafka !== undefined) {
         await print(await askAsKafkaClient(kafka, await connectTo(config, kafka), options));
+      } else if (internal !== undefined && hasOnlyRole(config.properties, "controller")) {
+        const connect = await connectTo(config, internal);
+        await print(await askAsKafkaClient(internal, connect, { ...options, live: true }));
       } else {
         const message = "listeners has no HTTP or Kafka listener";
         throw new OttlaError("INVALID_CONFIG", message, { field: "listeners" });

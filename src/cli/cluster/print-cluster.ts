@@ -49,6 +49,10 @@ export async function printCluster(
     );
   } else await printLevels(byId);
   const { quorum } = cluster;
+  const dedicated = quorum?.voters.filter((voter) => !byId.some(({ id }) => id === voter.id)) ?? [];
+  if (dedicated.length > 0) {
+    await writeLine(`\nVoters that are not brokers: ${dedicated.map(({ id }) => id).join(", ")}`);
+  }
   await writeLine("");
   if (quorum === null) {
     await writeLine("Quorum: no active controller; start a majority of the voters");

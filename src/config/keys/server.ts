@@ -67,7 +67,7 @@ metrics.sample.window.ms | long | 30000 | 1.. | read-only | no | Length of one s
 node.id | int | ~ | 0.. | read-only | yes | Identity of this broker in its cluster.
 num.io.threads | int | 8 | 1.. | cluster-wide | no | Threads that process requests.
 num.network.threads | int | 3 | 1.. | cluster-wide | no | Threads that read requests from the network.
-process.roles | list | ~ | broker,controller | read-only | yes | Roles of this process: broker, and controller if controller.quorum.voters names it.
+process.roles | list | ~ | broker,controller | read-only | yes | Roles of this process: controller if controller.quorum.voters names it, and broker unless it is to hold no partitions.
 producer.id.expiration.check.interval.ms | int | 600000 | 1.. | read-only | no | Interval between checks for expired producer ids.
 producer.id.expiration.ms | int | 86400000 | 1.. | read-only | yes | A producer id expires after writing nothing for this long; the latest 32 of each partition are kept.
 producer.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed produce requests between purges.

@@ -12,6 +12,7 @@ import { formatRange } from "../../model/metadata-version.ts";
 import type { RegisterBroker } from "../commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../image.ts";
 import { isStrict } from "../image-configs.ts";
+import { isControllerOnly } from "../node-roles.ts";
 import { changePartitions, electableIn, type PartitionGoal } from "../partition-change.ts";
 import type { PartitionState } from "../records.ts";
 import type { DecideContext, Decision } from "./decision.ts";
@@ -40,6 +41,7 @@ export function decideRegisterBroker(
     );
   }
   checkDirectories(image, request);
+  if (isControllerOnly(request)) checkHoldsNothing(image, brokerId);
   const brokerEpoch = image.lastBrokerEpoch + 1;
   const left = leavePartitions(image, request, old, context);
   const isPart = left.length >= (context.limit ?? Number.POSITIVE_INFINITY);
@@ -92,6 +94,18 @@ function checkDirectories(image: MetadataImage, request: RegisterBroker): void {
         { field: "log.dirs" },
       );
     }
+  }
+}
+
+function checkHoldsNothing(image: MetadataImage, id: BrokerId): void {
+  for (const { name, partitions } of image.topics.values()) {
+    const partition = partitions.findIndex(({ replicas }) => replicas.includes(id));
+    if (partition < 0) continue;
+    throw new OttlaError(
+      "INVALID_REQUEST",
+      `process.roles is controller, but node ${id} still has replicas, such as ${name}-${partition}: start it as broker,controller and move them away first`,
+      { field: "process.roles" },
+    );
   }
 }
 

@@ -134,16 +134,31 @@ describe("configurations written for Kafka", () => {
       { "zookeeper.connect": "zk:2181", "host.name": "a" },
       "controller.quorum.voters=1@host-1:9093",
     ],
-    [
-      { ...KRAFT, "process.roles": "controller", listeners: "CONTROLLER://:9093" },
-      "no controller-only nodes",
-    ],
-    [
-      { ...KRAFT, "process.roles": "broker", listeners: "PLAINTEXT://:9092" },
-      "such as CONTROLLER://:9093",
-    ],
+    [{ ...KRAFT, listeners: "PLAINTEXT://:9092" }, "such as CONTROLLER://:9093"],
   ])("are told what to write instead of %j", (settings, message) => {
     expect(refusal(settings)).toContain(message);
+  });
+
+  it("may describe a controller-only node", () => {
+    const config = parse({
+      ...KRAFT,
+      "process.roles": "controller",
+      listeners: "CONTROLLER://:9093",
+      "advertised.listeners": "CONTROLLER://localhost:9093",
+    });
+    expect(config.listeners.map(({ protocol }) => protocol)).toEqual(["INTERNAL"]);
+  });
+
+  it("may leave the controller listener out of a broker-only node, which gets a free port", () => {
+    const config = parse({
+      ...KRAFT,
+      "process.roles": "broker",
+      "controller.quorum.voters": "7@a:9093,8@b:9093,9@c:9093",
+      listeners: "PLAINTEXT://:19092",
+      "advertised.listeners": "PLAINTEXT://kafka-1:19092",
+    });
+    expect(config.listeners.at(-1)).toMatchObject({ name: "CONTROLLER", host: "", port: 0 });
+    expect(config.advertisedListeners.at(-1)).toMatchObject({ host: "kafka-1", port: 0 });
   });
 
   it.each(["1@:9093", "1@0.0.0.0:9093"])("may give the only voter as %s", (voter) => {

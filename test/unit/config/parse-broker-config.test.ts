@@ -139,7 +139,7 @@ describe("parseBrokerConfig", () => {
     [{ "controller.quorum.voters": "1@:9392,2@b:9392" }, "a host and a port"],
     [{ "controller.quorum.voters": "2@:9392" }, "a host and a port"],
     [{ "cluster.id": "a cluster" }, "letters, digits"],
-    [{ "process.roles": "controller" }, "expected broker,controller"],
+    [{ "process.roles": "broker" }, "expected broker,controller or controller"],
     [
       {
         "process.roles": "broker,controller",

@@ -1,4 +1,5 @@
 /** DescribeCluster: the cluster id, the controller and the brokers. */
+import { partitionHosts } from "../../../metadata/node-roles.ts";
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
@@ -22,7 +23,7 @@ export const describeCluster: Handler<"DescribeCluster"> = (request, { broker })
   const clusterId = image.clusterId ?? "";
   const live = nodeEndpoints(broker.liveBrokers(), broker.caller.listenerName);
   const shown = request.includeFencedBrokers
-    ? nodeEndpoints(image.brokers.values(), broker.caller.listenerName)
+    ? nodeEndpoints(partitionHosts(image), broker.caller.listenerName)
     : live;
   return {
     errorCode: 0,

@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { Admin, Producer } from "../../src/client/index.ts";
+import { startCluster } from "../../src/testing/index.ts";
+
+test("a cluster with a separate controller serves clients from its brokers", async () => {
+  await using cluster = await startCluster({ brokers: 2, controllers: 1, topics: ["orders"] });
+  expect([cluster.brokerIds, cluster.controllerIds]).toEqual([[1, 2], [3]]);
+  await using admin = new Admin(cluster.clientOptions);
+  const { brokers, controllerId } = await admin.describeCluster();
+  expect([brokers.map(({ id }) => id).toSorted(), controllerId]).toEqual([[1, 2], 3]);
+  await using producer = new Producer(cluster.clientOptions);
+  expect(await producer.send({ topic: "orders", value: "one" })).toMatchObject({ offset: 0 });
+  expect((await fetch(`${cluster.httpUrlOf(3)}/health/ready`)).status).toBe(200);
+  expect(await (await fetch(`${cluster.httpUrlOf(3)}/metrics`)).text()).toMatch(
+    /^kafka_brokers 2$/m,
+  );
+  expect((await fetch(`${cluster.httpUrlOf(3)}/api/v1/cluster`)).status).toBe(200);
+});

@@ -19,6 +19,7 @@ import type {
   UpgradeClusterResult,
 } from "../metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage } from "../metadata/image.ts";
+import { partitionHosts } from "../metadata/node-roles.ts";
 import { OttlaError } from "../model/errors.ts";
 import { type BrokerId, NONE } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
@@ -270,7 +271,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   liveBrokers(): readonly BrokerRegistration[] {
-    return [...this.image().brokers.values()].filter(({ fenced }) => !fenced);
+    return partitionHosts(this.image()).filter(({ fenced }) => !fenced);
   }
 
   justLostLeaders(): ReadonlySet<BrokerId> {

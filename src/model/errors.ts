@@ -287,6 +287,7 @@ export const ERRORS = {
     "UNAVAILABLE",
     "Check the broker's disk; another replica takes over.",
   ),
+  LOG_DIR_NOT_FOUND: row(57, false, "NOT_FOUND", "Name an entry of that broker's log.dirs."),
   UNKNOWN_PRODUCER_ID: row(
     59,
     false,

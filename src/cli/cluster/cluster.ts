@@ -10,6 +10,7 @@ import {
   withOutput,
 } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
+import { registerClusterJobs } from "../reassign/cluster-jobs.ts";
 import { watch } from "../watch.ts";
 import { registerUpgrade } from "./cluster-upgrade.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
@@ -29,7 +30,7 @@ const WATCH_MS = 500;
 export function registerCluster(program: Command): void {
   const cluster = program
     .command("cluster")
-    .description("describe or upgrade the cluster, and unregister brokers");
+    .description("describe, rebalance or upgrade the cluster, and remove brokers");
   withOutput(
     withCluster(
       cluster
@@ -60,6 +61,7 @@ Examples:
       else await printCluster(description);
     }),
   );
+  registerClusterJobs(cluster);
   registerUpgrade(cluster);
   registerUnregister(cluster);
 }
@@ -74,9 +76,9 @@ function registerUnregister(cluster: Command): void {
         .addHelpText(
           "after",
           `
-New topics are no longer placed on an unregistered broker. First move its replicas to other brokers
-with kafka-reassign-partitions; until then, their partitions are under-replicated. Also remove it
-from controller.quorum.voters first. If the broker is restarted, it registers again.
+New topics are no longer placed on an unregistered broker. Its replicas are not moved, so their
+partitions stay under-replicated; "ottla cluster decommission" moves them and then unregisters it.
+Remove it from controller.quorum.voters first. If the broker is restarted, it registers again.
 
 Example:
   $ ottla cluster unregister --id 4`,

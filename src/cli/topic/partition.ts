@@ -9,6 +9,7 @@ import {
   withOutput,
 } from "../common.ts";
 import { formatTable, UsageError, writeJson, writeLine } from "../output.ts";
+import { registerReassign } from "../reassign/reassign.ts";
 
 interface ElectOptions extends ClusterOptions, OutputOptions {
   readonly type: "preferred" | "unclean";
@@ -17,6 +18,7 @@ interface ElectOptions extends ClusterOptions, OutputOptions {
 
 export function registerPartition(program: Command): void {
   const partition = program.command("partition").description("manage individual partitions");
+  registerReassign(partition);
   withOutput(
     withCluster(
       partition

@@ -1,0 +1,87 @@
+/** The JSON file of `kafka-reassign-partitions --reassignment-json-file`. */
+import { createReadStream } from "node:fs";
+import { buffer } from "node:stream/consumers";
+import { z } from "zod";
+import type { PartitionAssignment } from "../../client/index.ts";
+import { LIMITS } from "../../model/limits.ts";
+import { UsageError } from "../output.ts";
+
+const ID = "expected an integer from 0 to 2147483647";
+const id = z.int(ID).min(0, ID).max(0x7fff_ffff, ID);
+const File = z.object(
+  {
+    version: z.literal(1, "expected 1").optional(),
+    partitions: z.array(
+      z.object(
+        {
+          topic: z.string("expected a topic's name"),
+          partition: id,
+          replicas: z.array(id, "expected a list of broker ids"),
+          log_dirs: z
+            .array(
+              z.literal("any", 'expected "any"; ottla partition move-dir selects a directory'),
+              "expected a list",
+            )
+            .optional(),
+        },
+        "expected an object",
+      ),
+      'expected a list of {"topic","partition","replicas"}',
+    ),
+  },
+  'expected an object with "partitions"',
+);
+
+/** The path `-` is standard input. */
+export async function readAssignments(path: string): Promise<readonly PartitionAssignment[]> {
+  const most = LIMITS.grpcMessageBytes;
+  const name = path === "-" ? "standard input" : path;
+  async function* limited(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let size = 0;
+    for await (const chunk of input) {
+      size += chunk.length;
+      if (size > most) throw new Error(`it has more than ${most} bytes`);
+      yield chunk;
+    }
+  }
+  const bytes = await buffer(limited(path === "-" ? process.stdin : createReadStream(path))).catch(
+    (thrown: Error) => {
+      throw new UsageError(`--file: ${name} cannot be read: ${thrown.message}`);
+    },
+  );
+  return parseAssignments(name, bytes);
+}
+
+export function parseAssignments(name: string, bytes: Uint8Array): readonly PartitionAssignment[] {
+  let json: unknown;
+  try {
+    json = JSON.parse(new TextDecoder(encodingOf(bytes)).decode(bytes));
+  } catch (thrown) {
+    throw new UsageError(`${name} is not valid JSON: ${(thrown as Error).message}`);
+  }
+  const { data, error } = File.safeParse(json, { reportInput: true });
+  if (data !== undefined) {
+    return data.partitions.map(({ topic, partition, replicas }) => ({
+      topic,
+      partition,
+      replicas,
+    }));
+  }
+  const { input, message, path = [] } = error.issues[0] ?? {};
+  const value = JSON.stringify(input)?.slice(0, 100) ?? "missing";
+  throw new UsageError(
+    `${name}: ${z.core.toDotPath(path) || "the content"} is ${value}; ${message}`,
+  );
+}
+
+/** Windows PowerShell's `>` writes UTF-16. JSON starts with ASCII, so a zero byte reveals it too. */
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff || second === 0) return "utf-16le";
+  return first === 0xfe || first === 0 ? "utf-16be" : "utf-8";
+}
+
+/** One partition per line, for editing. */
+export function formatAssignments(assignments: readonly PartitionAssignment[]): string {
+  const lines = assignments.map((each) => `\n  ${JSON.stringify(each)}`);
+  return `{"version":1,"partitions":[${lines.join(",")}\n]}`;
+}

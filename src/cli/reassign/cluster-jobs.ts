@@ -1,0 +1,94 @@
+/** `ottla cluster rebalance` and `ottla cluster decommission` */
+import type { Command } from "commander";
+import type { Admin, ReassignmentPlan } from "../../client/index.ts";
+import { OttlaError } from "../../model/errors.ts";
+import { integer } from "../arguments.ts";
+import { withAdmin } from "../common.ts";
+import { note } from "../output.ts";
+import { HOW_TO_CONTINUE, printJob } from "./follow-job.ts";
+import { type ExecuteOptions, jobCommand, withExecution, withRackOption } from "./options.ts";
+import { executePlan, followOrLeave, printPlan } from "./run-plan.ts";
+import { isMoving, titleOf } from "./wording.ts";
+
+interface Options extends ExecuteOptions {
+  readonly execute: boolean;
+}
+
+interface DecommissionOptions extends Options {
+  readonly id: number;
+  readonly allowFewerRacks: boolean;
+}
+
+const ABOUT_JOBS = `The controller runs the job, so it survives Ctrl-C and a controller failover. Repeat the command to
+watch it again. "ottla partition reassign" can throttle or cancel it.`;
+
+export function registerClusterJobs(cluster: Command): void {
+  const rebalance = jobCommand(
+    cluster,
+    "rebalance",
+    "spread replicas and leaders evenly over the brokers",
+    `
+Run it after adding a broker. It balances by count and size, keeps racks apart, and moves as little
+data as it can.
+
+${ABOUT_JOBS}
+
+Examples:
+  $ ottla cluster rebalance
+  $ ottla cluster rebalance --execute --throttle 50MiB`,
+  ).option("--execute", "carry out the plan; without it, only print the plan", false);
+  withExecution(rebalance).action((options: Options) =>
+    run({ kind: "rebalance", brokerId: null }, options, (admin) => admin.planRebalance()),
+  );
+
+  const decommission = jobCommand(
+    cluster,
+    "decommission",
+    "move all replicas off a broker, and unregister it",
+    `
+When the command reports that the broker is drained, stop the broker. The controller then
+unregisters it. A broker that is already down is unregistered as soon as its replicas are rebuilt.
+
+${ABOUT_JOBS}
+
+Examples:
+  $ ottla cluster decommission --id 4
+  $ ottla cluster decommission --id 4 --execute --throttle 50MiB`,
+  )
+    .requiredOption("--id <broker>", "the broker's node.id", integer(0, 0x7fff_ffff))
+    .option("--execute", "carry out the plan; without it, only print the plan", false);
+  withRackOption(withExecution(decommission)).action((options: DecommissionOptions) => {
+    const { allowFewerRacks, id } = options;
+    return run({ kind: "decommission", brokerId: id }, options, (admin) =>
+      admin.planDecommission(id, { allowFewerRacks }),
+    );
+  });
+}
+
+function run(
+  { brokerId, kind }: Pick<ReassignmentPlan, "kind" | "brokerId">,
+  options: Options,
+  plan: (admin: Admin) => Promise<ReassignmentPlan>,
+): Promise<void> {
+  const { execute, output, throttle } = options;
+  return withAdmin(options, async (admin) => {
+    const job = await admin.describeReassignment();
+    if (job?.kind === kind && job.brokerId === brokerId) {
+      if (job.state === "drained") return await printJob(job, output);
+      if (job.state === "running") {
+        note(`The ${titleOf(job)} is already running.`);
+        const changes = execute && throttle !== undefined;
+        const current = changes ? await admin.throttleReassignment(throttle) : job;
+        return await followOrLeave(admin, current, { output, wait: execute && options.wait });
+      }
+    }
+    if (job !== null && isMoving(job)) {
+      note(HOW_TO_CONTINUE);
+      throw new OttlaError("REASSIGNMENT_IN_PROGRESS", `a ${titleOf(job)} is ${job.state}`);
+    }
+    if (execute) await executePlan(admin, await plan(admin), options);
+    else if (await printPlan(await plan(admin), output)) {
+      note("Nothing has changed. Add --execute to carry out the plan.");
+    }
+  });
+}

@@ -1,0 +1,94 @@
+/** Plans and jobs as text. */
+import type {
+  PartitionMove,
+  PlannedBroker,
+  ReassignmentJob,
+  ReassignmentPlan,
+} from "../../client/index.ts";
+import { count, formatTable } from "../output.ts";
+import { formatSize } from "../topic/topic-usage.ts";
+
+const MOVES_LISTED = 20;
+
+export function formatPlan({ brokers, bytes, moves }: ReassignmentPlan): string {
+  const change = (before: string | number, after: string | number) =>
+    before === after ? before : `${before} -> ${after}`;
+  const row = ({ after, before, id, rack }: PlannedBroker) => [
+    id,
+    rack ?? "-",
+    change(before.replicas, after.replicas),
+    change(before.leaders, after.leaders),
+    change(formatSize(before.bytes), formatSize(after.bytes)),
+  ];
+  const loads = formatTable(["Broker", "Rack", "Replicas", "Leaders", "Size"], brokers.map(row));
+  if (moves.length === 0) return loads;
+  const total = `${count(moves.length, "move")}, ${formatSize(bytes)} to copy`;
+  return [formatMoves(moves), loads, total].join("\n\n");
+}
+
+export function formatMoves(moves: readonly PartitionMove[]): string {
+  const rows = moves
+    .slice(0, MOVES_LISTED)
+    .map((each) => [
+      each.topic,
+      each.partition,
+      each.from.join(),
+      each.to.join(),
+      formatSize(each.bytes),
+    ]);
+  const table = formatTable(["Topic", "Partition", "From", "To", "Copy"], rows);
+  const more = moves.length - rows.length;
+  return more > 0 ? `${table}\nand ${more} more; --json lists all` : table;
+}
+
+export function titleOf({ brokerId, kind }: ReassignmentJob): string {
+  if (kind === "decommission") return `decommission of broker ${brokerId}`;
+  return kind === "reassign" ? "reassignment" : kind;
+}
+
+/** From 0 to 1. A job that has copied its planned bytes stays below 1 until its moves end. */
+export function shareDone(job: ReassignmentJob): number {
+  const { bytesLeft, bytesMoved, movesDone, movesSkipped, movesTotal } = job;
+  if (movesDone + movesSkipped === movesTotal) return 1;
+  const bytes = bytesMoved + bytesLeft;
+  return Math.min(0.99, bytes > 0 ? bytesMoved / bytes : (movesDone + movesSkipped) / movesTotal);
+}
+
+export function formatProgress(job: ReassignmentJob): string {
+  const { state, throttleBytesPerSecond: throttle, timeLeftMs } = job;
+  if (state === "cancelling") return `cancelling, ${count(job.moving.length, "move")} to revert`;
+  return [
+    `${Math.floor(100 * shareDone(job))}%`,
+    `${job.movesDone}/${job.movesTotal} moves`,
+    `${formatSize(job.bytesMoved)} of ${formatSize(job.bytesTotal)}`,
+    timeLeftMs === null ? "time left unknown" : `${formatDuration(timeLeftMs)} left`,
+    ...(throttle === null ? [] : [`throttle ${formatSize(throttle)}/s`]),
+  ].join(", ");
+}
+
+/** The job's state, and below it what the job waits for. */
+export function formatJob(job: ReassignmentJob): string {
+  const { kind, message, movesDone, movesSkipped, movesTotal, state } = job;
+  const skipped = movesSkipped > 0 ? ` (${movesSkipped} skipped)` : "";
+  const figures = `${movesDone}/${movesTotal} moves${skipped}, ${formatSize(job.bytesMoved)} in ${formatDuration(job.elapsedMs)}`;
+  const lines = [
+    `${titleOf(job)}: ${isMoving(job) ? formatProgress(job) : `${state}, ${figures}`}`,
+  ];
+  if (message !== "") lines.push(message);
+  if (kind === "decommission" && state === "completed") {
+    lines.push(`Broker ${job.brokerId} is no longer registered.`);
+  }
+  return lines.join("\n");
+}
+
+export function isMoving({ state }: ReassignmentJob): boolean {
+  return state === "running" || state === "cancelling";
+}
+
+export function formatDuration(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  const minutes = Math.floor(seconds / 60);
+  if (minutes === 0) return `${seconds} s`;
+  if (minutes < 60) return `${minutes} min ${seconds % 60} s`;
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}

@@ -104,6 +104,8 @@ const BODIES: Record<string, unknown> = {
   "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
   "POST /api/v1/users": { name: "new", password: PASSWORD },
   "PATCH /api/v1/users/{user}": { password: PASSWORD },
+  "POST /api/v1/reassignment": { partitions: [] },
+  "PATCH /api/v1/reassignment": { throttleBytesPerSecond: 1 },
   "POST /api/v1/acls": { acls: [ACL] },
   "PATCH /api/v1/quotas": { entity: { user: "x" }, values: { producer_byte_rate: 1 } },
   "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" } },

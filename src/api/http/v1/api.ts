@@ -9,6 +9,7 @@ import { CLUSTER_ROUTES } from "./cluster.ts";
 import { ApiInfo } from "./contract.ts";
 import { GROUP_ROUTES } from "./groups.ts";
 import { BASE_PATH, openApiDocument } from "./openapi.ts";
+import { OPERATION_ROUTES } from "./operations.ts";
 import { RECORD_ROUTES } from "./records.ts";
 import { REPLICA_ROUTES } from "./replicas.ts";
 import { type Route, route, SENT } from "./route.ts";
@@ -41,6 +42,7 @@ export const ROUTES: readonly Route[] = [
   }),
   ...SESSION_ROUTES,
   ...CLUSTER_ROUTES,
+  ...OPERATION_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
   ...REPLICA_ROUTES,

@@ -1,0 +1,96 @@
+/** The requests and responses of the routes that change the cluster. The console imports their types. */
+import { z } from "zod";
+import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+
+const int = z.int();
+const id = int.min(0).max(0x7fff_ffff);
+const rate = int.min(1);
+const execute = z.boolean().default(false).describe("Without it, nothing changes");
+const Kind = z.enum(["reassign", "rebalance", "decommission"]);
+
+export const RebalanceRequest = z.strictObject({
+  execute,
+  throttleBytesPerSecond: rate
+    .optional()
+    .describe("The most that each broker sends, and receives. Default: no limit"),
+  maxMovesPerBroker: int.min(1).max(REASSIGNMENT_LIMITS.movingCount).optional(),
+});
+export type RebalanceRequest = z.infer<typeof RebalanceRequest>;
+
+export const DecommissionRequest = RebalanceRequest.extend({
+  allowFewerRacks: z.boolean().default(false),
+});
+
+export const ReassignRequest = DecommissionRequest.extend({
+  partitions: z
+    .array(z.strictObject({ topic: z.string(), partition: id, replicas: z.array(id) }))
+    .max(REASSIGNMENT_LIMITS.movesCount),
+});
+
+export const ThrottleChange = z.strictObject({
+  throttleBytesPerSecond: rate.nullable().describe("Null removes the throttle"),
+});
+
+const Move = z.object({
+  topic: z.string(),
+  partition: int,
+  from: z.array(int),
+  to: z.array(int),
+  bytes: int,
+});
+
+const Load = z.object({ replicas: int, leaders: int, bytes: int });
+
+export const Plan = z.object({
+  kind: Kind,
+  brokerId: int.nullable().describe("The broker to decommission"),
+  allowFewerRacks: z.boolean(),
+  moves: z.array(Move),
+  bytes: int.describe("The bytes to copy"),
+  brokers: z.array(z.object({ id: int, rack: z.string().nullable(), before: Load, after: Load })),
+  refusals: z.array(z.string()).describe("Why the plan cannot be executed. Empty if it can"),
+  warnings: z.array(z.string()),
+});
+export type Plan = z.infer<typeof Plan>;
+
+export const Job = z.object({
+  id: z.string(),
+  kind: Kind,
+  brokerId: int.nullable(),
+  state: z.enum(["running", "cancelling", "drained", "completed", "cancelled", "failed"]),
+  message: z.string().describe("What the job waits for, or why it failed"),
+  throttleBytesPerSecond: int.nullable(),
+  maxMovesPerBroker: int,
+  startedMs: z.number(),
+  elapsedMs: z.number(),
+  movesTotal: int,
+  movesDone: int,
+  movesSkipped: int,
+  moving: z.array(Move),
+  bytesTotal: int,
+  bytesMoved: int,
+  bytesLeft: int,
+  timeLeftMs: int.nullable().describe("Null until the job has a rate"),
+});
+export type Job = z.infer<typeof Job>;
+
+export const PlanResult = z.object({
+  plan: Plan,
+  job: Job.nullable().describe("Null without execute, or if there is nothing to do"),
+});
+export type PlanResult = z.infer<typeof PlanResult>;
+
+export const JobStatus = z.object({ job: Job.nullable().describe("The current or last job") });
+export type JobStatus = z.infer<typeof JobStatus>;
+
+export const UpgradeRequest = z.strictObject({
+  execute,
+  metadataVersion: int.min(1).max(32_767).optional().describe("Default: the highest supported"),
+});
+
+export const UpgradeResult = z.object({
+  previousMetadataVersion: int,
+  metadataVersion: int,
+  executed: z.boolean(),
+});
+export type UpgradeResult = z.infer<typeof UpgradeResult>;

@@ -5,7 +5,8 @@ import { ottla, useCluster } from "../../lib/cluster.ts";
 import type { Broker, Cluster, LogDirs, Settings } from "../../lib/contract.ts";
 import { count, duration, number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { href, segments } from "../../lib/router.ts";
+import { href, param, segments, setParams } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Facts, Page, Stats } from "../../ui/layout.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
@@ -13,6 +14,9 @@ import { Badge } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { SettingsList } from "../settings.tsx";
 import { BrokerState, BrokerTable } from "./broker-table.tsx";
+import { JobCard } from "./job.tsx";
+import { PlanDialog } from "./plan-dialog.tsx";
+import { Upgrade } from "./upgrade.tsx";
 
 const BACK = { label: "Brokers", href: href(["brokers"]) };
 const SLOW_REFRESH_MS = 10_000;
@@ -40,10 +44,13 @@ export function BrokersSection(): VNode {
     <Page
       title="Brokers"
       summary="Brokers store the partitions. A quorum of them keeps the cluster's metadata."
+      actions={<Button label="Rebalance" onClick={() => setParams({ dialog: "rebalance" })} />}
     >
       <Loaded resource={resource}>
         {(cluster) => (
           <>
+            <Upgrade cluster={cluster} />
+            <JobCard />
             <Card>
               <BrokerTable cluster={cluster} />
             </Card>
@@ -52,6 +59,7 @@ export function BrokersSection(): VNode {
           </>
         )}
       </Loaded>
+      {param("dialog") === "rebalance" && <PlanDialog />}
     </Page>
   );
 }
@@ -126,6 +134,9 @@ function BrokerPage({ broker, controller }: { broker: Broker; controller: boolea
     <Page
       title={`Broker ${id}`}
       back={BACK}
+      actions={
+        <Button label="Decommission" onClick={() => setParams({ dialog: "decommission" })} />
+      }
       badges={
         <>
           <BrokerState broker={broker} />
@@ -186,6 +197,7 @@ function BrokerPage({ broker, controller }: { broker: Broker; controller: boolea
         <Loaded resource={settings}>{({ configs }) => <SettingsList settings={configs} />}</Loaded>
       </Card>
       <Command line={ottla("config describe", [], { broker: id })} />
+      {param("dialog") === "decommission" && <PlanDialog brokerId={id} />}
     </Page>
   );
 }

@@ -1,0 +1,126 @@
+/** The dialog that shows the plan of a rebalance or a decommission, and starts it. */
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { path, send } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Plan, PlanResult } from "../../lib/contract.ts";
+import { count, number, size } from "../../lib/format.ts";
+import { useResource } from "../../lib/resource.ts";
+import { href, navigate } from "../../lib/router.ts";
+import { ActionDialog } from "../../ui/dialog.tsx";
+import { Checkbox, TextField } from "../../ui/fields.tsx";
+import { Loaded } from "../../ui/states.tsx";
+import { Notice } from "../../ui/status.tsx";
+import { Table } from "../../ui/table.tsx";
+
+export const MIB = 2 ** 20;
+
+export function ThrottleField(props: { value: string; onChange: (value: string) => void }): VNode {
+  return (
+    <TextField
+      {...props}
+      label="Throttle (MiB/s)"
+      min={1}
+      placeholder="No limit"
+      hint="For each broker. It must exceed the write rate of the moving partitions."
+    />
+  );
+}
+
+/** Without `brokerId` it is a rebalance. */
+export function PlanDialog({ brokerId }: { brokerId?: number }): VNode {
+  const [throttle, setThrottle] = useState("");
+  const [allowFewerRacks, setAllowFewerRacks] = useState(false);
+  const drains = brokerId !== undefined;
+  const target = drains ? path`/brokers/${brokerId}/decommission` : "/cluster/rebalance";
+  const request = drains ? { allowFewerRacks } : {};
+  const preview = useResource(
+    `${target} ${allowFewerRacks}`,
+    () => send<PlanResult>("POST", target, request),
+    { everyMs: Infinity },
+  );
+  const plan = preview.value?.plan;
+  async function run(): Promise<string> {
+    const throttleBytesPerSecond = throttle === "" ? undefined : Number(throttle) * MIB;
+    const body = { ...request, execute: true, throttleBytesPerSecond };
+    const { job } = await send<PlanResult>("POST", target, body);
+    return job === null ? "The cluster is balanced." : `Started ${count(job.movesTotal, "move")}.`;
+  }
+  return (
+    <ActionDialog
+      kind="wide"
+      title={drains ? `Decommission broker ${brokerId}` : "Rebalance the cluster"}
+      action={drains ? "Decommission" : "Rebalance"}
+      danger={drains}
+      disabled={!plan || plan.refusals.length > 0 || (!drains && plan.moves.length === 0)}
+      command={ottla(drains ? "cluster decommission" : "cluster rebalance", [], {
+        id: brokerId,
+        "allow-fewer-racks": allowFewerRacks,
+        throttle: throttle !== "" && `${throttle}MiB`,
+        execute: true,
+      })}
+      run={run}
+      onDone={() => navigate(href(["brokers"]), { replace: true })}
+    >
+      <Loaded resource={preview}>{(result) => <Preview plan={result.plan} />}</Loaded>
+      <ThrottleField value={throttle} onChange={setThrottle} />
+      {drains && plan?.brokers.some(({ rack }) => rack !== null) !== false && (
+        <Checkbox
+          label="Accept partitions on fewer racks"
+          value={allowFewerRacks}
+          onChange={setAllowFewerRacks}
+        />
+      )}
+    </ActionDialog>
+  );
+}
+
+function Preview({ plan }: { plan: Plan }): VNode {
+  const { brokers, bytes, kind, moves, refusals, warnings } = plan;
+  if (refusals.length > 0) {
+    return (
+      <Notice tone="bad">
+        <strong>The plan is refused.</strong>
+        <ul>
+          {refusals.map((sentence) => (
+            <li key={sentence}>{sentence}</li>
+          ))}
+        </ul>
+      </Notice>
+    );
+  }
+  const column = (title: string, key: "replicas" | "leaders" | "bytes", format = number) => ({
+    title,
+    number: true,
+    wideOnly: key === "leaders",
+    cell: (broker: Plan["brokers"][number]) => {
+      const [before, after] = [format(broker.before[key]), format(broker.after[key])];
+      return before === after ? before : `${before} → ${after}`;
+    },
+  });
+  return (
+    <>
+      <p>
+        {moves.length === 0 && kind === "rebalance"
+          ? "The cluster is balanced."
+          : `${count(moves.length, "move")}, ${size(bytes)} to copy.`}
+      </p>
+      {warnings.map((sentence) => (
+        <Notice key={sentence} tone="warn">
+          {sentence}
+        </Notice>
+      ))}
+      <Table
+        label="Brokers before and after"
+        rows={brokers}
+        rowKey={({ id }) => id}
+        columns={[
+          { title: "Broker", width: 5, cell: ({ id }) => id },
+          column("Replicas", "replicas"),
+          column("Leaders", "leaders"),
+          column("Size", "bytes", size),
+        ]}
+      />
+    </>
+  );
+}

@@ -1,0 +1,65 @@
+/** The offer to raise `metadata.version`, once a broker supports a higher level. */
+import type { VNode } from "preact";
+import { send } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Cluster, UpgradeResult } from "../../lib/contract.ts";
+import { useResource } from "../../lib/resource.ts";
+import { param, setParams } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { ActionDialog } from "../../ui/dialog.tsx";
+import { Loaded } from "../../ui/states.tsx";
+import { Notice } from "../../ui/status.tsx";
+
+export function Upgrade({ cluster: { brokers, metadataVersion } }: { cluster: Cluster }): VNode {
+  const highest = Math.max(...brokers.map(({ metadataVersions }) => metadataVersions?.max ?? 0));
+  return (
+    <>
+      {highest > metadataVersion && (
+        <Notice tone="info">
+          <div class="row">
+            <p class="grow">
+              The cluster is at metadata.version {metadataVersion}. Level {highest} is available
+              once every broker runs the new release.
+            </p>
+            <Button label="Upgrade" onClick={() => setParams({ dialog: "upgrade" })} />
+          </div>
+        </Notice>
+      )}
+      {param("dialog") === "upgrade" && <UpgradeDialog />}
+    </>
+  );
+}
+
+function UpgradeDialog(): VNode {
+  const check = useResource("upgrade", () => send<UpgradeResult>("POST", "/cluster/upgrade", {}), {
+    everyMs: Infinity,
+  });
+  const { metadataVersion, previousMetadataVersion } = check.value ?? {};
+  async function run(): Promise<string> {
+    await send("POST", "/cluster/upgrade", { metadataVersion, execute: true });
+    return `Raised metadata.version to ${metadataVersion}.`;
+  }
+  return (
+    <ActionDialog
+      title="Upgrade the cluster"
+      action="Upgrade"
+      danger
+      disabled={metadataVersion === previousMetadataVersion}
+      command={ottla("cluster upgrade", [], { to: metadataVersion })}
+      run={run}
+    >
+      <Loaded resource={check}>
+        {() =>
+          metadataVersion === previousMetadataVersion ? (
+            <p>metadata.version {metadataVersion} is the highest level that all brokers support.</p>
+          ) : (
+            <Notice tone="warn">
+              This raises metadata.version from {previousMetadataVersion} to {metadataVersion}. The
+              level cannot be lowered again, so the brokers can no longer be rolled back.
+            </Notice>
+          )
+        }
+      </Loaded>
+    </ActionDialog>
+  );
+}

@@ -17,6 +17,7 @@ import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
+import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
@@ -33,7 +34,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http registry validation latency startup memory failover groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -83,6 +84,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
       controllerKills: Math.round(kills * 0.4),
       bystanderKills: Math.max(3, Math.round(kills / 10)),
     }),
+  reassignment: () => reassignment(runs),
   groups: () => groups(runs),
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),

@@ -84,6 +84,8 @@ class ToldGroup {
 export function memberEpochs(context: RunContext): Invariant {
   const groups = new Map<string, ToldGroup>();
   const arrivals = new WeakMap<GroupCalled, Arrival>();
+  /** The event that releases an answer may also shrink the ISR, which is known only after it. */
+  const unchecked: { log: ObservedLog; batch: ObservedBatch; told: string }[] = [];
   let step = 0;
 
   function groupOf(groupId: string): ToldGroup {
@@ -169,8 +171,7 @@ export function memberEpochs(context: RunContext): Invariant {
       context.fail(HANDOVER, `${told}, which is not in its log`);
       return;
     }
-    const behind = lacking(log, record.batch);
-    if (behind !== undefined) context.fail(HANDOVER, `${told}, which ${behind} does not have yet`);
+    unchecked.push({ log, batch: record.batch, told });
     // In a classic group, the leader decides.
     if (record.type === "classic") return;
     for (const key of added) {
@@ -205,6 +206,13 @@ export function memberEpochs(context: RunContext): Invariant {
   }
 
   return {
+    afterEvent() {
+      if (unchecked.length === 0) return;
+      for (const { log, batch, told } of unchecked.splice(0)) {
+        const node = lacking(log, batch);
+        if (node !== undefined) context.fail(HANDOVER, `${told}, which ${node} does not have yet`);
+      }
+    },
     onGroupCall(call) {
       const { name, request } = call;
       step++;

@@ -1,0 +1,181 @@
+/**
+ * A broker without replicas, for sizes at which whole brokers do not fit in one process. Raft, the
+ * controller and the controller session are the production code.
+ *
+ * Two parts are stand-ins. A replica holds no log, and its leader proposes it for the ISR as soon as
+ * its broker is unfenced. A node that builds no image receives and stores the metadata log, but
+ * does not decode it, and its snapshots are empty.
+ */
+import type { BrokerConfig } from "../../../src/config/broker-config.ts";
+import { Controller } from "../../../src/controller/controller.ts";
+import type { AlterPartitionItem, NewTopic } from "../../../src/metadata/commands.ts";
+import type { MetadataImage } from "../../../src/metadata/image.ts";
+import { OttlaError } from "../../../src/model/errors.ts";
+import { type BrokerEpoch, type LogIndex, NONE, uuidFrom } from "../../../src/model/ids.ts";
+import { LIMITS } from "../../../src/model/limits.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../../src/model/metadata-version.ts";
+import type { Ports } from "../../../src/ports/ports.ts";
+import { ControllerSession } from "../../../src/quorum/controller-session.ts";
+import { MetadataLoader } from "../../../src/quorum/metadata-loader.ts";
+import type { CommittedEntry, MetadataStateMachine } from "../../../src/quorum/metadata-log.ts";
+import { RaftDriver } from "../../../src/quorum/raft-driver.ts";
+import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
+import type { Census } from "./census.ts";
+import { CREATE_TIMEOUT_MS, type ScaleNode } from "./scale-node.ts";
+
+const TRANSFER_POLLS = 25;
+const TRANSFER_POLL_MS = 20;
+
+export interface MetadataNodeOptions {
+  readonly config: BrokerConfig;
+  /** Whether the node runs the production metadata loader. A voter must. */
+  readonly buildsImage: boolean;
+  /** The broker epoch of the previous process if it stopped gracefully, or -1. */
+  readonly cleanShutdownEpoch: BrokerEpoch;
+}
+
+class IndexOnly implements MetadataStateMachine {
+  index: LogIndex = 0;
+
+  apply(entries: readonly CommittedEntry[]): void {
+    this.index = entries.at(-1)?.index ?? this.index;
+  }
+
+  load({ index }: { readonly index: LogIndex }): void {
+    this.index = index;
+  }
+
+  async save(): Promise<Uint8Array> {
+    return new Uint8Array(1);
+  }
+
+  becomeActive(): void {}
+  resign(): void {}
+  leaderChanged(): void {}
+  voterReplaced(): void {}
+}
+
+export async function startMetadataNode(
+  ports: Ports,
+  options: MetadataNodeOptions,
+): Promise<ScaleNode> {
+  const { config } = options;
+  const loader = options.buildsImage ? new MetadataLoader({ ports }) : undefined;
+  const indexOnly = new IndexOnly();
+  const appliedIndex = (): LogIndex => loader?.image.index ?? indexOnly.index;
+  const controller =
+    loader !== undefined && config.voters.some(({ id }) => id === config.nodeId)
+      ? new Controller({ ports, config, loader, log: () => log })
+      : undefined;
+  const dataDirectory = config.logDirs[0] as string;
+  await ports.files.makeDirectory(dataDirectory);
+  const log: RaftDriver = await RaftDriver.open(ports, {
+    brokerId: config.nodeId,
+    dataDirectory,
+    voters: config.voters,
+    electionTimeoutMs: config.electionTimeoutMs,
+    reconnectGraceMs: config.sessionReconnectMs,
+    snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
+    clusterId: undefined,
+    stateMachine: loader ?? indexOnly,
+  });
+  await ports.network.listen(
+    { host: "", port: INTERNAL_PORT },
+    {
+      raft: (stream) => log.accept(stream),
+      controller: (stream) => (controller ? controller.accept(stream) : stream.close()),
+      replication: (stream) => stream.close(),
+      offsets: (stream) => stream.close(),
+      transactions: (stream) => stream.close(),
+      shares: (stream) => stream.close(),
+    },
+  );
+  const session = openSession(ports, options, appliedIndex);
+  let isProposing = false;
+  return {
+    image: () => loader?.image,
+    appliedIndex,
+    brokerEpoch: () => session.brokerEpoch,
+    leadsQuorum: () => controller?.active === true,
+    createTopics: async (topics: readonly NewTopic[]) => {
+      const request = { topics, validateOnly: false };
+      return (await session.request("create-topics", request, CREATE_TIMEOUT_MS)).topics;
+    },
+    act: (census) => {
+      if (isProposing || appliedIndex() < census.image.index) return;
+      const partitions = isrExpansions(census, config.nodeId);
+      if (partitions.length === 0) return;
+      isProposing = true;
+      const request = { brokerId: config.nodeId, brokerEpoch: session.brokerEpoch, partitions };
+      session
+        .request("alter-partition", request, config.requestTimeoutMs)
+        .catch((error: unknown) => {
+          // A refused proposal is made again from the next image.
+          if (!(error instanceof OttlaError)) ports.fatal("an ISR proposal failed", error);
+        })
+        .finally(() => {
+          isProposing = false;
+        });
+    },
+    stop: async () => {
+      await session.requestShutdown(config.controlledShutdownMaxMs);
+      if (log.status().role === "leader") log.transferLeadership();
+      for (let poll = 0; poll < TRANSFER_POLLS && log.status().role === "leader"; poll++) {
+        await ports.timers.sleep(TRANSFER_POLL_MS);
+      }
+      session.close();
+      controller?.close();
+      await log.close();
+    },
+  };
+}
+
+function openSession(
+  ports: Ports,
+  { config, cleanShutdownEpoch }: MetadataNodeOptions,
+  appliedIndex: () => LogIndex,
+): ControllerSession {
+  const brokerId = config.nodeId;
+  const incarnationId = uuidFrom(ports.random.bytes(16));
+  const session = new ControllerSession(ports, {
+    ...config,
+    brokerId,
+    incarnationId,
+    registration: () => ({
+      brokerId,
+      incarnationId,
+      clusterId: undefined,
+      endpoints: config.advertisedListeners,
+      rack: config.rack,
+      directories: [uuidFrom(new Uint8Array(16).fill(brokerId % 256).fill(0x20, 0, 1))],
+      features: SUPPORTED_METADATA_VERSIONS,
+      cleanShutdownEpoch,
+      lostReplicas: [],
+    }),
+    condition: () => ({ appliedIndex: appliedIndex(), wantFence: false }),
+    onRegistered: () => undefined,
+  });
+  session.start();
+  return session;
+}
+
+function isrExpansions({ image, underReplicated }: Census, leader: number): AlterPartitionItem[] {
+  const items: AlterPartitionItem[] = [];
+  for (const { topicId, partition, state } of underReplicated.get(leader) ?? []) {
+    const joining = state.replicas.find((id) => !state.isr.includes(id) && mayJoin(image, id));
+    if (joining === undefined) continue;
+    const newIsr = [...state.isr, joining].map((brokerId) => ({
+      brokerId,
+      brokerEpoch: image.brokers.get(brokerId)?.epoch ?? NONE,
+    }));
+    const { leaderEpoch, partitionEpoch } = state;
+    items.push({ topicId, partition, leaderEpoch, partitionEpoch, newIsr });
+    if (items.length === LIMITS.partitionsPerReportCount) break;
+  }
+  return items;
+}
+
+function mayJoin(image: MetadataImage, id: number): boolean {
+  const broker = image.brokers.get(id);
+  return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;
+}

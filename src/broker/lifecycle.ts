@@ -6,6 +6,7 @@
 import { assert } from "../base/assert.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { hasOnlyRole } from "../config/roles.ts";
+import { configNumber } from "../config/values.ts";
 import { Controller } from "../controller/controller.ts";
 import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
@@ -159,6 +160,7 @@ export class Lifecycle {
       brokerId: config.nodeId,
       logDirs: config.logDirs,
       journalMaxBytes: config.journalMaxBytes,
+      directoryFailureTimeoutMs: configNumber("broker", "log.dir.failure.timeout.ms", config),
       // `configs` is set before the metadata can ask for any compaction.
       cleanerConfig: () => configs?.logCleaner() ?? DEFAULT_LOG_CLEANER_CONFIG,
     });
@@ -389,7 +391,7 @@ async function openMetadata(
   logs: LevelLogs,
 ): Promise<Pick<Opened, "loader" | "metadataLog" | "controller">> {
   const loader = new MetadataLoader({ ports });
-  const dataDirectory = await openRaftDirectory(ports, config);
+  const dataDirectory = await openRaftDirectory(ports, { ...config, logDirs: logs.paths });
   const { voters, undiscoveredCount } = configuredVoters(config);
   // Any of several bootstrap servers may turn out to be this broker.
   const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);

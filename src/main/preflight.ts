@@ -54,12 +54,26 @@ export async function checkMachine(
       `this broker may use ${mebibytes(memoryBytes)} of memory; it needs ${mebibytes(MEMORY_LEAST_BYTES)}`,
     );
   }
-  for (const directory of config.logDirs) await checkDirectory(directory, machine);
+  const refusals: unknown[] = [];
+  let hasData = false;
+  for (const directory of config.logDirs) {
+    let place: string;
+    try {
+      place = await existingAncestor(directory);
+      await checkWritable(directory, place, machine);
+      if (place === directory) await readdir(place);
+    } catch (thrown) {
+      refusals.push(thrown);
+      continue;
+    }
+    if (await checkContents(directory, place, machine)) hasData = true;
+  }
+  // A broker that has data in a working directory starts without those on dead drives.
+  if (refusals.length > 0 && !hasData) throw refusals[0];
 }
 
-async function checkDirectory(directory: string, machine: Machine): Promise<void> {
-  const place = await existingAncestor(directory);
-  await checkWritable(directory, place, machine);
+/** Returns whether a broker has used the directory. */
+async function checkContents(directory: string, place: string, machine: Machine): Promise<boolean> {
   let used = false;
   for (const name of place === directory ? await readdir(place) : []) {
     if (name === OF_FILE_SYSTEM) continue;
@@ -69,7 +83,7 @@ async function checkDirectory(directory: string, machine: Machine): Promise<void
   }
   const freeBytes = await machine.freeBytes(place);
   const leastBytes = used ? FREE_LEAST_BYTES : FREE_SPACE_RESERVE_BYTES;
-  if (freeBytes >= leastBytes) return;
+  if (freeBytes >= leastBytes) return used;
   throw new OttlaError(
     "DISK_FULL",
     `log.dirs: ${directory} has ${mebibytes(freeBytes)} free; a broker ${used ? "" : "without data "}needs at least ${mebibytes(leastBytes)}`,

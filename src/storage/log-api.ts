@@ -26,7 +26,9 @@ import type { ProducerState, ProducerStates } from "../replica/producer-states.t
 import type { AbortedIndex } from "../replica/transaction-index.ts";
 
 export interface Logs {
-  /** Identity of each `log.dirs` entry, in order. */
+  /** The paths of the directories whose drive was dead at the start, or is failing. */
+  readonly offlineDirectories: readonly string[];
+  /** Identity of each `log.dirs` entry that could be opened, in order. */
   readonly directories: readonly DirectoryId[];
   /** Undefined in an empty directory; written once by `adoptCluster`. */
   readonly clusterId: ClusterId | undefined;
@@ -63,13 +65,15 @@ export interface Logs {
   /** Closes and removes the replica. Its offsets and data are gone once this resolves. */
   delete(replica: TopicPartition): Promise<void>;
   directoryOf(replica: TopicPartition): DirectoryId | undefined;
+  /** The entry of `log.dirs` that holds the replica. */
+  pathOf(replica: TopicPartition): string | undefined;
   /**
    * The age in ms of the oldest storage operation in progress. Past a limit, the broker fences
    * itself.
    */
   oldestPendingMs(): number;
   openDatabasesCount(): number;
-  /** The free and total space of each directory's file system. */
+  /** The free and total space of the file system of each directory that is online. */
   spaces(): Promise<readonly DirectorySpace[]>;
   /**
    * Flushes the logs and writes the marks. With an epoch, it finally writes the clean-shutdown

@@ -60,6 +60,8 @@ export interface DescribedLogDirectory {
   /** The size of the directory's file system; -1: not known. */
   readonly totalBytes: number;
   readonly usableBytes: number;
+  /** Set if the drive is dead or failing. */
+  readonly offline?: boolean;
 }
 
 export interface DescribedConfigEntry {

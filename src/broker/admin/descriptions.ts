@@ -36,19 +36,22 @@ export function describeProducersOf(
 
 /** Omits replicas that are offline or whose log is not open. */
 export async function describeLogDirectories(
-  logs: Pick<Logs, "directories" | "directoryOf" | "spaces">,
+  logs: Pick<Logs, "offlineDirectories" | "pathOf" | "spaces">,
   replicas: Pick<ReplicaManager, "hosts">,
 ): Promise<readonly DescribedLogDirectory[]> {
   const spaces = await logs.spaces();
-  return logs.directories.map((id, index): DescribedLogDirectory => {
+  const online = spaces.map(({ directory, freeBytes, totalBytes }): DescribedLogDirectory => {
     const held: DescribedLogDirectory["replicas"][number][] = [];
     for (const { name, log, follower } of replicas.hosts()) {
-      if (log === undefined || logs.directoryOf(name) !== id) continue;
+      if (log === undefined || logs.pathOf(name) !== directory) continue;
       const { topic, partition } = name;
       const offsetLag = Math.max(0, (follower?.highWatermark ?? 0) - log.logEndOffset);
       held.push({ topic, partition, sizeBytes: log.sizeBytes, offsetLag });
     }
-    const { directory = "", freeBytes = NONE, totalBytes = NONE } = spaces[index] ?? {};
     return { path: directory, replicas: held, totalBytes, usableBytes: freeBytes };
   });
+  const offline = logs.offlineDirectories.map((path) => {
+    return { path, replicas: [], totalBytes: NONE, usableBytes: NONE, offline: true };
+  });
+  return [...online, ...offline];
 }

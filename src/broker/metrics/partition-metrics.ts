@@ -19,7 +19,7 @@ type ShownReplica = Pick<
 
 export interface PartitionMetricsOptions {
   readonly replicas: { hosts(): Iterable<ShownReplica> };
-  readonly logs: Pick<Logs, "directoryOf">;
+  readonly logs: Pick<Logs, "offlineDirectories" | "pathOf">;
 }
 
 /** Ends, size and segments of the local log. */
@@ -41,13 +41,14 @@ export async function showPartitions(
   for (const host of replicas.hosts()) {
     shown.add(host);
     if (host.offline) {
-      const directory = logs.directoryOf(host.name);
+      const directory = logs.pathOf(host.name);
       if (directory !== undefined) offlineDirectories.add(directory);
     }
     if (slices.due) await slices.pause();
   }
   shown.sums();
-  set("kafka_log_logmanager_offlinelogdirectorycount", {}, offlineDirectories.size);
+  const offline = new Set([...logs.offlineDirectories, ...offlineDirectories]);
+  set("kafka_log_logmanager_offlinelogdirectorycount", {}, offline.size);
 }
 
 class Shown {

@@ -86,14 +86,6 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
   ["compression.lz4.level", "The broker compresses lz4 at its one fixed level."],
   ["cordoned.log.dirs", "New replicas are placed in every directory of log.dirs."],
   [
-    "replica.alter.log.dirs.io.max.bytes.per.second",
-    "Replicas cannot be moved between the directories of a broker.",
-  ],
-  [
-    "log.dir.failure.timeout.ms",
-    "This timeout does not stop a broker with a failed log directory.",
-  ],
-  [
     "file.delete.delay.ms log.segment.delete.delay.ms",
     "A deleted segment is not kept on disk for this time, so it cannot be recovered.",
   ],

@@ -28,7 +28,7 @@ log.cleaner.min.compaction.lag.ms | long | 0 | 0.. | cluster-wide | yes | Minimu
 log.cleaner.threads | int | 1 | 0.. | cluster-wide | yes | Number of logs that are compacted concurrently.
 log.cleanup.policy | list | delete | compact,delete | cluster-wide | yes | What happens to old segments: delete, compact, both, or nothing.
 log.dir | list | /tmp/kafka-logs | * | read-only | yes | Directory of the logs; used if log.dirs is not set.
-log.dir.failure.timeout.ms | long | 30000 | 1.. | read-only | no | A broker stops if it cannot report a failed log directory to the controller within this time.
+log.dir.failure.timeout.ms | long | 30000 | 1.. | read-only | yes | How long a log directory may fail before its replicas are rebuilt in the broker's other directories.
 log.dirs | list | ~ | * | read-only | yes | Comma-separated log directories, in any order; a new broker puts the metadata log in the first.
 log.flush.interval.messages | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum unflushed records per partition; 1 flushes before each acknowledgement.
 log.flush.interval.ms | long | ~ | * | cluster-wide | yes | Maximum time that a record stays unflushed.
@@ -90,7 +90,7 @@ remote.log.storage.manager.class.name | string | ~ | non-empty | read-only | no 
 remote.log.storage.manager.class.path | string | ~ | * | read-only | no | Class path of the class that stores tiered segments.
 remote.log.storage.manager.impl.prefix | string | rsm.config. | non-empty | read-only | no | Prefix of keys passed to the class that stores tiered segments.
 remote.log.storage.system.enable | boolean | false | * | read-only | no | Whether tiered storage is on.
-replica.alter.log.dirs.io.max.bytes.per.second | long | 9223372036854775807 | 0.. | cluster-wide | no | Bytes per second that are moved between log.dirs.
+replica.alter.log.dirs.io.max.bytes.per.second | long | 9223372036854775807 | 0.. | cluster-wide | yes | Bytes per second that are moved between log.dirs.
 replica.fetch.backoff.ms | int | 1000 | 0.. | read-only | no | Backoff after a follower's fetch fails.
 replica.fetch.max.bytes | int | 1048576 | 0.. | read-only | no | Maximum bytes per partition in a follower's fetch.
 replica.fetch.min.bytes | int | 1 | * | read-only | no | Minimum bytes that a follower's fetch waits for.

@@ -13,6 +13,7 @@ import type { LogDirectory } from "../log/log-context.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import { Serial } from "../serial.ts";
 import { storageError } from "../storage-error.ts";
+import { DriveHealth } from "./drive-health.ts";
 import { DurableMarks } from "./durable-marks.ts";
 import { type DirectoryMeta, readOrMakeMeta, writeMeta } from "./meta.ts";
 import { ReplicaStates } from "./replica-states.ts";
@@ -48,6 +49,7 @@ export class DataDirectory implements LogDirectory {
   readonly path: string;
   readonly marks: DurableMarks;
   readonly journal: Journal;
+  readonly drive: DriveHealth;
   readonly openingWrites = new Semaphore(OPENING_WRITES_COUNT);
   /** Limits how many directories of new replicas are made at once. */
   readonly creations = new Semaphore(CREATIONS_COUNT);
@@ -82,6 +84,7 @@ export class DataDirectory implements LogDirectory {
     this.#states = parts.states;
     this.marks = parts.marks;
     this.journal = parts.journal;
+    this.drive = new DriveHealth(ports, options.path);
   }
 
   /**

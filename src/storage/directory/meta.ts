@@ -21,7 +21,8 @@ export async function refuseNewerDirectory(
   files: Pick<Files, "read">,
   path: string,
 ): Promise<void> {
-  const content = await files.read(`${path}/meta.json`);
+  // Opening the directory reports a read error, and decides whether the broker can do without it.
+  const content = await files.read(`${path}/meta.json`).catch(() => undefined);
   if (content !== undefined) checkFormatVersion(path, content);
 }
 

@@ -1,4 +1,5 @@
 /** All partition logs of one broker incarnation, across one or more log directories. */
+
 import { assert } from "../../base/assert.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
@@ -19,8 +20,10 @@ import {
   LogCleaner,
   type LogCleanerConfig,
 } from "../cleaner/log-cleaner.ts";
-import { DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
+import { type DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
+import { openDirectories } from "../directory/open-directories.ts";
 import { Quarantine } from "../directory/quarantine.ts";
+import { chooseCopy, type ReplicaCopy, type SpareCopy } from "../directory/replica-copies.ts";
 import { DELETED_SUFFIX, directoryName, parseDirectoryName } from "../directory/replica-names.ts";
 import { defaultJournalBytes } from "../journal/default-size.ts";
 import { assertNothingLeftBehind } from "../journal/moved-replica.ts";
@@ -60,6 +63,7 @@ const DRAIN_MS = 1_000;
 const DRAINING_AT_ONCE_COUNT = 8;
 /** A replica counts as damaged after this many consecutive storage errors during verification. */
 const FAILED_VERIFICATIONS_COUNT = 3;
+const DIRECTORY_FAILURE_TIMEOUT_MS = 30_000;
 
 export interface LevelLogsOptions {
   readonly brokerId: BrokerId;
@@ -69,6 +73,8 @@ export interface LevelLogsOptions {
   readonly freeSpaceReserveBytes?: number;
   /** `log.journal.max.bytes`, for each directory. 0 turns the journal off. Default: `defaultJournalBytes`. */
   readonly journalMaxBytes?: number | undefined;
+  /** `log.dir.failure.timeout.ms`: how long replicas wait for a failing drive. Default 30 s. */
+  readonly directoryFailureTimeoutMs?: number;
   /** Called on each use, because the settings may change. Default: Kafka's defaults. */
   readonly cleanerConfig?: () => LogCleanerConfig;
 }
@@ -77,8 +83,10 @@ export interface LevelLogsOptions {
 interface ReplicaSlot {
   readonly key: string;
   readonly name: ReplicaName;
-  readonly directory: DataDirectory;
-  readonly path: string;
+  directory: DataDirectory;
+  path: string;
+  /** Other copies, found at the start. They stay until the controller knows of any loss. */
+  spares: readonly SpareCopy[];
   /** Serializes opening, reopening and deleting. */
   readonly serial: Serial;
   log: LevelPartitionLog | undefined;
@@ -103,6 +111,9 @@ export class LevelLogs implements Logs {
   readonly cleanShutdownEpoch: BrokerEpoch;
   readonly #ports: Ports;
   readonly #directories: readonly DataDirectory[];
+  /** The entries of `log.dirs` that could not be opened. */
+  #deadPaths: readonly string[] = [];
+  readonly #failureTimeoutMs: number;
   readonly #pool: StorePool;
   readonly #pending: PendingOperations;
   readonly #shared: SharedResources;
@@ -130,6 +141,7 @@ export class LevelLogs implements Logs {
     options: LevelLogsOptions,
   ) {
     this.#resizesJournals = options.journalMaxBytes === undefined;
+    this.#failureTimeoutMs = options.directoryFailureTimeoutMs ?? DIRECTORY_FAILURE_TIMEOUT_MS;
     this.#ports = ports;
     this.#directories = directories;
     this.#pending = pending;
@@ -157,27 +169,20 @@ export class LevelLogs implements Logs {
   static async open(ports: Ports, options: LevelLogsOptions): Promise<LevelLogs> {
     assert(options.logDirs.length > 0, "log.dirs names at least one directory");
     const pending = new PendingOperations(ports.clock);
-    const directories: DataDirectory[] = [];
+    const { directories, dead } = await openDirectories(ports, options.logDirs, {
+      brokerId: options.brokerId,
+      pending,
+      reserveBytes: options.freeSpaceReserveBytes ?? FREE_SPACE_RESERVE_BYTES,
+      journalMaxBytes: options.journalMaxBytes ?? defaultJournalBytes(0),
+    });
     try {
-      for (const path of options.logDirs) {
-        const reserveBytes = options.freeSpaceReserveBytes ?? FREE_SPACE_RESERVE_BYTES;
-        const { brokerId, journalMaxBytes = defaultJournalBytes(0) } = options;
-        directories.push(
-          await DataDirectory.open(ports, {
-            path,
-            brokerId,
-            pending,
-            reserveBytes,
-            journalMaxBytes,
-          }),
-        );
-      }
       await agreeOnIdentity(directories);
       const epochs: BrokerEpoch[] = [];
       for (const directory of directories) epochs.push(await directory.states.takeCleanShutdown());
       const [first] = epochs;
       const epoch = first !== undefined && epochs.every((one) => one === first) ? first : -1;
       const logs = new LevelLogs(ports, directories, pending, epoch, options);
+      logs.#deadPaths = dead;
       await logs.#listReplicas();
       ports.meter.onCollect((set) => logs.#collect(set));
       logs.#tickTimer = ports.timers.every(TICK_MS, () => logs.#tick());
@@ -192,12 +197,25 @@ export class LevelLogs implements Logs {
     return this.#directories.map(({ id }) => id);
   }
 
+  get offlineDirectories(): readonly string[] {
+    const failing = this.#directories.filter(({ drive }) => drive.failure !== undefined);
+    return [...this.#deadPaths, ...failing.map(({ path }) => path)];
+  }
+
+  /** The entries of `log.dirs` that were opened. */
+  get paths(): readonly string[] {
+    return this.#directories.map(({ path }) => path);
+  }
+
   get clusterId(): ClusterId | undefined {
     return this.#directories[0]?.clusterId;
   }
 
   get lostReplicas(): readonly TopicPartition[] {
-    return [...this.#lost.values()];
+    const doubtful = [...this.#slots.values()].filter(
+      ({ key, spares }) => !this.#lost.has(key) && spares.some(({ differs }) => differs),
+    );
+    return [...this.#lost.values(), ...doubtful.map(({ name }) => name)];
   }
 
   get replicas(): readonly LocalReplica[] {
@@ -242,7 +260,7 @@ export class LevelLogs implements Logs {
   }
 
   async raiseFormat(version: number): Promise<void> {
-    for (const directory of this.#directories) await directory.raiseFormat(version);
+    for (const directory of this.#onlineDirectories()) await directory.raiseFormat(version);
   }
 
   isLost({ topicId, partition }: TopicPartition): boolean {
@@ -263,6 +281,10 @@ export class LevelLogs implements Logs {
         existing.configure(config);
         return existing;
       }
+      await this.#discardSpares(slot);
+      const { failure } = slot.directory.drive;
+      if (failure !== undefined && !(await this.#leaveDeadDrive(slot, isRebuildable)))
+        throw failure;
       if (slot.deletionStarted) {
         // The replica is needed again. Remove what its deletion left, or that uses space until the
         // next start.
@@ -282,6 +304,7 @@ export class LevelLogs implements Logs {
       if (this.#slots.get(key) !== slot) return;
       await slot.log?.abandon();
       slot.log = undefined;
+      await this.#discardSpares(slot);
       const { directory, path } = slot;
       await directory.reopenFailedStates();
       await this.#closeSegments(path);
@@ -307,6 +330,10 @@ export class LevelLogs implements Logs {
     return this.#slots.get(partitionKey(replica.topicId, replica.partition))?.directory.id;
   }
 
+  pathOf(replica: TopicPartition): string | undefined {
+    return this.#slots.get(partitionKey(replica.topicId, replica.partition))?.directory.path;
+  }
+
   oldestPendingMs(): number {
     return this.#pending.oldestMs();
   }
@@ -318,7 +345,7 @@ export class LevelLogs implements Logs {
   async spaces(): Promise<readonly DirectorySpace[]> {
     const { files } = this.#ports;
     const out: DirectorySpace[] = [];
-    for (const { path: directory } of this.#directories) {
+    for (const { path: directory } of this.#onlineDirectories()) {
       const freeBytes = await files.freeBytes(directory);
       out.push({ directory, freeBytes, totalBytes: await files.totalBytes(directory) });
     }
@@ -384,7 +411,8 @@ export class LevelLogs implements Logs {
       for (const name of await this.#ports.files.list(root)) {
         if (name.endsWith(DELETED_SUFFIX)) await this.#ports.files.remove(`${root}/${name}`);
         const replica = parseDirectoryName(name);
-        if (replica !== undefined) this.#addSlot(replica, directory, `${root}/${name}`);
+        if (replica !== undefined)
+          await this.#found(replica, { directory, path: `${root}/${name}` });
         else this.#quarantine.add(directory, name);
       }
     }
@@ -392,8 +420,8 @@ export class LevelLogs implements Logs {
       const { states } = directory;
       for (const key of states.replicas()) {
         // The broker crashed between removing the log and removing its state.
-        const home = this.#slots.get(key)?.directory;
-        if (home !== directory) {
+        const { directory: home, spares = [] } = this.#slots.get(key) ?? {};
+        if (home !== directory && !spares.some((spare) => spare.directory === directory)) {
           if (home !== undefined) assertNothingLeftBehind(key, directory, home);
           await states.forget(key, () => Promise.resolve());
           directory.journal.release(key);
@@ -409,6 +437,92 @@ export class LevelLogs implements Logs {
     }
   }
 
+  async #found(replica: ReplicaName, copy: ReplicaCopy): Promise<void> {
+    const key = partitionKey(replica.topicId, replica.partition);
+    const known = this.#slots.get(key);
+    if (known === undefined) {
+      this.#addSlot(replica, copy.directory, copy.path);
+      return;
+    }
+    const first = { directory: known.directory, path: known.path };
+    const { chosen, spare } = await chooseCopy(this.#ports.files, key, [first, copy]);
+    this.#removeSlot(known);
+    this.#addSlot(replica, chosen.directory, chosen.path).spares = [...known.spares, spare];
+    this.#ports.logger.warn("a replica is in two log directories; the more recent copy is used", {
+      used: chosen.path,
+      unused: spare.path,
+    });
+  }
+
+  /** A spare that cannot be removed is found again at the next start. */
+  async #discardSpares(slot: ReplicaSlot): Promise<void> {
+    const { spares } = slot;
+    slot.spares = [];
+    for (const spare of spares) {
+      await this.#discard(slot.key, spare).catch((error: unknown) => {
+        const fields = { directory: spare.path, reason: toOttlaError(error).message };
+        this.#ports.logger.warn("an unused copy of a replica could not be removed", fields);
+      });
+    }
+  }
+
+  /** Removes all that a directory has of a replica that lives elsewhere, or quarantines it. */
+  async #discard(key: string, { differs, directory, path }: SpareCopy): Promise<void> {
+    const { files } = this.#ports;
+    await directory.reopenFailedStates();
+    await this.#closeSegments(path);
+    const to = differs ? this.#quarantine.pathFor(path) : path + DELETED_SUFFIX;
+    await files.remove(to);
+    const exists = (await files.list(`${directory.path}/logs`)).includes(baseName(path));
+    await directory.states.forget(key, async () => (exists ? files.rename(path, to) : undefined));
+    directory.journal.release(key);
+    directory.marks.delete(key);
+    await directory.marks.write();
+    if (differs) this.#quarantine.add(directory, baseName(to));
+    else await files.remove(to);
+  }
+
+  /**
+   * Replaces a replica on a dead drive with an empty one in another directory. Returns false while
+   * the drive may still recover, or may hold the only copy.
+   */
+  async #leaveDeadDrive(slot: ReplicaSlot, isRebuildable: () => boolean): Promise<boolean> {
+    const { directory: dead, key, name } = slot;
+    const directory = this.#leastLoadedDirectory();
+    const isDead = dead.drive.hasFailedFor(this.#failureTimeoutMs);
+    if (!isDead || directory.drive.failure !== undefined || !isRebuildable()) return false;
+    const end = Math.max(dead.marks.get(key).end, slot.log?.durableEndOffset ?? 0);
+    await slot.log?.abandon();
+    const path = `${directory.path}/logs/${directoryName(name)}`;
+    await this.#discard(key, { directory, path, differs: false });
+    // The mark comes first, so that the empty log counts as lost until it has caught up.
+    directory.marks.set(key, { end, epoch: -1 });
+    await directory.marks.write();
+    await this.#ports.files.makeDirectory(path);
+    this.#rehome(slot, { directory, path });
+    this.#ports.logger.warn("a replica of an offline log directory is rebuilt in another", {
+      replica: key,
+      from: dead.path,
+      to: directory.path,
+    });
+    return true;
+  }
+
+  #rehome(slot: ReplicaSlot, { directory, path }: ReplicaCopy): void {
+    this.#countSlots(slot.directory, -1);
+    this.#countSlots(directory, 1);
+    slot.directory = directory;
+    slot.path = path;
+    slot.log = undefined;
+    slot.suspicion = undefined;
+    slot.damage = undefined;
+    slot.failedVerificationsCount = 0;
+  }
+
+  #onlineDirectories(): readonly DataDirectory[] {
+    return this.#directories.filter(({ drive }) => drive.failure === undefined);
+  }
+
   *#cleanerLogs(): Generator<CleanerLog, void, undefined> {
     for (const { key, name, directory, log } of this.#slots.values()) {
       if (log === undefined) continue;
@@ -420,20 +534,13 @@ export class LevelLogs implements Logs {
 
   #addSlot(replica: ReplicaName, directory: DataDirectory, path: string): ReplicaSlot {
     const key = partitionKey(replica.topicId, replica.partition);
-    const twin = this.#slots.get(key);
-    if (twin !== undefined) {
-      throw new OttlaError(
-        "DIRECTORY_DAMAGED",
-        `replica ${key} lies twice, in ${twin.path} and ${path}`,
-        { field: "log.dirs" },
-      );
-    }
     const topic = directory.states.get(key).head?.topic ?? replica.topic;
     const slot: ReplicaSlot = {
       key,
       name: { ...replica, topic },
       directory,
       path,
+      spares: [],
       serial: new Serial(),
       log: undefined,
       suspicion: undefined,
@@ -468,7 +575,8 @@ export class LevelLogs implements Logs {
     if (known !== undefined) return known;
     // A directory that has a mark for the replica keeps it, so that the loss is still reported.
     const directory =
-      this.#directories.find(({ marks }) => marks.get(key).end > 0) ?? this.#leastLoadedDirectory();
+      this.#onlineDirectories().find(({ marks }) => marks.get(key).end > 0) ??
+      this.#leastLoadedDirectory();
     const path = `${directory.path}/logs/${directoryName(replica)}`;
     // Add the slot before any await, so that concurrent opens of one replica share it.
     const slot = this.#addSlot(replica, directory, path);
@@ -484,7 +592,7 @@ export class LevelLogs implements Logs {
   }
 
   #leastLoadedDirectory(): DataDirectory {
-    const healthy = this.#directories.filter(
+    const healthy = this.#onlineDirectories().filter(
       ({ full, states }) => !full && states.failure === undefined,
     );
     const choice = healthy.length > 0 ? healthy : this.#directories;
@@ -682,6 +790,10 @@ export class LevelLogs implements Logs {
     this.#shared.readAhead.trimIdle();
     for (const directory of this.#directories) {
       try {
+        const { drive, states } = directory;
+        const isDue = slow || (drive.failure ?? states.failure) !== undefined;
+        if (isDue && this.#directories.length > 1) await this.#pending.watch(drive.probe());
+        if (drive.failure !== undefined) throw drive.failure;
         if (directory.states.failure !== undefined) throw directory.states.failure;
         await this.#pending.watch(directory.measure());
         const marked = this.#pending.watch(directory.marks.write());
@@ -746,6 +858,10 @@ export class LevelLogs implements Logs {
       if (slot.directory === directory) slot.log?.fail(error);
     }
   }
+}
+
+function baseName(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1);
 }
 
 async function agreeOnIdentity(directories: readonly DataDirectory[]): Promise<void> {

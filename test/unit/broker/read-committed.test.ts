@@ -175,7 +175,7 @@ test("the leader reports the last stable offset and the oldest open transaction"
     const gauges: Record<string, number> = {};
     const options = {
       replicas: fixture.cluster.member(1).manager,
-      logs: { directoryOf: () => undefined },
+      logs: { offlineDirectories: [], pathOf: () => undefined },
     };
     await settle(
       showPartitions(

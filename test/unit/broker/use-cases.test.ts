@@ -52,9 +52,9 @@ describe("descriptions", () => {
     await fixture.produce(fixture.batch("a"));
     const { manager } = fixture.cluster.member(1);
     const logs = {
-      directories: ["first", "second"],
-      directoryOf: ({ partition: index }: { readonly partition: number }) =>
-        index === 0 ? "first" : "second",
+      offlineDirectories: ["/second"],
+      pathOf: ({ partition: index }: { readonly partition: number }) =>
+        index === 0 ? "/first" : "/second",
       spaces: async () => [{ directory: "/first", freeBytes: 5, totalBytes: 8 }],
     };
     const [first, second] = await describeLogDirectories(logs, manager);
@@ -65,7 +65,7 @@ describe("descriptions", () => {
       totalBytes: 8,
       usableBytes: 5,
     });
-    expect(second).toMatchObject({ usableBytes: -1, replicas: [{ partition: 1 }] });
+    expect(second).toMatchObject({ usableBytes: -1, replicas: [], offline: true });
   });
 });
 

@@ -190,6 +190,7 @@ export class MemoryLog implements PartitionLog {
 }
 
 export class MemoryLogs implements Logs {
+  readonly offlineDirectories = [];
   readonly directories: readonly DirectoryId[] = ["directory"];
   clusterId: ClusterId | undefined;
   readonly cleanShutdownEpoch: BrokerEpoch = -1;
@@ -261,6 +262,10 @@ export class MemoryLogs implements Logs {
 
   openDatabasesCount(): number {
     return 0;
+  }
+
+  pathOf(): string {
+    return "/data";
   }
 
   async spaces(): Promise<readonly DirectorySpace[]> {

@@ -18,7 +18,7 @@ export async function describeLogDirs(
         );
   return {
     errorCode: 0,
-    results: reply.value.map(({ path, replicas, totalBytes, usableBytes }) => {
+    results: reply.value.map(({ offline, path, replicas, totalBytes, usableBytes }) => {
       const byTopic = new Map<
         string,
         ResponseInputs["DescribeLogDirs"]["results"][number]["topics"][number]["partitions"][number][]
@@ -35,7 +35,7 @@ export async function describeLogDirs(
         byTopic.set(topic, partitions);
       }
       return {
-        errorCode: 0,
+        errorCode: errorNumber(offline ? "KAFKA_STORAGE_ERROR" : null),
         logDir: path,
         topics: [...byTopic].map(([name, partitions]) => ({ name, partitions })),
         totalBytes,

@@ -240,6 +240,10 @@ export class ReplicaManager implements ReplicaOwner {
     this.#reports.failed(host.name);
   }
 
+  onPaused(host: ReplicaHost): void {
+    this.#reports.failed(host.name);
+  }
+
   mayLoseCommitted(host: ReplicaHost): boolean {
     const { config } = host.assignment;
     const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;

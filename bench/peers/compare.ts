@@ -61,7 +61,9 @@ export interface PeersOptions {
 }
 
 export const PEERS_ROWS: readonly string[] = [...PAIRED_ROWS, "start", "kill-coordinator", "kill"];
-export const DEFAULT_PEERS_ROWS = PEERS_ROWS.filter((name) => name !== "flush" && name !== "kill");
+export const DEFAULT_PEERS_ROWS = PEERS_ROWS.filter(
+  (name) => !["flush", "kill", "new-groups"].includes(name),
+);
 
 const DOCS_PAGE = "docs/performance.md";
 /** An idle machine uses less of its CPU than this. */

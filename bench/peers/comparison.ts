@@ -75,6 +75,11 @@ export const FIGURES = {
   secureKilo: higher("1 KiB bulk, TLS and ACLs", "MB/s"),
   secureKiloCpu: lower("1 KiB bulk, TLS and ACLs, brokers' CPU", "s/GB"),
   secureGap: lower("kill -9 of a leader, TLS and ACLs", "s"),
+  joinSettle: lower("a member joins 50, time to settle", "s"),
+  joinPause: lower("a member joins 50, longest delay of the partitions that stay", "ms"),
+  shareRate: higher("8 share workers, Java", "records/s"),
+  queueRate: higher("8 share workers, SDK in one process", "records/s"),
+  assignmentStall: lower("10,000 partitions to 1,000 members, longest stall", "ms"),
 } as const;
 export type FigureName = keyof typeof FIGURES;
 
@@ -120,6 +125,11 @@ export const COMPARISONS: readonly Comparison[] = [
   { figure: "httpMemory", target: 2 },
   { figure: "secureKilo", theirs: "kafka", target: 1 },
   { figure: "secureGap", target: 1 },
+  { figure: "joinSettle", theirs: "kafka", target: 0.5 },
+  { figure: "shareRate", theirs: "kafka", target: 1 },
+  { figure: "assignmentStall", target: 50 },
+  { figure: "joinPause", theirs: "kafka" },
+  { figure: "queueRate" },
   { figure: "secureKiloCpu", theirs: "kafka" },
   { figure: "first10000" },
   { figure: "round10000" },

@@ -1,5 +1,5 @@
 /**
- * Runs `generators/JavaLoad.java`, the load generator on Kafka's Java client. One JVM serves every
+ * Runs a load generator of `generators/` that uses Kafka's Java client. One JVM serves every
  * cluster for the whole run, so that its own JIT compiler is warm too.
  */
 import { type ChildProcessByStdio, spawn } from "node:child_process";
@@ -7,7 +7,6 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { atExit } from "./programs.ts";
 
-const SOURCE = "bench/peers/generators/JavaLoad.java";
 const TIMEOUT_MS = 90_000;
 
 interface Jvm {
@@ -17,10 +16,12 @@ interface Jvm {
 
 export class JavaLoad {
   readonly #launcher: string;
+  readonly #program: string;
   #jvm: Jvm | undefined;
 
   /** `launcher` is Kafka's, which has the client on its class path. */
-  constructor(launcher: string) {
+  constructor(launcher: string, program: "JavaLoad" | "GroupLoad" = "JavaLoad") {
+    this.#program = program;
     this.#launcher = launcher;
     atExit(() => this.close());
   }
@@ -34,7 +35,7 @@ export class JavaLoad {
     const line = await lines.next().finally(() => clearTimeout(timer));
     if (line.done !== true) return line.value;
     this.close();
-    throw new Error(`JavaLoad ${command.join(" ")}: exited, or took over ${TIMEOUT_MS} ms`);
+    throw new Error(`${this.#program} ${command.join(" ")}: exited, or took over ${TIMEOUT_MS} ms`);
   }
 
   close(): void {
@@ -43,7 +44,8 @@ export class JavaLoad {
   }
 
   #start(): Jvm {
-    const child = spawn(this.#launcher, ["tool", SOURCE], { stdio: ["pipe", "pipe", "inherit"] });
+    const source = `bench/peers/generators/${this.#program}.java`;
+    const child = spawn(this.#launcher, ["tool", source], { stdio: ["pipe", "pipe", "inherit"] });
     // A JVM that has exited shows as the end of its output.
     child.stdin.on("error", () => undefined);
     return { child, lines: createInterface(child.stdout)[Symbol.asyncIterator]() };

@@ -5,6 +5,7 @@ import type { Side } from "./comparison.ts";
 import { unusedHttpCost } from "./http-cost.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName } from "./loads.ts";
+import { newGroupsRow } from "./new-groups.ts";
 import { manyPartitions } from "./partitions.ts";
 import { secureRow } from "./secure.ts";
 
@@ -59,6 +60,12 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
     seconds: 110,
     async run({ journal, side, build, scale }) {
       if (side === "ottla") await secureRow(build, scale, journal);
+    },
+  },
+  "new-groups": {
+    seconds: 145,
+    async run({ journal, side, build, scale }) {
+      if (side === "ottla") await newGroupsRow(build, scale, journal);
     },
   },
   "partitions-10000": partitionsRow(10_000, 60),

@@ -104,7 +104,7 @@ export async function runWithKills(
   }
 }
 
-function allReplicasInSync({ admin }: SuiteContext): Promise<void> {
+export function allReplicasInSync({ admin }: SuiteContext): Promise<void> {
   return eventually("every replica is in sync", async () =>
     (await admin.listTopics()).every(({ partitions }) =>
       partitions.every(({ isr, replicas }) => isr.length === replicas.length),

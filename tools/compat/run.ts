@@ -20,6 +20,7 @@ import { kafkaConnect } from "./kafka-connect.ts";
 import { kafkaStreams } from "./kafka-streams.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
+import { newGroupsSuite } from "./new-groups.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
@@ -35,12 +36,13 @@ const CLIENTS: readonly ClientFacts[] = [
   franzGo,
   javaTools,
 ];
-/** They run last, because Streams and Connect kill brokers. */
+/** They run last, because the last three kill brokers. */
 const SUITES: readonly Suite[] = [
   recordsSuite(reportNotRun),
   schemasSuite(reportNotRun),
   loginsSuite(reportNotRun),
   ...TRANSACTION_SUITES,
+  newGroupsSuite(reportNotRun),
   kafkaStreams,
   kafkaConnect,
 ];

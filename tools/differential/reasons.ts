@@ -10,13 +10,13 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /^apiKeys\[\d+\]$/,
     ottla: /^absent$/,
     because:
-      "APIs that are not implemented are not advertised: SASL, ACLs, quotas, delegation tokens, telemetry, moves between log directories, and the group protocols of KIP-848, KIP-932 and KIP-1071",
+      "APIs that are not implemented are not advertised: delegation tokens, telemetry, moves between log directories, changes of voters, streams groups (KIP-1071), and the requests that Kafka's brokers send to its share coordinator",
   },
   {
     api: "ApiVersions",
     path: /^(supported|finalized)Features/,
     because:
-      "The only feature that Ottla advertises is transaction.version. Kafka's other features describe its own metadata and protocols that are not implemented",
+      "Ottla advertises transaction.version, group.version and share.version. Kafka's other features describe its own metadata and protocols that are not implemented",
   },
   {
     api: "DescribeConfigs",
@@ -37,7 +37,14 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /errorCode$/,
     ottla: /^40$/,
     because:
-      "A setting that demands TLS, authentication or authorization is refused, because the broker would stay unprotected",
+      "Security settings cannot be changed with a request. They are read from the configuration at startup",
+  },
+  {
+    api: "DescribeConfigs",
+    label: /^a password$/,
+    path: /readOnly$/,
+    because:
+      "TLS settings cannot be changed with a request, so they are read-only. Brokers reload the files that they name",
   },
   {
     api: "CreateTopics",
@@ -253,6 +260,14 @@ const OTHER_ERROR_CODES: readonly Reason[] = [
 
 const NEW_PRODUCERS: readonly Reason[] = [
   {
+    api: "EndTxn",
+    label: /^implicit: a commit of nothing$/,
+    path: /^errorCode$/,
+    ottla: /^51$/,
+    because:
+      "The Java producer can send a commit ahead of its batches, so the first commit of an empty transaction gets the retriable CONCURRENT_TRANSACTIONS. The second gets INVALID_TXN_STATE, as on Kafka",
+  },
+  {
     api: "Produce",
     label: /^idempotent: an unallocated id, not from 0$/,
     path: /errorCode$/,
@@ -267,10 +282,66 @@ const NEW_PRODUCERS: readonly Reason[] = [
   },
 ];
 
+const NEW_GROUPS: readonly Reason[] = [
+  {
+    api: ["ConsumerGroupHeartbeat", "ShareGroupHeartbeat"],
+    path: /^heartbeatIntervalMs$/,
+    ottla: /^1500$/,
+    because: "The default heartbeat interval is shorter, so that a group settles sooner",
+  },
+  {
+    api: ["ConsumerGroupHeartbeat", "ConsumerGroupDescribe"],
+    label: /^(an empty rack|group type consumer)$/,
+    path: /^errorCode$|rackId$/,
+    ottla: /^(0|"")$/,
+    because: "A member of a consumer group may have an empty rack. Kafka refuses it",
+  },
+  {
+    api: "ConsumerGroupHeartbeat",
+    label: /^an unknown group$/,
+    path: /^errorCode$/,
+    ottla: /^25$/,
+    because:
+      "A member whose group no longer exists gets UNKNOWN_MEMBER_ID, which makes it rejoin. Kafka returns GROUP_ID_NOT_FOUND",
+  },
+  {
+    api: "ConsumerGroupDescribe",
+    path: /subscribedTopicRegex$/,
+    ottla: /^null$/,
+    kafka: /^""$/,
+    because: "A member without a pattern has null, and an empty string in Kafka. Both mean none",
+  },
+  {
+    api: ["ShareGroupHeartbeat", "ShareGroupDescribe"],
+    path: /(member|group|assignment)Epoch$/,
+    ottla: /^1$/,
+    kafka: /^2$/,
+    because:
+      "The first member of a share group gets epoch 1, and 2 in Kafka. Clients only send the epoch back",
+  },
+  {
+    api: "OffsetFetch",
+    label: /group type share$/,
+    path: /errorCode$/,
+    ottla: /^69$/,
+    because:
+      "A share group has no committed offsets, so a consumer that names one gets GROUP_ID_NOT_FOUND. Kafka returns an empty list",
+  },
+  {
+    api: ["ShareFetch", "ShareAcknowledge"],
+    path: /currentLeader/,
+    ottla: /^-1$/,
+    kafka: /^0$/,
+    because:
+      "Without a leader change, the current leader is -1 for unknown, and 0 in Kafka. Clients read it only with a leadership error",
+  },
+];
+
 export const REASONS: readonly Reason[] = [
   ...MISSING_FEATURES,
   ...DETAILS,
   ...MORE_LENIENT,
   ...OTHER_ERROR_CODES,
   ...NEW_PRODUCERS,
+  ...NEW_GROUPS,
 ];

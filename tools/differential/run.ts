@@ -23,6 +23,7 @@ import { configsScript } from "./script/configs.ts";
 import { dataScript } from "./script/data.ts";
 import { extremesScript } from "./script/extremes.ts";
 import { groupsScript } from "./script/groups.ts";
+import { newGroupsScript } from "./script/new-groups.ts";
 import { recordsScript } from "./script/records.ts";
 import { topicsScript } from "./script/topics.ts";
 import { transactionsScript } from "./script/transactions.ts";
@@ -38,6 +39,7 @@ const SCRIPTS: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   records: recordsScript,
   extremes: extremesScript,
   transactions: transactionsScript,
+  "new-groups": newGroupsScript,
 };
 /** What both need for equal answers. */
 const PROPERTIES = {

@@ -22,7 +22,7 @@ const SDK_SAMPLE_MS = 2_000;
 const EVENTS = "events";
 const PARTITIONS = 100;
 const MEMBERS = 50;
-const JOINS = 3;
+const JOINS = 2;
 /** Every sample forms a new share group, and these settings only make that quick. */
 const QUICK_SHARE_GROUPS = {
   "group.share.heartbeat.interval.ms": "500",

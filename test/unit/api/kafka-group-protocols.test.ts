@@ -4,6 +4,7 @@ import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { featuresAt, isAdvertised } from "../../../src/api/kafka/levels.ts";
 import { KafkaRequests } from "../../../src/api/kafka/requests.ts";
 import { concatBytes } from "../../../src/base/bytes.ts";
+import { emptySharePartition } from "../../../src/broker/share/share-api.ts";
 import { API_NAMES, APIS, type ApiName } from "../../../src/kafka-wire/api-keys.ts";
 import { encodeRequest, type RequestInputs } from "../../../src/kafka-wire/messages.ts";
 import { ERRORS, type ErrorCode } from "../../../src/model/errors.ts";
@@ -172,6 +173,26 @@ describe("a share group", () => {
     const { errorCode, errorMessage } = await ask("ShareFetch", 2, fetchOf(fields));
     expect(errorCode).toBe(numberOf("INVALID_REQUEST"));
     expect(errorMessage).toMatch(message);
+  });
+
+  it("names no leader in a refused fetch, because the client may know a newer one", async () => {
+    const refused = {
+      ...emptySharePartition({ topicId, partition: 0 }),
+      error: { code: "NOT_LEADER_OR_FOLLOWER", message: "not the leader" },
+      leader: { brokerId: 1, leaderEpoch: 0 },
+    };
+    const done = Promise.resolve({ lockDurationMs: 30_000, partitions: [refused] });
+    const context = {
+      broker: { ...broker.as("root"), shareFetch: () => ({ done }) },
+      connection: { whenClosed: () => undefined },
+      server: { config: { fetchMaxBytes: 1_000 } },
+    };
+    const request = fetchOf({ shareAcquireMode: 0 });
+    const errorCode = numberOf("NOT_LEADER_OR_FOLLOWER");
+    expect(await HANDLERS.ShareFetch(request as never, context as never)).toMatchObject({
+      responses: [{ partitions: [{ errorCode, currentLeader: { leaderId: -1 } }] }],
+      nodeEndpoints: [],
+    });
   });
 
   it("delivers a record, and moves the start offset when it is accepted", async () => {

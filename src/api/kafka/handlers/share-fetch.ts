@@ -26,7 +26,7 @@ const SHARE_CONNECTIONS = new WeakMap<Connection, ShareConnection>();
 export const shareFetch: Handler<"ShareFetch"> = async (request, context) => {
   const refusal = refusalOf("ShareFetch", request, context, fetchProblemOf(request));
   const result = refusal ?? (await fetchRecords(request, context));
-  return responseOf(result, context, (partition) => ({
+  return responseOf(withoutLeaderHints(result), context, (partition) => ({
     errorCode: fetchErrorNumber(partition.error),
     errorMessage: partition.error?.message ?? null,
     acknowledgeErrorCode: wireNumber(partition.acknowledgeError),
@@ -46,6 +46,15 @@ export const shareAcknowledge: Handler<"ShareAcknowledge"> = async (request, con
     errorMessage: acknowledgeError?.message ?? null,
   }));
 };
+
+/**
+ * A new leader can get a fetch before it learns of its election, and its hint would then name the
+ * dead leader. franz-go follows a hint without comparing epochs, and stays there until that broker
+ * returns. Without a hint, every client refreshes its metadata.
+ */
+function withoutLeaderHints(result: ShareResult): ShareResult {
+  return { ...result, partitions: result.partitions.map((one) => ({ ...one, leader: undefined })) };
+}
 
 function fetchRecords(
   request: Requests["ShareFetch"],

@@ -109,8 +109,9 @@ class GroupsRun {
     await admin.createTopics([{ name: deadLetterTopicOf(workers), partitions: 1 }]);
     await admin.alterGroupConfigs(workers.id, {
       "share.auto.offset.reset": "earliest",
-      // A killed broker can cost a record a delivery.
+      // A killed broker can cost a record a delivery, and a wait for its lock.
       "share.delivery.count.limit": 10,
+      "share.record.lock.duration.ms": 15_000,
       "errors.deadletterqueue.topic.name": deadLetterTopicOf(workers),
       "errors.deadletterqueue.copy.record.enable": true,
     });
@@ -210,8 +211,8 @@ class GroupsRun {
       if (value === "end") break;
       letters.add(value ?? "");
     }
-    const rejected = this.#sent.filter(isRejected).sort();
-    const [problem] = difference("dead letters", [...letters].sort(), rejected);
+    const rejected = this.#sent.filter(isRejected).sort(byText);
+    const [problem] = difference("dead letters", [...letters].sort(byText), rejected);
     if (problem !== undefined) throw new Error(problem);
   }
 
@@ -237,4 +238,8 @@ function deadLetterTopicOf({ id }: Group): string {
 
 function isRejected(value: string): boolean {
   return value.startsWith("reject");
+}
+
+function byText(left: string, right: string): number {
+  return left.localeCompare(right);
 }

@@ -32,6 +32,7 @@ import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
 import { LevelLogs } from "../storage/log/level-logs.ts";
 import { openRaftDirectory } from "../storage/raft/directory.ts";
 import { Configs } from "./admin/configs.ts";
+import { ReplicaMoves } from "./admin/replica-moves.ts";
 import {
   advertisedEndpoints,
   internalListener,
@@ -65,6 +66,7 @@ export class Lifecycle {
   readonly controller: Controller | undefined;
   readonly session: ControllerSession;
   readonly replicas: ReplicaManager;
+  readonly moves: ReplicaMoves;
   readonly leaderHere: LeaderLookup = (topicId, partition) =>
     this.replicas.get(topicId, partition)?.leader;
   /** Called when a replica here begins to lead. */
@@ -146,6 +148,17 @@ export class Lifecycle {
         this.session.sendHeartbeats();
       },
       onLeaderStarted: (leader) => this.onLeaderStarted(leader),
+    });
+    this.moves = new ReplicaMoves(ports, {
+      logs,
+      replicas: this.replicas,
+      image: () => loader.image,
+      bytesPerSecond: () =>
+        configNumber("broker", "replica.alter.log.dirs.io.max.bytes.per.second", {
+          broker: loader.image.configs.get(configResource("broker", String(config.nodeId))),
+          allBrokers: loader.image.configs.get(configResource("broker", "")),
+          properties: config.properties,
+        }),
     });
   }
 
@@ -361,6 +374,7 @@ export class Lifecycle {
     const { config, session, logs, metadataLog, controller } = this;
     const { logger, timers, clock } = this.#ports;
     this.#isSessionDue = false;
+    await this.moves.close();
     if (controlled && config.controlledShutdownMaxMs > 0) {
       const moved = await session.requestShutdown(config.controlledShutdownMaxMs);
       logger.info(

@@ -9,7 +9,7 @@
 
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { PartitionState } from "../metadata/records.ts";
-import { type ErrorCode, type OttlaError, toOttlaError } from "../model/errors.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../model/errors.ts";
 import {
   type BrokerId,
   type LeaderEpoch,
@@ -47,6 +47,8 @@ export interface ReplicaOwner {
   onOffline(host: ReplicaHost, error: OttlaError): void;
   /** Called when the disk is full and the replica must leave the ISR. The log stays open. */
   onDiskFull(host: ReplicaHost): void;
+  /** Called when the replica must leave the ISR until its log is opened again. */
+  onPaused(host: ReplicaHost): void;
   /** The index of the metadata image that the hosts were last given. */
   readonly metadataIndex: LogIndex;
   /** Whether an unclean election may have dropped committed records of this topic. */
@@ -64,6 +66,7 @@ export interface ReplicaHostOptions {
 
 /** A replica with a full disk reports it again after this time if it is in the ISR. */
 const DISK_FULL_REPORT_INTERVAL_MS = 2_000;
+const PAUSE_POLL_MS = 5;
 const REOPEN_FIRST_MS = 1_000;
 const REOPEN_LONGEST_MS = 30_000;
 /** How long an unreadable log is kept when the ISR is too small to do without it. */
@@ -158,6 +161,47 @@ export class ReplicaHost {
     if (this.#leader !== leader) return;
     this.#inheritedEpoch = Math.max(this.#inheritedEpoch, leader.leaderEpoch);
     this.#dropRole("NOT_LEADER_OR_FOLLOWER");
+  }
+
+  /** Waits until the log is open and its directory is in the metadata. Rejects if it is offline. */
+  async idle(signal: AbortSignal): Promise<void> {
+    while (!this.#isIdle(signal)) await this.#ports.timers.sleep(PAUSE_POLL_MS, signal);
+  }
+
+  /**
+   * Runs `work`, which may close or move the log, and opens the log again. The replica is reported
+   * as failed first. The controller then moves its leadership away and forgets its directory, so it
+   * does not count on the replica if either drive is missing after a crash.
+   */
+  async pause(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    while (!this.#isIdle(signal)) await this.#ports.timers.sleep(PAUSE_POLL_MS, signal);
+    this.#inheritedEpoch = Math.max(this.#inheritedEpoch, this.#assignment.state.leaderEpoch);
+    this.#dropRole("NOT_LEADER_OR_FOLLOWER");
+    this.#log = undefined;
+    this.#owner.onPaused(this);
+    const done = (async (): Promise<void> => {
+      await this.#raisingStart;
+      while (this.#hasKnownDirectory()) {
+        if (this.#closed) throw new OttlaError("REPLICA_NOT_AVAILABLE", "the replica was closed");
+        await this.#ports.timers.sleep(PAUSE_POLL_MS, signal);
+      }
+      await work();
+    })();
+    this.#run(() => done.catch(() => undefined));
+    await done;
+  }
+
+  #isIdle(signal: AbortSignal): boolean {
+    signal.throwIfAborted();
+    if (this.#closed || this.#offline) {
+      throw new OttlaError("REPLICA_NOT_AVAILABLE", "the replica is offline or was removed");
+    }
+    return !this.#working && !this.lossUnreported && this.#hasKnownDirectory();
+  }
+
+  #hasKnownDirectory(): boolean {
+    const { directories, replicas } = this.#assignment.state;
+    return directories[replicas.indexOf(this.#owner.self)] !== "";
   }
 
   /** Drops the role and releases the log. With `remove`, it also deletes the log's data. */

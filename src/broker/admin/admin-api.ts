@@ -56,12 +56,21 @@ export interface DescribedLogDirectory {
     readonly sizeBytes: number;
     /** How many records a follower is behind the high watermark that it knows. */
     readonly offsetLag: number;
+    /** Set for the unfinished copy of a replica that is moving here. */
+    readonly future?: boolean;
   }[];
   /** The size of the directory's file system; -1: not known. */
   readonly totalBytes: number;
   readonly usableBytes: number;
   /** Set if the drive is dead or failing. */
   readonly offline?: boolean;
+}
+
+export interface MoveReplicaOne {
+  readonly topic: string;
+  readonly partition: PartitionIndex;
+  /** An entry of this broker's `log.dirs`. */
+  readonly path: string;
 }
 
 export interface DescribedConfigEntry {

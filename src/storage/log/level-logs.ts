@@ -44,6 +44,7 @@ import { LevelPartitionLog } from "./level-partition-log.ts";
 import type { LogContext, SharedResources } from "./log-context.ts";
 import { type LoadMode, loadLog } from "./log-loading.ts";
 import { ReadAhead } from "./read-ahead.ts";
+import { assertUsable, type MoveHooks, ReplicaMove } from "./replica-move.ts";
 import { TailBudget } from "./tail-cache.ts";
 
 const TICK_MS = 1_000;
@@ -326,6 +327,69 @@ export class LevelLogs implements Logs {
     });
   }
 
+  /** The entry of `log.dirs` that `path` names. Throws LOG_DIR_NOT_FOUND or KAFKA_STORAGE_ERROR. */
+  usablePath(path: string): string {
+    const bare = (text: string): string => text.replace(/\/+$/, "");
+    const known = [...this.paths, ...this.#deadPaths];
+    const found = known.find((each) => bare(each) === bare(path));
+    if (found === undefined) {
+      const message = `the directory is ${path}; expected one of ${known.join(", ")}`;
+      throw new OttlaError("LOG_DIR_NOT_FOUND", message, { field: "path" });
+    }
+    if (!this.offlineDirectories.includes(found)) return found;
+    throw new OttlaError("KAFKA_STORAGE_ERROR", `the log directory ${found} is offline`);
+  }
+
+  /** Throws DISK_FULL unless the directory at `path` can take `bytes` more. */
+  assertRoom(path: string, bytes: number): void {
+    assertUsable(this.#directoryAt(path), bytes);
+  }
+
+  /**
+   * Moves an open replica to the entry `path` of `log.dirs`. If it rejects, the replica stays where
+   * it is. Either way the log may have been closed, and `open` returns a new one.
+   */
+  async move(replica: ReplicaName, path: string, hooks: MoveHooks): Promise<void> {
+    const key = partitionKey(replica.topicId, replica.partition);
+    const slot = this.#slots.get(key);
+    const directory = this.#directoryAt(path);
+    if (slot === undefined || slot.directory === directory) return;
+    const from = { directory: slot.directory, path: slot.path };
+    const to = { directory, path: `${path}/logs/${directoryName(replica)}` };
+    const log = (): LevelPartitionLog => {
+      this.#assertOpen();
+      const isOnline = slot.path === from.path && slot.log?.failure === undefined;
+      if (isOnline && slot.log !== undefined && !slot.deletionStarted) return slot.log;
+      throw new OttlaError("REPLICA_NOT_AVAILABLE", `${key} is offline or was deleted`);
+    };
+    assertUsable(directory, log().sizeBytes);
+    const move = new ReplicaMove({ files: this.#ports.files, pool: this.#pool, key, from, to });
+    const change = async (): Promise<void> => {
+      const open = log();
+      await this.#discard(key, { ...to, differs: false });
+      try {
+        await move.complete(open, () => {
+          slot.log = undefined;
+        });
+        this.#rehome(slot, to);
+      } catch (error) {
+        // A log that is partly closed must be verified before it is used again.
+        slot.log?.fail(error);
+        throw error;
+      } finally {
+        slot.spares = [{ ...(slot.path === to.path ? from : to), differs: false }];
+        await this.#discardSpares(slot);
+      }
+    };
+    try {
+      await move.catchUp(log, hooks);
+      await hooks.whileUnused(() => slot.serial.run(change));
+    } finally {
+      // The next start removes a draft that is left.
+      await move.removeDraft().catch(() => undefined);
+    }
+  }
+
   directoryOf(replica: TopicPartition): DirectoryId | undefined {
     return this.#slots.get(partitionKey(replica.topicId, replica.partition))?.directory.id;
   }
@@ -517,6 +581,12 @@ export class LevelLogs implements Logs {
     slot.suspicion = undefined;
     slot.damage = undefined;
     slot.failedVerificationsCount = 0;
+  }
+
+  #directoryAt(path: string): DataDirectory {
+    const directory = this.#directories.find((each) => each.path === path);
+    assert(directory !== undefined, `${path} is an open entry of log.dirs`);
+    return directory;
   }
 
   #onlineDirectories(): readonly DataDirectory[] {

@@ -114,6 +114,10 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#state.layout.segments.length;
   }
 
+  get segments(): readonly Segment[] {
+    return this.#state.layout.segments;
+  }
+
   get queuedBytes(): number {
     return this.#writer.queuedBytes;
   }

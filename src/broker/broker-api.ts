@@ -23,6 +23,7 @@ import type {
   DescribedConfigs,
   DescribedLogDirectory,
   DescribedProducers,
+  MoveReplicaOne,
 } from "./admin/admin-api.ts";
 import type {
   FetchMemory,
@@ -92,6 +93,8 @@ export interface BrokerApi {
   ): readonly DescribedProducers[];
   /** The contents of each directory in `log.dirs`. */
   describeLogDirectories(): Promise<readonly DescribedLogDirectory[]>;
+  /** Starts moves between log directories. Returns one result per item, without waiting. */
+  moveReplicas(items: readonly MoveReplicaOne[]): Promise<readonly (ItemError | undefined)[]>;
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }>;
   /** An operator's abort of a transaction that hangs in one partition (KIP-664). */
   abortPartitionTransaction(request: AbortPartitionTransaction): Promise<MarkerResult>;

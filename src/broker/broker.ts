@@ -37,7 +37,7 @@ import type {
   DescribedProducers,
 } from "./admin/admin-api.ts";
 import { deleteRecordsOf } from "./admin/delete-records.ts";
-import { describeLogDirectories, describeProducersOf } from "./admin/descriptions.ts";
+import { describeProducersOf } from "./admin/descriptions.ts";
 import { probeReplicas } from "./admin/replica-probe.ts";
 import { upgradeCluster } from "./admin/upgrade-cluster.ts";
 import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
@@ -359,8 +359,13 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   describeLogDirectories(): Promise<readonly DescribedLogDirectory[]> {
-    const { logs, replicas } = this.#lifecycle;
-    return describeLogDirectories(logs, replicas);
+    return this.#lifecycle.moves.describe();
+  }
+
+  moveReplicas(
+    ...call: Parameters<BrokerApi["moveReplicas"]>
+  ): ReturnType<BrokerApi["moveReplicas"]> {
+    return Promise.resolve(this.#lifecycle.moves.start(...call));
   }
 
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }> {

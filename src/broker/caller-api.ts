@@ -19,6 +19,7 @@ import type { AclRequester } from "../security/acl/decide.ts";
 import { type ClientQuota, findQuotas, type QuotaFilter } from "../security/quota/entity.ts";
 import type { ByteRateKey } from "../security/quota/rates.ts";
 import { describeUsers, type UserDescription } from "../security/scram-credential.ts";
+import type { MoveReplicaOne } from "./admin/admin-api.ts";
 import type { AdminRequestName, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
 import { type Audit, NO_AUDIT } from "./guard/audit.ts";
@@ -256,6 +257,10 @@ export class CallerApi implements Operations {
 
   describeProducers(...args: Args<"describeProducers">): Result<"describeProducers"> {
     return this.#broker.describeProducers(...args);
+  }
+
+  moveReplicas(items: readonly MoveReplicaOne[]): Result<"moveReplicas"> {
+    return this.#broker.moveReplicas(items);
   }
 
   describeLogDirectories(): Result<"describeLogDirectories"> {

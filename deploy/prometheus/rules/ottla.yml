@@ -143,6 +143,15 @@ groups:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are offline"
           description: A storage error took them offline. The broker retries opening them automatically.
           runbook: docs/runbook.md#ottlareplicaoffline
+      - alert: OttlaLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} log directories on {{ $labels.instance }} are offline"
+          description: A drive is dead or failing. The broker rebuilds its replicas in the other directories.
+          runbook: docs/runbook.md#ottlalogdirectoryoffline
       - alert: OttlaStorageHangs
         expr: max_over_time(ottla_storage_oldest_operation_seconds[1m]) > 2
         labels:

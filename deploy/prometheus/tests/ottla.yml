@@ -357,6 +357,27 @@ tests:
       - eval_time: 1m
         alertname: OttlaReplicaOffline
         exp_alerts: []
+  - name: "a dead drive"
+    interval: 15s
+    input_series:
+      - series: 'kafka_log_logmanager_offlinelogdirectorycount{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 1x8'
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: OttlaLogDirectoryOffline
+        exp_alerts: []
+      - eval_time: 90s
+        alertname: OttlaLogDirectoryOffline
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "1 log directories on broker-1:9292 are offline"
+              description: "A drive is dead or failing. The broker rebuilds its replicas in the other directories."
+              runbook: "docs/runbook.md#ottlalogdirectoryoffline"
   - name: "a hung disk"
     interval: 15s
     input_series:

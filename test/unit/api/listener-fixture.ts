@@ -90,6 +90,7 @@ export function fakeBroker(overrides: Partial<ListenerApi> = {}): FakeBroker {
     deleteRecords: unexpected,
     describeConfigs: unexpected,
     describeProducers: unexpected,
+    moveReplicas: unexpected,
     describeLogDirectories: unexpected,
     initProducerId: unexpected,
     describeQuorum: unexpected,

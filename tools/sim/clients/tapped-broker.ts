@@ -111,6 +111,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     deleteRecords: (items, timeoutMs) => api.deleteRecords(items, timeoutMs),
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
+    moveReplicas: (items) => api.moveReplicas(items),
     describeLogDirectories: () => api.describeLogDirectories(),
     initProducerId: () => api.initProducerId(),
     describeQuorum: () => api.describeQuorum(),

@@ -105,6 +105,7 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
     deleteRecords: tellDeleted,
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
+    moveReplicas: (items) => api.moveReplicas(items),
     describeLogDirectories: () => api.describeLogDirectories(),
     initProducerId: async () => {
       const given = await api.initProducerId();

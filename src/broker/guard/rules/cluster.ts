@@ -1,5 +1,6 @@
 /** The rules for the cluster as a whole, and the table of the requests that go to the controller. */
-import type { ControllerRequests } from "../../../metadata/commands.ts";
+
+import type { ControllerRequests, ItemError } from "../../../metadata/commands.ts";
 import type { JobReply, ReassignmentRequests } from "../../../metadata/reassignment-commands.ts";
 import type { SecurityRequests } from "../../../metadata/security-commands.ts";
 import { type AclOperation, formatAcl } from "../../../security/acl/binding.ts";
@@ -136,6 +137,18 @@ export const CLUSTER_RULES = {
       ...directory,
       replicas: directory.replicas.filter(({ topic }) => rights.allows("describe", "topic", topic)),
     }));
+  },
+
+  async moveReplicas(call, items) {
+    const request = "AlterReplicaLogDirs";
+    call.rights.require(request, "alter", "cluster");
+    const resources = items.map(({ topic, partition, path }) => `${topic}-${partition} to ${path}`);
+    const change = {
+      request,
+      resources,
+      errors: (errors: readonly (ItemError | undefined)[]) => errors,
+    };
+    return await audited(call, change, call.broker.moveReplicas(items));
   },
 
   async upgradeCluster(call, asked, timeoutMs) {

@@ -35,7 +35,7 @@ export {
   type TopicDescription,
   type UpgradeClusterOptions,
 } from "./admin/admin.ts";
-export type { LogDirDescription, ReplicaSize } from "./admin/broker-calls.ts";
+export type { LogDirDescription, ReplicaLogDir, ReplicaSize } from "./admin/broker-calls.ts";
 export type {
   GroupDescription,
   GroupMemberDescription,

@@ -177,6 +177,7 @@ describe("Admin", () => {
     cancelReassignment: [call],
     upgradeCluster: [{ ...change, metadataVersion: 1 }],
     describeLogDirs: [1, call],
+    alterReplicaLogDirs: [1, [{ topic: "t", partition: 0, path: "/data" }], call],
     describeCluster: [call],
     listGroups: [{ ...call, states: ["Empty"] }],
     listReachableGroups: [{ ...call, states: ["Empty"], patienceMs: 1 }],

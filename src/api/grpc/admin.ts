@@ -52,6 +52,11 @@ export const ADMIN_METHODS = {
     unregisterBroker,
   ),
   UpgradeCluster: method(v1.UpgradeClusterRequest, v1.UpgradeClusterResponse, upgradeCluster),
+  AlterReplicaLogDirs: method(
+    v1.AlterReplicaLogDirsRequest,
+    v1.AlterReplicaLogDirsResponse,
+    alterReplicaLogDirs,
+  ),
   DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
   ...REASSIGNMENT_METHODS,
@@ -274,6 +279,20 @@ async function describeLogDirs(
 ): Promise<ottla.v1.DescribeLogDirsResponse.$Properties> {
   const directories = await broker.describeLogDirectories();
   return { logDirs: directories.map((each) => ({ ...each, replicas: [...each.replicas] })) };
+}
+
+async function alterReplicaLogDirs(
+  request: ottla.v1.AlterReplicaLogDirsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.AlterReplicaLogDirsResponse.$Properties> {
+  const items = checkCount("replicas", request.replicas).map((item) => ({
+    topic: checkName("replicas.topic", item.topic),
+    partition: item.partition ?? 0,
+    path: item.path ?? "",
+  }));
+  const error = (await broker.moveReplicas(items)).find((each) => each !== undefined);
+  if (error !== undefined) throw new OttlaError(error.code, error.message);
+  return {};
 }
 
 async function listOffsets(

@@ -1,4 +1,5 @@
 /** `ottla partition ...` */
+
 import { type Command, Option } from "commander";
 import { topicPartition } from "../arguments.ts";
 import {
@@ -10,6 +11,7 @@ import {
 } from "../common.ts";
 import { formatTable, UsageError, writeJson, writeLine } from "../output.ts";
 import { registerReassign } from "../reassign/reassign.ts";
+import { registerMoveDir } from "./move-dir.ts";
 
 interface ElectOptions extends ClusterOptions, OutputOptions {
   readonly type: "preferred" | "unclean";
@@ -60,4 +62,5 @@ Examples:
     const rows = elected.map(({ topic, partition: number, leader }) => [topic, number, leader]);
     await writeLine(formatTable(["Topic", "Partition", "Leader"], rows));
   });
+  registerMoveDir(partition);
 }

@@ -21,7 +21,14 @@ import type { ClientStatus, StatusOptions } from "../observability/status.ts";
 import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
 import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
-import { describeConfigs, describeLogDirs, type LogDirDescription } from "./broker-calls.ts";
+import {
+  alterReplicaLogDirs,
+  describeConfigs,
+  describeLogDirs,
+  type LogDirDescription,
+  type ReplicaLogDir,
+  replicaLogDirs,
+} from "./broker-calls.ts";
 import { planDecommission, planRebalance } from "./core/planner.ts";
 import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
@@ -546,6 +553,23 @@ export class Admin implements AsyncDisposable {
     const id = int32(brokerId, "brokerId");
     return await this.#run(parse.callOptions(options), (call) =>
       describeLogDirs(this.#cluster, id, call),
+    );
+  }
+
+  /**
+   * Starts moving replicas of one broker to other entries of its `log.dirs`. `describeLogDirs` shows
+   * an unfinished move as a `future` replica. A move to the replica's own directory cancels it.
+   * Rejects with the first replica's error; the other moves have then started.
+   */
+  async alterReplicaLogDirs(
+    brokerId: BrokerId,
+    replicas: readonly ReplicaLogDir[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    const id = int32(brokerId, "brokerId");
+    const moves = replicaLogDirs(replicas, "replicas");
+    await this.#run(parse.callOptions(options), (call) =>
+      alterReplicaLogDirs(this.#cluster, id, moves, call),
     );
   }
 

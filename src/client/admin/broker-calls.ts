@@ -1,10 +1,13 @@
 /** Admin calls that only one particular broker can answer. */
+
 import { OttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
+import { invalidArgument, isObject } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { UnaryCalls, UnaryName } from "../cluster/messages.ts";
 import type { CallOptions } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";
+import { arrayOf, int32, type Shape, string } from "../shapes.ts";
 import { CONFIG_RESOURCE_TYPE } from "./enums.ts";
 
 export interface ReplicaSize extends TopicPartition {
@@ -12,6 +15,13 @@ export interface ReplicaSize extends TopicPartition {
   readonly sizeBytes: number;
   /** How many records the replica is behind the high watermark that it knows. */
   readonly offsetLag: number;
+  /** Set for the unfinished copy of a replica that is moving to this directory. */
+  readonly future?: true;
+}
+
+export interface ReplicaLogDir extends TopicPartition {
+  /** An entry of the broker's `log.dirs`. */
+  readonly path: string;
 }
 
 export interface LogDirDescription {
@@ -23,6 +33,8 @@ export interface LogDirDescription {
   readonly totalBytes: number;
   /** The free space of that file system, or -1 if it is not known. */
   readonly usableBytes: number;
+  /** Set if the drive is dead or failing. */
+  readonly offline?: true;
 }
 
 export async function describeLogDirs(
@@ -35,14 +47,37 @@ export async function describeLogDirs(
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "brokerId" });
   }
   const { logDirs } = await callBroker(cluster, brokerId, "DescribeLogDirs", {}, options);
-  return logDirs.map(({ path, replicas, totalBytes, usableBytes }) => ({
+  return logDirs.map(({ offline, path, replicas, totalBytes, usableBytes }) => ({
     path,
-    replicas: replicas.map(({ offsetLag, partition, sizeBytes, topic }) => {
-      return { topic, partition, sizeBytes, offsetLag };
+    replicas: replicas.map(({ future, offsetLag, partition, sizeBytes, topic }) => {
+      return { topic, partition, sizeBytes, offsetLag, ...(future ? { future } : {}) };
     }),
     totalBytes,
     usableBytes,
+    ...(offline ? { offline } : {}),
   }));
+}
+
+/** Throws INVALID_ARGUMENT. */
+export const replicaLogDirs: Shape<readonly ReplicaLogDir[]> = arrayOf((value, field) => {
+  if (!isObject(value)) throw invalidArgument(field, value, "{ topic, partition, path }");
+  const { topic, partition, path } = value as Record<string, unknown>;
+  const index = int32(partition, `${field}.partition`);
+  if (index < 0) throw invalidArgument(`${field}.partition`, index, "at least 0");
+  return {
+    topic: string(topic, `${field}.topic`),
+    partition: index,
+    path: string(path, `${field}.path`),
+  };
+});
+
+export async function alterReplicaLogDirs(
+  cluster: ClusterClient,
+  brokerId: BrokerId,
+  replicas: readonly ReplicaLogDir[],
+  options: CallOptions,
+): Promise<void> {
+  await callBroker(cluster, brokerId, "AlterReplicaLogDirs", { replicas: [...replicas] }, options);
 }
 
 type DescribeConfigs = UnaryCalls["DescribeConfigs"];

@@ -1,8 +1,10 @@
 /** The APIs that the broker serves, ordered by key. ApiVersions advertises those of the cluster's level. */
+
 import type { Handlers } from "../handler.ts";
 import { createAcls, deleteAcls, describeAcls } from "./acls.ts";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-txn.ts";
 import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.ts";
+import { alterReplicaLogDirs } from "./alter-replica-log-dirs.ts";
 import { apiVersions } from "./api-versions.ts";
 import { alterClientQuotas, describeClientQuotas } from "./client-quotas.ts";
 import { consumerGroupDescribe, consumerGroupHeartbeat } from "./consumer-groups.ts";
@@ -82,6 +84,7 @@ export const HANDLERS: Handlers = {
   DeleteAcls: deleteAcls,
   DescribeConfigs: describeConfigs,
   AlterConfigs: alterConfigs,
+  AlterReplicaLogDirs: alterReplicaLogDirs,
   DescribeLogDirs: describeLogDirs,
   SaslAuthenticate: saslAuthenticate,
   CreatePartitions: createPartitions,

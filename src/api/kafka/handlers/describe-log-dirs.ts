@@ -23,14 +23,14 @@ export async function describeLogDirs(
         string,
         ResponseInputs["DescribeLogDirs"]["results"][number]["topics"][number]["partitions"][number][]
       >();
-      for (const { topic, partition, sizeBytes, offsetLag } of replicas) {
+      for (const { topic, partition, sizeBytes, offsetLag, future = false } of replicas) {
         if (wanted !== undefined && !wanted.has(`${topic} ${partition}`)) continue;
         const partitions = byTopic.get(topic) ?? [];
         partitions.push({
           partitionIndex: partition,
           partitionSize: sizeBytes,
           offsetLag,
-          isFutureKey: false,
+          isFutureKey: future,
         });
         byTopic.set(topic, partitions);
       }

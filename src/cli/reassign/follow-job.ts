@@ -90,7 +90,10 @@ function bar(): Display {
     show(job) {
       if (job.message !== message && job.message !== "") bars.log(`${job.message}\n`);
       message = job.message;
-      line.update(shareDone(job), { text: formatProgress(job) });
+      const full = formatProgress(job);
+      const fits = BAR_COLUMNS + full.length < process.stderr.columns;
+      const text = fits ? full : formatProgress({ ...job, throttleBytesPerSecond: null });
+      line.update(shareDone(job), { text });
       bars.update();
     },
     end: () => bars.stop(),

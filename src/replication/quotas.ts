@@ -24,6 +24,8 @@ export interface ReplicationQuotasOptions {
 
 /** The burst size, as the time that it takes to accumulate at the throttled rate. */
 const BURST_MS = 1_000;
+/** A job's burst is short, because it delays the in-sync replicas that share the follower's stream. */
+const JOB_BURST_MS = 50;
 /** A throttled feed checks again after at most this time, because the rate may have changed. */
 const RECHECK_MAX_MS = 1_000;
 const RECHECK_MIN_MS = 5;
@@ -33,10 +35,15 @@ const EVERY_REPLICA = "*";
 class Bucket {
   #bytes = Number.POSITIVE_INFINITY;
   #atMs = 0;
+  readonly #burstMs: number;
+
+  constructor(burstMs: number) {
+    this.#burstMs = burstMs;
+  }
 
   /** Refills the bucket and returns the bytes that may be sent. 0 or less means none. */
   fill(rate: number, nowMs: number): number {
-    const most = (rate * BURST_MS) / 1_000;
+    const most = (rate * this.#burstMs) / 1_000;
     const grown = this.#bytes + (rate * Math.max(0, nowMs - this.#atMs)) / 1_000;
     this.#bytes = Math.min(most, grown);
     this.#atMs = nowMs;
@@ -73,9 +80,9 @@ const NO_LIMITS: readonly Limit[] = [];
 export class ReplicationQuotas {
   readonly #ports: Ports;
   readonly #options: ReplicationQuotasOptions;
-  readonly #sent = new Bucket();
+  readonly #sent = new Bucket(BURST_MS);
   readonly #received = new Map<BrokerId, Bucket>();
-  readonly #jobSent = new Bucket();
+  readonly #jobSent = new Bucket(JOB_BURST_MS);
   readonly #jobReceived = new Map<BrokerId, Bucket>();
 
   constructor(ports: Ports, options: ReplicationQuotasOptions) {
@@ -112,19 +119,21 @@ export class ReplicationQuotas {
       limits.push({ bucket: this.#sent, rate: leaderRate() });
     }
     if (isListed(config.throttledReplicas.follower, name.partition, follower)) {
-      limits.push({ bucket: bucketOf(this.#received, follower), rate: followerShare(follower) });
+      const bucket = bucketOf(this.#received, follower, BURST_MS);
+      limits.push({ bucket, rate: followerShare(follower) });
     }
     const job = jobRates(name, follower);
     if (job !== undefined) {
       limits.push({ bucket: this.#jobSent, rate: job.leader });
-      limits.push({ bucket: bucketOf(this.#jobReceived, follower), rate: job.follower });
+      const bucket = bucketOf(this.#jobReceived, follower, JOB_BURST_MS);
+      limits.push({ bucket, rate: job.follower });
     }
     return limits;
   }
 }
 
-function bucketOf(buckets: Map<BrokerId, Bucket>, follower: BrokerId): Bucket {
-  const bucket = buckets.get(follower) ?? new Bucket();
+function bucketOf(buckets: Map<BrokerId, Bucket>, follower: BrokerId, burstMs: number): Bucket {
+  const bucket = buckets.get(follower) ?? new Bucket(burstMs);
   buckets.set(follower, bucket);
   return bucket;
 }

@@ -129,6 +129,9 @@ export class Configs {
 
   #describeGroup(groupId: string): DescribedConfigs["entries"] {
     const image = this.#image();
+    if (image.metadataVersion === 0) {
+      throw new OttlaError("BROKER_NOT_AVAILABLE", "the broker has not loaded the metadata yet");
+    }
     checkGroupResource(image, groupId);
     return describe("group", groupSources(image, groupId, this.#config));
   }

@@ -457,6 +457,8 @@ function unnamedRefusal(
 /** An older coordinator skips the records of consumer groups, and would take them for empty groups. */
 function levelRefusal({ metadataVersion }: MetadataImage): GroupError | undefined {
   if (metadataVersion >= CONSUMER_GROUPS_METADATA_VERSION) return undefined;
+  // A starting broker has no metadata yet, and refuses with an error that clients retry.
+  if (metadataVersion === 0) return undefined;
   const message = `the consumer group protocol needs metadata.version ${CONSUMER_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\``;
   return { code: "UNSUPPORTED_VERSION", message, field: "metadata.version" };
 }

@@ -167,9 +167,10 @@ export class ShareGroupCoordinator implements ShareGroupApi {
     check: "refusal" | "writeRefusal",
   ): GroupCoordinatorShard | GroupError {
     const { groups, image } = this.#options;
-    const error = shareLevelRefusal(image().metadataVersion) ?? checkNamedGroupId(groupId);
-    const shard = error ?? groups.shardFor(groupId);
-    return "code" in shard ? shard : (shard[check] ?? shard);
+    const shard = checkNamedGroupId(groupId) ?? groups.shardFor(groupId);
+    if ("code" in shard) return shard;
+    // The level comes last: a starting broker has an old one, and clients do not retry that error.
+    return shard[check] ?? shareLevelRefusal(image().metadataVersion) ?? shard;
   }
 }
 

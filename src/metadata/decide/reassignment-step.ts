@@ -48,11 +48,23 @@ function endMoves(image: MetadataImage, job: ReassignmentJob): readonly Metadata
       // This is refused while acknowledged records depend on a new replica. A later step retries.
       const undone = reassign(image, found.topic, move, null);
       if (undone.length > 0) abandoned.push(position);
-      records.push(...undone);
+      records.push(...undone.map((record) => inOrder(record, move.from)));
     }
   }
   if (done.length + abandoned.length === 0) return [];
   return [...records, { type: CHANGE, done, abandoned }];
+}
+
+/** Restores the preferred leader, because a reassignment puts the replicas in its target's order. */
+function inOrder(record: MetadataRecord, order: readonly BrokerId[]): MetadataRecord {
+  if (record.type !== "partition-change") return record;
+  const { replicas: reverted = [], directories = [] } = record;
+  const replicas = [...reverted].sort((left, right) => order.indexOf(left) - order.indexOf(right));
+  return {
+    ...record,
+    replicas,
+    directories: replicas.map((id) => directories[reverted.indexOf(id)] ?? ""),
+  };
 }
 
 function startMoves(image: MetadataImage, job: ReassignmentJob): readonly MetadataRecord[] {

@@ -418,7 +418,7 @@ export class Story {
     await this.produce("the last record");
     await this.until("all replicas have everything", () => {
       const end = this.logEnd(this.leader);
-      return this.replicas.every((id) => this.logEnd(id) === end);
+      return this.partition.replicas.every((id) => this.logEnd(id) === end);
     });
     const values = await this.everything();
     const wanted = this.clients.acknowledged;

@@ -8,8 +8,8 @@ import type { Draft, DraftPartition } from "./layout.ts";
 interface Leader {
   readonly id: BrokerId;
   count: number;
-  /** The partitions that this broker leads, by each of their other replicas. */
-  readonly handovers: Map<Leader, Set<DraftPartition>>;
+  /** The partitions that this broker leads, by each of their other replicas. Some are stale. */
+  readonly handovers: Map<Leader, DraftPartition[]>;
 }
 
 /** Reorders only the partitions that `mayChange` selects. */
@@ -23,7 +23,9 @@ export function balanceLeaders(
     for (const id of partition.replicas) {
       const other = byId.get(id);
       if (other === undefined || other === leader) continue;
-      leader.handovers.set(other, (leader.handovers.get(other) ?? new Set()).add(partition));
+      const partitions = leader.handovers.get(other);
+      if (partitions === undefined) leader.handovers.set(other, [partition]);
+      else partitions.push(partition);
     }
   };
   for (const partition of draft.partitions) {
@@ -34,9 +36,8 @@ export function balanceLeaders(
   }
   for (let chain = findChain(leaders); chain.length > 0; chain = findChain(leaders)) {
     for (const [from, to] of chain) {
-      const partition = from.handovers.get(to)?.values().next().value as DraftPartition;
+      const partition = from.handovers.get(to)?.pop() as DraftPartition;
       const { replicas } = partition;
-      for (const id of replicas) from.handovers.get(byId.get(id) as Leader)?.delete(partition);
       replicas[replicas.indexOf(to.id)] = from.id;
       replicas[0] = to.id;
       from.count--;
@@ -60,7 +61,10 @@ function findChain(leaders: Leader[]): readonly (readonly [Leader, Leader])[] {
       const next: Leader[] = [];
       for (const from of level) {
         for (const [to, partitions] of from.handovers) {
-          if (partitions.size === 0 || cameFrom.has(to)) continue;
+          if (cameFrom.has(to)) continue;
+          while (partitions.length > 0 && partitions.at(-1)?.replicas[0] !== from.id)
+            partitions.pop();
+          if (partitions.length === 0) continue;
           cameFrom.set(to, from);
           next.push(to);
         }

@@ -5,6 +5,7 @@
  */
 import type { BrokerId } from "../../../model/ids.ts";
 import type { Draft, DraftBroker, DraftPartition } from "./layout.ts";
+import { SizeIndex } from "./size-index.ts";
 
 /** A broker's bytes may differ from the mean by this share, or by `SLACK_BYTES` if that is more. */
 const TOLERANCE = 0.1;
@@ -126,10 +127,7 @@ class Pass {
   readonly brokers: DraftBroker[];
   readonly meanBytes: number;
   readonly meanCount: number;
-  readonly #sources = new Map<
-    DraftBroker,
-    { readonly all: readonly DraftPartition[]; readonly to: Map<DraftBroker, DraftPartition[]> }
-  >();
+  readonly #sources = new Map<DraftBroker, Source>();
 
   constructor(draft: Draft) {
     this.draft = draft;
@@ -142,35 +140,30 @@ class Pass {
 
   /** The movable replica whose size is nearest to `bytes`. */
   nearest(from: DraftBroker, to: DraftBroker, bytes: number): DraftPartition | undefined {
-    const list = this.#movable(from, to);
-    const sizeAt = (index: number): number =>
-      list[index]?.source.sizeBytes ?? Number.POSITIVE_INFINITY;
-    while (list.length > 0) {
-      let low = 0;
-      for (let high = list.length; low < high; ) {
-        const middle = (low + high) >>> 1;
-        if (sizeAt(middle) >= bytes) low = middle + 1;
-        else high = middle;
-      }
-      const index = sizeAt(low - 1) - bytes <= Math.abs(bytes - sizeAt(low)) ? low - 1 : low;
-      const partition = list[index] as DraftPartition;
+    const source = this.#sources.get(from) ?? sourceOf(from);
+    this.#sources.set(from, source);
+    const index = source.indexes.get(to) ?? new SizeIndex(source.sizes);
+    source.indexes.set(to, index);
+    for (let at = index.nearest(bytes); at !== undefined; at = index.nearest(bytes)) {
+      const partition = source.partitions[at] as DraftPartition;
       if (this.draft.canMove(partition, from, to)) return partition;
-      list.splice(index, 1);
+      index.remove(at);
     }
     return undefined;
   }
+}
 
-  #movable(from: DraftBroker, to: DraftBroker): DraftPartition[] {
-    const source = this.#sources.get(from) ?? {
-      all: [...from.partitions].sort(largestFirst),
-      to: new Map<DraftBroker, DraftPartition[]>(),
-    };
-    this.#sources.set(from, source);
-    const list =
-      source.to.get(to) ?? source.all.filter((each) => this.draft.canMove(each, from, to));
-    source.to.set(to, list);
-    return list;
-  }
+interface Source {
+  readonly partitions: readonly DraftPartition[];
+  readonly sizes: Float64Array;
+  /** For each receiving broker, the replicas that have not been ruled out. */
+  readonly indexes: Map<DraftBroker, SizeIndex>;
+}
+
+function sourceOf(broker: DraftBroker): Source {
+  const partitions = [...broker.partitions].sort(largestFirst);
+  const sizes = new Float64Array(partitions.map(({ source }) => source.sizeBytes));
+  return { partitions, sizes, indexes: new Map() };
 }
 
 /** Equal sizes are ordered by partition number, so that moves are spread over the topics. */

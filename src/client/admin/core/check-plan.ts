@@ -84,7 +84,7 @@ export function checkPlan(
     warnings:
       brokerId !== null && layout.voters.includes(brokerId)
         ? [
-            `Broker ${brokerId} is a voter. Before you stop it, remove it from controller.quorum.voters on all brokers and do a rolling restart. Until then the quorum counts on it, and tolerates one failure fewer.`,
+            `Broker ${brokerId} is a voter. Remove it from controller.quorum.voters on all brokers and do a rolling restart, or the quorum tolerates one failure fewer once it stops. Do that first: a drained broker that restarts is an ordinary broker again.`,
           ]
         : [],
   };

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  OPERATIONS_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
@@ -23,6 +24,7 @@ import {
   withKafka,
 } from "./groups.ts";
 import { brokerSettingsOf, filesOf, type Manifest, readContents, SHUTDOWNS } from "./manifest.ts";
+import { JOB } from "./reassignment-job.ts";
 import { ACL, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
 import {
@@ -61,6 +63,13 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
       expect(await admin.describeAcls()).toMatchObject([ACL]);
       expect(await admin.listUsers()).toMatchObject([{ name: USER }]);
       expect(await admin.describeClientQuotas()).toMatchObject([QUOTA]);
+    });
+  }
+
+  if (contents.metadataVersion >= OPERATIONS_METADATA_VERSION) {
+    it("has the last reassignment job", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      expect(await admin.describeReassignment()).toMatchObject({ ...JOB, state: "completed" });
     });
   }
 

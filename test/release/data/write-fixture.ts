@@ -7,6 +7,7 @@ import { basename, join } from "node:path";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  OPERATIONS_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
@@ -23,6 +24,7 @@ import {
   readContents,
   type Shutdown,
 } from "./manifest.ts";
+import { writeReassignmentJob } from "./reassignment-job.ts";
 import { writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
@@ -84,6 +86,7 @@ export async function writeFixture(
   await changeMetadata(admin);
   const { formatVersion } = fixtures;
   if (formatVersion >= SECURITY_METADATA_VERSION) await writeSecurity(admin);
+  if (formatVersion >= OPERATIONS_METADATA_VERSION) await writeReassignmentJob(admin);
   await withKafka(kafkaBootstrapServers, async (client) => {
     if (formatVersion >= CONSUMER_GROUPS_METADATA_VERSION) await writeConsumerGroup(admin, client);
     if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)

@@ -8,6 +8,7 @@ import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
 import { ACL_PROPERTIES } from "./clients/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
 import { FIRST_GROUP_SEED } from "./clients/consumer-group-plan.ts";
+import { FIRST_JOB_SEED, JobWorkload } from "./clients/job-workload.ts";
 import { QUEUE_PROPERTIES, QueueWorkload, seedHasQueue } from "./clients/queue-workload.ts";
 import { FIRST_TRANSACTION_SEED } from "./clients/transaction-plan.ts";
 import { Workload } from "./clients/workload.ts";
@@ -138,6 +139,7 @@ export const FEATURES = {
   transactions: ({ transactions }) => transactions !== undefined,
   transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
   queues: (_workload, seed) => seedHasQueue(seed),
+  jobs: (_workload, seed) => seed >= FIRST_JOB_SEED,
   acls: (_workload, seed) => seedHasAcls(seed),
   /** As many faults as any, at half the cost. */
   light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
@@ -182,6 +184,7 @@ class Run implements Play {
   readonly #workload: Workload;
   readonly #acls: AclWorkload | undefined;
   readonly #queue: QueueWorkload | undefined;
+  readonly #jobs: JobWorkload | undefined;
   readonly #commitLate: () => void;
   #unknown: string | undefined;
 
@@ -207,6 +210,8 @@ class Run implements Play {
     this.#queue = seedHasQueue(options.seed)
       ? new QueueWorkload(cluster, this.#own("queue"))
       : undefined;
+    this.#jobs =
+      options.seed >= FIRST_JOB_SEED ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
@@ -229,8 +234,10 @@ class Run implements Play {
     this.#workload.start();
     this.#queue?.start();
     this.#acls?.start();
+    this.#jobs?.start();
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
+    this.#jobs?.stop();
     if (this.#beyond.happened) {
       await this.#endBeyond();
       return;
@@ -239,6 +246,8 @@ class Run implements Play {
     await this.#heal();
     this.#workload.heal();
     await world.runFor(1_500);
+    const jobs = this.#jobs;
+    if (jobs !== undefined) await this.#come("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
     this.#workload.endWriters();
     this.#acls?.stop();

@@ -47,6 +47,7 @@ import { producerIdBlocks } from "./producer-id-blocks.ts";
 import { QUEUE_SCENARIOS } from "./queues.ts";
 import { readBound } from "./read-bound.ts";
 import { reassignmentGivenUp, reassignmentUnderDeaths } from "./reassignment.ts";
+import { JOB_SCENARIOS } from "./reassignment-jobs.ts";
 import { rebalanceStorm } from "./rebalance-storm.ts";
 import { rebornBroker } from "./reborn-broker.ts";
 import { recreatedTopic } from "./recreated-topic.ts";
@@ -144,4 +145,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...JOURNAL_SCENARIOS,
   ...QUEUE_SCENARIOS,
   ...ACL_SCENARIOS,
+  ...JOB_SCENARIOS,
 ];

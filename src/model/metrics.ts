@@ -366,7 +366,7 @@ export const GAUGES = {
     labels: ["topic", "partition"],
   },
   kafka_log_logmanager_offlinelogdirectorycount: {
-    help: "Log directories with a replica that is offline because of a storage error.",
+    help: "Log directories that are offline, or have a replica that is offline because of a storage error.",
     labels: [],
   },
   kafka_log_logcleaner_cleaner_recopy_percent: {

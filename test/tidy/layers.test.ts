@@ -80,7 +80,7 @@ const LAYERS = {
   cli: layer(
     "edge",
     `${PROCESS} client schema schema-client inspect main`,
-    "node: commander cli-progress csv-parse string-width",
+    "node: commander cli-progress csv-parse string-width zod",
   ),
 };
 

@@ -106,6 +106,8 @@ it("error codes and settings named in the docs exist", () => {
     "cluster.security",
     "tls.key",
     "client.rack",
+    "group.remote.assignor",
+    "plan.refusals",
     "fetch.min.bytes",
     "zookeeper.connect",
     "metadata.version",

@@ -15,6 +15,8 @@ export class Census {
   readonly imbalancedCount: number = 0;
   /** The partitions with a replica outside the ISR, by leader. */
   readonly underReplicated = new Map<BrokerId, UnderReplicated[]>();
+  /** The replicas whose directory is not reported yet, by broker. */
+  readonly unplaced = new Map<BrokerId, TopicPartition[]>();
 
   constructor(image: MetadataImage) {
     this.image = image;
@@ -22,13 +24,22 @@ export class Census {
       this.partitionsCount += partitions.length;
       for (let partition = 0; partition < partitions.length; partition++) {
         const state = partitions[partition] as PartitionState;
-        const { leader, replicas, isr } = state;
+        const { leader, replicas, isr, directories } = state;
         if (leader === NONE) this.leaderlessCount++;
         if (leader !== replicas[0]) this.imbalancedCount++;
-        if (isr.length === replicas.length) continue;
-        const led = this.underReplicated.get(leader) ?? [];
-        if (led.push({ topicId, partition, state }) === 1) this.underReplicated.set(leader, led);
+        if (isr.length < replicas.length)
+          add(this.underReplicated, leader, { topicId, partition, state });
+        if (!directories.includes("")) continue;
+        for (const [place, id] of replicas.entries()) {
+          if (directories[place] === "") add(this.unplaced, id, { topicId, partition });
+        }
       }
     }
   }
+}
+
+function add<Item>(lists: Map<BrokerId, Item[]>, id: BrokerId, item: Item): void {
+  const list = lists.get(id);
+  if (list === undefined) lists.set(id, [item]);
+  else list.push(item);
 }

@@ -3,15 +3,21 @@
  * controller and the controller session are the production code.
  *
  * Two parts are stand-ins. A replica holds no log, and its leader proposes it for the ISR as soon as
- * its broker is unfenced. A node that builds no image receives and stores the metadata log, but
- * does not decode it, and its snapshots are empty.
+ * its broker is unfenced. A node that builds no image receives the whole metadata log, but stores
+ * one byte of each entry and decodes none.
  */
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import type { AlterPartitionItem, NewTopic } from "../../../src/metadata/commands.ts";
 import type { MetadataImage } from "../../../src/metadata/image.ts";
 import { OttlaError } from "../../../src/model/errors.ts";
-import { type BrokerEpoch, type LogIndex, NONE, uuidFrom } from "../../../src/model/ids.ts";
+import {
+  type BrokerEpoch,
+  type DirectoryId,
+  type LogIndex,
+  NONE,
+  uuidFrom,
+} from "../../../src/model/ids.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
 import { SUPPORTED_METADATA_VERSIONS } from "../../../src/model/metadata-version.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
@@ -19,6 +25,7 @@ import { ControllerSession } from "../../../src/quorum/controller-session.ts";
 import { MetadataLoader } from "../../../src/quorum/metadata-loader.ts";
 import type { CommittedEntry, MetadataStateMachine } from "../../../src/quorum/metadata-log.ts";
 import { RaftDriver } from "../../../src/quorum/raft-driver.ts";
+import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
 import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
 import type { Census } from "./census.ts";
 import { CREATE_TIMEOUT_MS, type ScaleNode } from "./scale-node.ts";
@@ -103,15 +110,13 @@ export async function startMetadataNode(
     },
     act: (census) => {
       if (isProposing || appliedIndex() < census.image.index) return;
-      const partitions = isrExpansions(census, config.nodeId);
-      if (partitions.length === 0) return;
+      const request = sendDue(session, census, config);
+      if (request === undefined) return;
       isProposing = true;
-      const request = { brokerId: config.nodeId, brokerEpoch: session.brokerEpoch, partitions };
-      session
-        .request("alter-partition", request, config.requestTimeoutMs)
+      request
         .catch((error: unknown) => {
-          // A refused proposal is made again from the next image.
-          if (!(error instanceof OttlaError)) ports.fatal("an ISR proposal failed", error);
+          // A refused request is made again from the next image.
+          if (!(error instanceof OttlaError)) ports.fatal("a replica report failed", error);
         })
         .finally(() => {
           isProposing = false;
@@ -128,6 +133,14 @@ export async function startMetadataNode(
       await log.close();
     },
   };
+}
+
+/** For nodes without an image. The simulated disks could not hold a hundred copies of the log. */
+export function dropPayloads(message: RaftStreamMessage): void {
+  if (message.type !== "append-request") return;
+  for (const entry of message.entries) {
+    if (entry.kind === "data") Object.assign(entry, { payload: new Uint8Array(1) });
+  }
 }
 
 function openSession(
@@ -147,7 +160,7 @@ function openSession(
       clusterId: undefined,
       endpoints: config.advertisedListeners,
       rack: config.rack,
-      directories: [uuidFrom(new Uint8Array(16).fill(brokerId % 256).fill(0x20, 0, 1))],
+      directories: [directoryOf(brokerId)],
       features: SUPPORTED_METADATA_VERSIONS,
       cleanShutdownEpoch,
       lostReplicas: [],
@@ -157,6 +170,28 @@ function openSession(
   });
   session.start();
   return session;
+}
+
+/** Sends what the replicas of a broker would: their directories, then their ISR changes. */
+function sendDue(
+  session: ControllerSession,
+  census: Census,
+  { nodeId: brokerId, requestTimeoutMs }: BrokerConfig,
+): Promise<unknown> | undefined {
+  const sender = { brokerId, brokerEpoch: session.brokerEpoch };
+  const unplaced = census.unplaced.get(brokerId)?.slice(0, LIMITS.partitionsPerReportCount);
+  if (unplaced !== undefined) {
+    const directoryId = directoryOf(brokerId);
+    const partitions = unplaced.map((replica) => ({ ...replica, directoryId, lost: false }));
+    return session.request("assign-directories", { ...sender, partitions }, requestTimeoutMs);
+  }
+  const partitions = isrExpansions(census, brokerId);
+  if (partitions.length === 0) return undefined;
+  return session.request("alter-partition", { ...sender, partitions }, requestTimeoutMs);
+}
+
+function directoryOf(brokerId: number): DirectoryId {
+  return uuidFrom(new Uint8Array(16).fill(0x20).fill(brokerId, 12));
 }
 
 function isrExpansions({ image, underReplicated }: Census, leader: number): AlterPartitionItem[] {

@@ -3,6 +3,7 @@ import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { EMPTY_IMAGE } from "../../../src/metadata/image.ts";
 import { type BrokerEpoch, NONE } from "../../../src/model/ids.ts";
+import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
 import { brokerName, INTERNAL_PORT, LOG_DIR } from "../cluster/cluster-config.ts";
 import { SimNetwork } from "../world/sim-network.ts";
 import { SimNode } from "../world/sim-node.ts";
@@ -10,7 +11,7 @@ import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type SimEvent, type World } from "../world/world.ts";
 import { Census } from "./census.ts";
 import { Costs } from "./costs.ts";
-import { startMetadataNode } from "./metadata-node.ts";
+import { dropPayloads, startMetadataNode } from "./metadata-node.ts";
 import { type ScaleNode, startWholeBroker } from "./scale-node.ts";
 
 export const VOTERS_COUNT = 3;
@@ -61,6 +62,10 @@ export class ScaleCluster {
     this.#shape = shape;
     this.network = new SimNetwork(world, world.prng.fork("network"));
     this.network.onSend.push((sent) => this.costs.onSend(sent));
+    this.network.onDeliver.push(({ to, channel, message }) => {
+      if (channel !== "raft" || this.#buildsImage((to.node as Machine).id)) return;
+      dropPayloads(message as RaftStreamMessage);
+    });
     world.observers.push(() => this.costs.eventEnded());
     this.machines = Array.from({ length: shape.brokersCount }, (_, at) => this.#make(at + 1));
   }
@@ -103,7 +108,7 @@ export class ScaleCluster {
     const config = configOf(machine);
     const { id, cleanShutdownEpoch } = machine;
     machine.cleanShutdownEpoch = NONE;
-    const buildsImage = id <= VOTERS_COUNT || id === this.#shape.brokersCount;
+    const buildsImage = this.#buildsImage(id);
     const started = this.#shape.whole
       ? startWholeBroker(ports, config)
       : startMetadataNode(ports, { config, buildsImage, cleanShutdownEpoch });
@@ -131,6 +136,10 @@ export class ScaleCluster {
       for (const { running } of this.machines) running?.act?.(census);
       await this.world.runFor(POLL_MS);
     }
+  }
+
+  #buildsImage(id: number): boolean {
+    return this.#shape.whole || id <= VOTERS_COUNT || id === this.#shape.brokersCount;
   }
 
   #make(id: number): Machine {

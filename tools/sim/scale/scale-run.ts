@@ -121,11 +121,18 @@ async function createTopics(cluster: ScaleCluster, partitionsCount: number): Pro
     const results = await cluster.world.settle(
       node.createTopics(topics.splice(0, TOPICS_PER_REQUEST)),
     );
+    await cluster.until(
+      "the new replicas have directories",
+      () => cluster.census.unplaced.size === 0,
+    );
     const error = results.find((result) => result.error !== null)?.error;
     if (error) throw new Error(`a topic was not created: ${error.message}`);
   }
   await cluster.until(
-    "every broker knows the topics",
-    () => cluster.census.partitionsCount === partitionsCount && cluster.isHealthy,
+    "every replica has a directory",
+    () =>
+      cluster.census.partitionsCount === partitionsCount &&
+      cluster.census.unplaced.size === 0 &&
+      cluster.isHealthy,
   );
 }

@@ -1,8 +1,8 @@
 /** Handles a broker's reports about its replicas: storage failures and directory assignments. */
 import { OttlaError } from "../../model/errors.ts";
-import { NONE, partitionKey } from "../../model/ids.ts";
+import { NONE, partitionKey, type TopicPartition } from "../../model/ids.ts";
 import type { AssignDirectories, ReplicasFailed } from "../commands.ts";
-import type { MetadataImage } from "../image.ts";
+import type { MetadataImage, TopicImage } from "../image.ts";
 import { isStrict } from "../image-configs.ts";
 import { changePartitions, electableIn } from "../partition-change.ts";
 import { checkBrokerEpoch, type DecideContext, type Decision } from "./decision.ts";
@@ -26,6 +26,7 @@ export function decideReplicasFailed(
   const records = changePartitions(image, {
     electable: electableIn(image),
     properties: context.properties,
+    topics: topicsOf(image, request.partitions),
     goalOf: (state, topic, partition) => {
       const place = state.replicas.indexOf(brokerId);
       if (place < 0 || !failed.has(partitionKey(topic.id, partition))) return undefined;
@@ -70,10 +71,11 @@ export function decideAssignDirectories(
   const records = changePartitions(image, {
     electable: electableIn(image),
     properties: context.properties,
+    topics: topicsOf(image, request.partitions),
     goalOf: (state, topic, partition) => {
-      const item = assigned.get(partitionKey(topic.id, partition));
       const place = state.replicas.indexOf(brokerId);
-      if (place < 0 || item === undefined) return undefined;
+      const item = place < 0 ? undefined : assigned.get(partitionKey(topic.id, partition));
+      if (item === undefined) return undefined;
       // In the relaxed profile, a failing disk may have silently lost acknowledged, unflushed
       // records.
       const isTrusted = state.leader === NONE || isStrict(image, topic.name, context.properties);
@@ -87,4 +89,10 @@ export function decideAssignDirectories(
     },
   });
   return { records, reply: {} };
+}
+
+/** Every broker reports each new replica, so a report must not cost a scan of all topics. */
+function topicsOf(image: MetadataImage, partitions: readonly TopicPartition[]): TopicImage[] {
+  const ids = new Set(partitions.map(({ topicId }) => topicId));
+  return [...ids].flatMap((id) => image.topics.get(id) ?? []);
 }

@@ -6,7 +6,10 @@ import { decideCreateTopics } from "../../../src/metadata/decide/create-topics.t
 import type { Decision } from "../../../src/metadata/decide/decision.ts";
 import { decideDeleteTopics } from "../../../src/metadata/decide/delete-topics.ts";
 import { decideFenceBrokers } from "../../../src/metadata/decide/fence-brokers.ts";
-import { decideAssignDirectories } from "../../../src/metadata/decide/replica-reports.ts";
+import {
+  decideAssignDirectories,
+  decideReplicasFailed,
+} from "../../../src/metadata/decide/replica-reports.ts";
 import { MetadataDelta } from "../../../src/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../src/metadata/image.ts";
 import type { MetadataRecord } from "../../../src/metadata/records.ts";
@@ -119,4 +122,36 @@ test("where unclean elections become allowed, some partitions at a time get thei
     (image) => image.topics.get(topicId)?.partitions.filter(({ leader }) => leader === 2).length,
   );
   expect(ledCounts).toEqual([2, 3]);
+});
+
+test("a replica report reads only the topics that it names", () => {
+  const topics = ["a", "b", "c"].map((name) => newTopic(name, 2, 3));
+  const created = decideCreateTopics(
+    cluster.image,
+    { topics, validateOnly: false },
+    cluster.context,
+  );
+  const plain = changed(cluster.image, created.records);
+  const read = new Set<string>();
+  const watched = [...plain.topics.values()].map(
+    ({ id, name, partitions }): [string, TopicImage] => [
+      id,
+      {
+        id,
+        name,
+        get partitions() {
+          read.add(name);
+          return partitions;
+        },
+      },
+    ],
+  );
+  const image = { ...plain, topics: new Map(watched) };
+  const { epoch: brokerEpoch = -1, directories = [] } = image.brokers.get(1) ?? {};
+  const replica = { topicId: image.topicIds.get("b") as string, partition: 1 };
+  const partitions = [{ ...replica, directoryId: directories[0] as string, lost: false }];
+  const report = { brokerId: 1, brokerEpoch, partitions };
+  expect(decideAssignDirectories(image, report, cluster.context).records).toMatchObject([replica]);
+  expect(decideReplicasFailed(image, report, cluster.context).records).toMatchObject([replica]);
+  expect([...read]).toEqual(["b"]);
 });

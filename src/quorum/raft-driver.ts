@@ -31,6 +31,7 @@ import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./met
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
+import { compactionIndex } from "./trailing-entries.ts";
 
 export interface RaftDriverOptions {
   readonly brokerId: BrokerId;
@@ -773,7 +774,7 @@ export class RaftDriver implements MetadataLog {
     // A newer snapshot may have been installed in the meantime, and the log then starts after it.
     if (this.#closing !== undefined || this.#raft.baseIndex > head.index) return;
     const { trailingEntriesCount = LIMITS.raftTrailingEntriesCount } = this.#options;
-    const index = Math.max(this.#raft.baseIndex, head.index - trailingEntriesCount);
+    const index = compactionIndex(this.#raft, head.index, trailingEntriesCount);
     const term = this.#raft.termAt(index);
     if (term === undefined) return;
     this.#raft.compact(head, index);

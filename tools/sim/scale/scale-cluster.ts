@@ -157,7 +157,11 @@ export class ScaleCluster {
     };
     if (id <= VOTERS_COUNT) {
       machine.onEvent = () => {
-        if (machine.running?.leadsQuorum() === true) costs.eventBegins("controller");
+        // During an election every voter counts, so that the takeover is included.
+        const leader = this.machines
+          .slice(0, VOTERS_COUNT)
+          .find(({ running }) => running?.leadsQuorum());
+        if ((leader ?? machine) === machine) costs.eventBegins("controller");
       };
     } else if (id === this.#shape.brokersCount) machine.onEvent = () => costs.eventBegins("broker");
     return machine;

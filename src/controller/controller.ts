@@ -99,6 +99,8 @@ export class Controller implements LeadershipListener {
   #lastTickMs: number;
   /** No broker is fenced for silence before this time, because this process stalled. */
   #graceUntilMs = Number.NEGATIVE_INFINITY;
+  /** The last step of leader balancing was full, so the next tick takes another. */
+  #isBalancing = false;
   #closed = false;
 
   constructor(options: ControllerOptions) {
@@ -318,6 +320,7 @@ export class Controller implements LeadershipListener {
     this.#fenceDeadBrokers();
     if (this.#active?.accepting === true) this.#settle(this.#active);
     if (this.#active?.accepting === true) this.#advanceJob(this.#active);
+    if (this.#isBalancing) this.#balance();
     const { brokers } = this.#loader.image;
     this.#liveness.forget(
       nowMs,
@@ -425,11 +428,14 @@ export class Controller implements LeadershipListener {
   }
 
   #balance(): void {
+    this.#isBalancing = false;
     const active = this.#active;
     if (active?.accepting !== true) return;
     const { properties } = this.#config;
     const records = decideBalance(active.image, { limit: STEP_PARTITIONS, properties });
-    this.#change(active, "balance", records);
+    this.#change(active, "balance", records, () => {
+      this.#isBalancing = records.length >= STEP_PARTITIONS;
+    });
   }
 
   /** Commits a change that no request is waiting for. */

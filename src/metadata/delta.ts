@@ -283,11 +283,9 @@ export class MetadataDelta {
     const partitions = this.#partitionsOf(topicId);
     const old = partitions[partition];
     assert(old !== undefined, `partition ${topicId}-${partition} does not exist`);
-    const { failed: hadFailed = [], lastKnownLeaderLost: wasLost, ...kept } = old;
-    const { failed = hadFailed } = record;
-    const lost = record.lastKnownLeaderLost ?? wasLost ?? false;
+    const { failed = old.failed ?? [] } = record;
+    const lost = record.lastKnownLeaderLost ?? old.lastKnownLeaderLost ?? false;
     partitions[partition] = {
-      ...kept,
       replicas: record.replicas ?? old.replicas,
       directories: record.directories ?? old.directories,
       isr: record.isr ?? old.isr,

@@ -262,12 +262,12 @@ function decodeRecord(item: unknown): MetadataRecord {
     `metadata record ${type} has version ${String(version)}; this Ottla reads ${layout.version}`,
   );
   assert(typeof fields === "object" && fields !== null, `a ${type} record has no fields`);
-  const known = new Set<string>([...layout.required, ...(layout.optional ?? [])]);
   for (const field of layout.required) {
     assert(Object.hasOwn(fields, field), `a ${type} record without ${field}`);
   }
   for (const field of Object.keys(fields)) {
-    assert(known.has(field), `a ${type} record has an unknown field ${field}`);
+    const isKnown = layout.required.includes(field) || layout.optional?.includes(field) === true;
+    assert(isKnown, `a ${type} record has an unknown field ${field}`);
   }
   return { type, ...fields } as unknown as MetadataRecord;
 }

@@ -17,3 +17,11 @@ test.each([true, false])("a small cluster recovers at every step (whole: %s)", a
   expect(steps.get("rack lost")?.virtualMs).toBeGreaterThan(1_500);
   expect(steps.get("create topics")?.metadataBytes).toBeGreaterThan(60 * 5 * 200);
 });
+
+test("one check moves all leaders back, however many steps that takes", async () => {
+  const options = { brokersCount: 6, partitionsCount: 4_000, restartsCount: 0, whole: false };
+  const balanced = (await stepsOf(options)).get("leaders balanced");
+  expect(balanced?.entriesCount).toBeGreaterThan(2);
+  // The run checks the balance every 5 virtual seconds.
+  expect(balanced?.virtualMs).toBeLessThan(6_000);
+});

@@ -5,8 +5,9 @@
 #   docker compose -f deploy/compose.secure.yaml cp security:/etc/ottla/security .
 #   ottla cluster describe --profile security/ottla.json -b localhost:9192
 #
-# `--profile monitoring` adds Prometheus and Grafana. The addresses are those of compose.yaml, but the
-# console, the HTTP API and the metrics are all at https://localhost:9292. See docs/security.md.
+# `--profile monitoring` adds Prometheus, Grafana and the monitor. The addresses are those of
+# compose.yaml, but the console, the HTTP API and the metrics are all at https://localhost:9292.
+# See docs/security.md.
 
 x-broker: &broker
   image: ${OTTLA_IMAGE:-ottla:latest}
@@ -56,16 +57,19 @@ services:
         test -f cluster.json || ottla security init --directory . \
           --hosts broker-1,broker-2,broker-3 --extra-hosts "${OTTLA_HOST:-localhost},127.0.0.1"
         test -s prometheus/password || od -An -N20 -tx1 /dev/urandom | tr -d ' \n' > prometheus/password
+        test -s monitor/password || od -An -N20 -tx1 /dev/urandom | tr -d ' \n' > monitor/password
         cp ca.crt prometheus/
-        chown -R node:node broker-1 broker-2 broker-3
+        cp ca.crt monitor/
+        chown -R node:node broker-1 broker-2 broker-3 monitor
         chown -R node:65534 prometheus
-        chmod 640 prometheus/*
+        chmod 640 prometheus/* monitor/*
     volumes:
       - security:/etc/ottla/security
       - security-broker-1:/etc/ottla/security/broker-1
       - security-broker-2:/etc/ottla/security/broker-2
       - security-broker-3:/etc/ottla/security/broker-3
       - security-prometheus:/etc/ottla/security/prometheus
+      - security-monitor:/etc/ottla/security/monitor
 
   broker-1:
     <<: *broker
@@ -127,7 +131,7 @@ services:
       - secure-broker-3:/var/lib/ottla
       - security-broker-3:/etc/ottla/security/broker-3:ro
 
-  # Creates the user that Prometheus scrapes as, with the one right that it needs, and exits.
+  # Creates the users of Prometheus and the monitor, with the rights that they need, and exits.
   prometheus-user:
     image: ${OTTLA_IMAGE:-ottla:latest}
     profiles: [monitoring]
@@ -149,9 +153,13 @@ services:
       - |
         ottla user create prometheus --if-not-exists --new-password-file /run/prometheus/password
         ottla acl add --user prometheus --operation describe --cluster
+        ottla user create monitor --if-not-exists --new-password-file /run/monitor/password
+        ottla acl add --user monitor --operation describe --cluster
+        ottla acl add --user monitor --operation all --topic ottla-monitor
     volumes:
       - security-broker-1:/run/broker:ro
       - security-prometheus:/run/prometheus:ro
+      - security-monitor:/run/monitor:ro
 
   # Prometheus and Grafana have no login, so their ports are published on loopback only.
   prometheus:
@@ -168,6 +176,26 @@ services:
       - ./prometheus:/etc/prometheus:ro
       - security-prometheus:/run/ottla:ro
       - prometheus:/prometheus
+
+  # Probes every broker. Only Prometheus reads its port, which is not published. See docs/monitor.md.
+  monitor:
+    image: ${OTTLA_IMAGE:-ottla:latest}
+    profiles: [monitoring]
+    restart: unless-stopped
+    networks: [ottla]
+    read_only: true
+    cap_drop: [ALL]
+    mem_limit: 256m
+    healthcheck: { disable: true }
+    command: [monitor, --metrics-host, 0.0.0.0]
+    depends_on:
+      prometheus-user: { condition: service_completed_successfully }
+    environment:
+      OTTLA_BOOTSTRAP_SERVERS: broker-1:9192,broker-2:9192,broker-3:9192
+      OTTLA_CA_FILE: /run/ottla/ca.crt
+      OTTLA_USERNAME: monitor
+      OTTLA_PASSWORD_FILE: /run/ottla/password
+    volumes: ["security-monitor:/run/ottla:ro"]
 
   grafana:
     image: grafana/grafana:12.1.1
@@ -197,5 +225,6 @@ volumes:
   security-broker-2:
   security-broker-3:
   security-prometheus:
+  security-monitor:
   prometheus:
   grafana:

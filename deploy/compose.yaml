@@ -1,4 +1,4 @@
-# Three brokers. `--profile monitoring` adds Prometheus and Grafana:
+# Three brokers. `--profile monitoring` adds Prometheus, Grafana and the monitor:
 #
 #   docker build -t ottla .
 #   docker compose -f deploy/compose.yaml up -d
@@ -104,6 +104,21 @@ services:
     volumes:
       - ./prometheus:/etc/prometheus:ro
       - prometheus:/prometheus
+
+  # Probes every broker. Only Prometheus reads its port, which is not published. See docs/monitor.md.
+  monitor:
+    image: ${OTTLA_IMAGE:-ottla:latest}
+    profiles: [monitoring]
+    restart: unless-stopped
+    networks: [ottla]
+    read_only: true
+    cap_drop: [ALL]
+    mem_limit: 256m
+    healthcheck: { disable: true }
+    command: [monitor, --metrics-host, 0.0.0.0]
+    depends_on: *healthy
+    environment:
+      OTTLA_BOOTSTRAP_SERVERS: broker-1:9192,broker-2:9192,broker-3:9192
 
   grafana:
     image: grafana/grafana:12.1.1

@@ -24,3 +24,8 @@ scrape_configs:
         regex: (?:kafka_topic_.+|kafka_consumergroup_.+|ottla_consumergroup_(?:state|generation));(.+)
         target_label: instance
         replacement: $1
+  - job_name: ottla-monitor
+    static_configs:
+      - targets: ["monitor:9592"]
+        labels:
+          cluster: ottla

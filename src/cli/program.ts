@@ -16,6 +16,7 @@ import { registerConfig } from "./config/config.ts";
 import { CREDENTIAL_OPTIONS } from "./credentials.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
+import { registerMonitor } from "./monitor/monitor.ts";
 import { formatError, note } from "./output.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
@@ -88,6 +89,7 @@ Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some reco
   registerTransaction(program);
   registerSchema(program);
   registerCluster(program);
+  registerMonitor(program);
   registerConfig(program);
   registerUser(program);
   registerAcl(program);

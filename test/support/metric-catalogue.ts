@@ -1,5 +1,6 @@
 /** Every metric that a broker exports: the catalogue's, and what the metrics library adds of Node. */
 import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/model/metrics.ts";
+import { MONITOR_METRICS } from "../../src/model/monitor-metrics.ts";
 
 export type MetricType = "counter" | "gauge" | "histogram";
 
@@ -64,7 +65,8 @@ export const TARGET_LABELS: readonly string[] = ["instance", "job", "cluster"];
 /** Labels by the name of each series, as it is stored: a histogram is three. */
 export function seriesLabels(): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, readonly string[]>([["up", []]]);
-  for (const { labels, name, type } of [...CATALOGUE, ...NODE_METRICS]) {
+  const monitor = Object.entries(MONITOR_METRICS).map(([name, metric]) => ({ name, ...metric }));
+  for (const { labels, name, type } of [...CATALOGUE, ...NODE_METRICS, ...monitor]) {
     if (type !== "histogram") found.set(name, labels);
     else {
       found.set(`${name}_bucket`, [...labels, "le"]);

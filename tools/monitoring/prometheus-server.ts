@@ -11,13 +11,16 @@ import { PrometheusApi } from "./prometheus-api.ts";
 export interface PrometheusServerOptions {
   readonly binary: string;
   readonly directory: string;
-  /** `host:port` of each broker's HTTP listener. */
-  readonly targets: readonly string[];
+  /** The `host:port` of each target, by job. */
+  readonly targets: Readonly<Record<string, readonly string[]>>;
 }
 
 interface Configuration {
   readonly global: Record<string, string>;
-  readonly scrape_configs: readonly { readonly static_configs: { targets: string[] }[] }[];
+  readonly scrape_configs: readonly {
+    readonly job_name: string;
+    readonly static_configs: { targets: string[] }[];
+  }[];
 }
 
 interface Rules {
@@ -84,14 +87,14 @@ export class PrometheusServer {
   }
 }
 
-function writeConfiguration(directory: string, targets: readonly string[]): void {
+function writeConfiguration(directory: string, targets: PrometheusServerOptions["targets"]): void {
   const text = readFileSync(join(PROMETHEUS_DIRECTORY, "prometheus.yml"), "utf8");
   const configuration = parse(text) as Configuration;
   configuration.global["scrape_interval"] = INTERVAL;
   configuration.global["scrape_timeout"] = INTERVAL;
   configuration.global["evaluation_interval"] = INTERVAL;
-  for (const { static_configs } of configuration.scrape_configs) {
-    for (const one of static_configs) one.targets = [...targets];
+  for (const { job_name, static_configs } of configuration.scrape_configs) {
+    for (const one of static_configs) one.targets = [...(targets[job_name] ?? [])];
   }
   writeFileSync(join(directory, "prometheus.yml"), stringify(configuration));
   mkdirSync(join(directory, "rules"), { recursive: true });
@@ -105,7 +108,7 @@ function writeConfiguration(directory: string, targets: readonly string[]): void
   }
 }
 
-function freePort(): Promise<number> {
+export function freePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once("error", reject);

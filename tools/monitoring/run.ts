@@ -12,7 +12,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { LongRun } from "../compat/programs.ts";
 import { Checks } from "../proof/checks.ts";
 import { eventually } from "../support/eventually.ts";
 import {
@@ -25,12 +27,13 @@ import { scriptCommand } from "../support/script-command.ts";
 import { LightLoad, TOPICS } from "./light-load.ts";
 import type { PrometheusApi } from "./prometheus-api.ts";
 import { findPrometheus, type PrometheusBinaries } from "./prometheus-binaries.ts";
-import { PrometheusServer } from "./prometheus-server.ts";
+import { freePort, PrometheusServer } from "./prometheus-server.ts";
 
 const WITHIN_MS = 120_000;
+const COMMAND = join(PACKAGE_ROOT, "dist", "cli", "main.js");
 const VICTIM = 2;
 /** What the loss of one broker of three must bring up, and what it must not. */
-const MUST_FIRE = ["OttlaBrokerDown", "OttlaUnderReplicated"];
+const MUST_FIRE = ["OttlaBrokerDown", "OttlaUnderReplicated", "OttlaProbeBrokerUnavailable"];
 const MUST_NOT_FIRE = [
   "OttlaOfflinePartitions",
   "OttlaUnderMinIsr",
@@ -39,6 +42,8 @@ const MUST_NOT_FIRE = [
   "OttlaReplicaOffline",
   "OttlaTransactionOpenTooLong",
   "OttlaTransactionHanging",
+  "OttlaProbesLost",
+  "OttlaProbesDuplicated",
 ];
 /** Has data only when a leader was elected lately: after the kill. */
 const AFTER_FAULT = "annotation Leaders elected";
@@ -80,7 +85,11 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   await promtool(binaries, ["check", "config", file("prometheus.yml")]);
   await promtool(binaries, ["test", "rules", file("tests", "ottla.yml")]);
   await using cluster = await startCluster({ brokers: 3, startTimeoutMs: WITHIN_MS });
-  const targets = cluster.brokerIds.map((id) => `127.0.0.1:${cluster.portsOf(id).httpPort}`);
+  const monitorPort = await freePort();
+  const words = ["monitor", "-b", cluster.bootstrapServers.join(), `--metrics-port=${monitorPort}`];
+  const prober = new LongRun([process.execPath, COMMAND, ...words], say);
+  const brokers = cluster.brokerIds.map((id) => `127.0.0.1:${cluster.portsOf(id).httpPort}`);
+  const targets = { ottla: brokers, "ottla-monitor": [`127.0.0.1:${monitorPort}`] };
   const server = await PrometheusServer.start({ binary: binaries.prometheus, directory, targets });
   const load = await LightLoad.start(cluster.bootstrapServers);
   try {
@@ -100,6 +109,7 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
     );
   } finally {
     await load.stop().catch((error: unknown) => checks.fail("the load", String(error)));
+    await prober.stop();
     await server.stop();
   }
 }

@@ -233,6 +233,38 @@ export const CLUSTER_DASHBOARD: Dashboard = {
         legend: "{{instance}} {{listener}}",
       },
     ]),
+    row("End-to-end probes (ottla monitor)"),
+    lines(
+      "Probe availability",
+      [
+        {
+          expr: `sum by (broker) (rate(ottla_monitor_probes_total{${C}, result="ok"}${RATE})) / sum by (broker) (rate(ottla_monitor_probes_total{${C}}${RATE}))`,
+          legend: "broker {{broker}}",
+        },
+      ],
+      { unit: "percentunit", description: "Probes that were written and read back in time." },
+    ),
+    lines(
+      "End-to-end latency, p99",
+      [
+        {
+          expr: `histogram_quantile(0.99, sum by (broker, le) (rate(ottla_monitor_end_to_end_latency_seconds_bucket{${C}}${RATE})))`,
+          legend: "broker {{broker}}",
+        },
+      ],
+      { unit: "s" },
+    ),
+    lines("Probe faults", [
+      { expr: `sum(increase(ottla_monitor_records_lost_total{${C}}${RATE}))`, legend: "lost" },
+      {
+        expr: `sum(increase(ottla_monitor_records_duplicated_total{${C}}${RATE}))`,
+        legend: "duplicated",
+      },
+      {
+        expr: `sum(1 - min by (broker) (ottla_monitor_broker_available{${C}}))`,
+        legend: "unavailable brokers",
+      },
+    ]),
     row("Logs and groups"),
     lines(
       "Log size",

@@ -246,3 +246,62 @@ groups:
           summary: "{{ $labels.instance }} cannot load its changed TLS files"
           description: The previous files stay in use, but the broker would not start again.
           runbook: docs/runbook.md#ottlacertificatereloadfailing
+
+  - name: ottla-monitor
+    rules:
+      - alert: OttlaProbesFailing
+        expr: >-
+          sum by (cluster) (rate(ottla_monitor_probes_total{result!="ok"}[2m]))
+          / sum by (cluster) (rate(ottla_monitor_probes_total[2m])) > 0.05
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "More than 5 % of the monitor's probes fail"
+          description: Clients cannot write records or read them back in time.
+          runbook: docs/runbook.md#ottlaprobesfailing
+      - alert: OttlaProbeBrokerUnavailable
+        expr: max by (cluster, broker) (ottla_monitor_broker_available) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.broker }} serves no probes"
+          description: It is down, unreachable for clients, or leads no probe partition.
+          runbook: docs/runbook.md#ottlaprobebrokerunavailable
+      - alert: OttlaProbesSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (cluster, broker, le)
+          (rate(ottla_monitor_end_to_end_latency_seconds_bucket[5m]))) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Probes through broker {{ $labels.broker }} are slow"
+          description: The p99 of the end-to-end latency is above 500 ms.
+          runbook: docs/runbook.md#ottlaprobesslow
+      - alert: OttlaProbesLost
+        expr: sum by (cluster) (increase(ottla_monitor_records_lost_total[10m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Acknowledged probe records were lost"
+          description: Other topics may have lost acknowledged records too.
+          runbook: docs/runbook.md#ottlaprobeslost
+      - alert: OttlaProbesDuplicated
+        expr: sum by (cluster) (increase(ottla_monitor_records_duplicated_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Probe records were duplicated"
+          description: An idempotent producer had a record stored twice.
+          runbook: docs/runbook.md#ottlaprobesduplicated
+      - alert: OttlaMonitorDown
+        expr: up{job="ottla-monitor"} == 0 or ottla_monitor_topic_ready == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The monitor at {{ $labels.instance }} is not working"
+          description: It cannot be scraped, or cannot read or maintain its probe topic.
+          runbook: docs/runbook.md#ottlamonitordown

@@ -610,3 +610,127 @@ tests:
               summary: "broker-1 cannot load its changed TLS files"
               description: "The previous files stay in use, but the broker would not start again."
               runbook: "docs/runbook.md#ottlacertificatereloadfailing"
+  - name: "monitor: more than 5 % of the monitor's probes fail"
+    interval: 1m
+    input_series:
+      - series: 'ottla_monitor_probes_total{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="1",result="ok"}'
+        values: '0+100x12'
+      - series: 'ottla_monitor_probes_total{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="1",result="produce_failed"}'
+        values: '0 0 0 0 0+50x8'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaProbesFailing
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: OttlaProbesFailing
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              cluster: ottla
+            exp_annotations:
+              summary: "More than 5 % of the monitor's probes fail"
+              description: "Clients cannot write records or read them back in time."
+              runbook: "docs/runbook.md#ottlaprobesfailing"
+  - name: "monitor: broker 2 serves no probes"
+    interval: 1m
+    input_series:
+      - series: 'ottla_monitor_broker_available{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="2"}'
+        values: '1 0x11'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: OttlaProbeBrokerUnavailable
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: OttlaProbeBrokerUnavailable
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              broker: "2"
+            exp_annotations:
+              summary: "Broker 2 serves no probes"
+              description: "It is down, unreachable for clients, or leads no probe partition."
+              runbook: "docs/runbook.md#ottlaprobebrokerunavailable"
+  - name: "monitor: probes through broker 2 are slow"
+    interval: 1m
+    input_series:
+      - series: 'ottla_monitor_end_to_end_latency_seconds_bucket{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="2",le="0.5"}'
+        values: '0+50x12'
+      - series: 'ottla_monitor_end_to_end_latency_seconds_bucket{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="2",le="1"}'
+        values: '0+100x12'
+      - series: 'ottla_monitor_end_to_end_latency_seconds_bucket{instance="monitor:9592",job="ottla-monitor",cluster="ottla",broker="2",le="+Inf"}'
+        values: '0+100x12'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaProbesSlow
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: OttlaProbesSlow
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              broker: "2"
+            exp_annotations:
+              summary: "Probes through broker 2 are slow"
+              description: "The p99 of the end-to-end latency is above 500 ms."
+              runbook: "docs/runbook.md#ottlaprobesslow"
+  - name: "monitor: acknowledged probe records were lost"
+    interval: 1m
+    input_series:
+      - series: 'ottla_monitor_records_lost_total{instance="monitor:9592",job="ottla-monitor",cluster="ottla"}'
+        values: '0 0 0 0 3x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaProbesLost
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaProbesLost
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              cluster: ottla
+            exp_annotations:
+              summary: "Acknowledged probe records were lost"
+              description: "Other topics may have lost acknowledged records too."
+              runbook: "docs/runbook.md#ottlaprobeslost"
+  - name: "monitor: probe records were duplicated"
+    interval: 1m
+    input_series:
+      - series: 'ottla_monitor_records_duplicated_total{instance="monitor:9592",job="ottla-monitor",cluster="ottla"}'
+        values: '0 0 0 0 3x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaProbesDuplicated
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaProbesDuplicated
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "Probe records were duplicated"
+              description: "An idempotent producer had a record stored twice."
+              runbook: "docs/runbook.md#ottlaprobesduplicated"
+  - name: "monitor: the monitor at monitor:9592 is not working"
+    interval: 1m
+    input_series:
+      - series: 'up{instance="monitor:9592",job="ottla-monitor",cluster="ottla"}'
+        values: '1 0x11'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaMonitorDown
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaMonitorDown
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              instance: monitor:9592
+              job: ottla-monitor
+            exp_annotations:
+              summary: "The monitor at monitor:9592 is not working"
+              description: "It cannot be scraped, or cannot read or maintain its probe topic."
+              runbook: "docs/runbook.md#ottlamonitordown"

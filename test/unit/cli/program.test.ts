@@ -27,6 +27,7 @@ const PATHS = [
   "group delete-offsets",
   "group reset-offsets",
   "cluster describe",
+  "monitor",
   "log verify",
   "profile create",
   "profile use",

@@ -100,6 +100,7 @@ describe("the secure manifests", () => {
     expect(secure).toMatchObject(plain);
     expect(secure.scrape_configs).toMatchObject([
       { scheme: "https", basic_auth: { username: "prometheus" } },
+      { job_name: "ottla-monitor" },
     ]);
   });
 });

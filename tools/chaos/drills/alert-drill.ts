@@ -93,7 +93,7 @@ async function alerts(context: DrillContext): Promise<Figure> {
       throw new Error("there is no prometheus here, nor can apt bring it");
     return await onStage(context, { ...DRILL_LOAD, small: SMALL }, async (on) => {
       const { cluster } = on;
-      const targets = cluster.ids.map((id) => `${cluster.address(id)}:${HTTP_PORT}`);
+      const targets = { ottla: cluster.ids.map((id) => `${cluster.address(id)}:${HTTP_PORT}`) };
       const binary = binaries.prometheus;
       const server = await PrometheusServer.start({ binary, directory, targets });
       try {

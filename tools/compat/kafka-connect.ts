@@ -12,7 +12,7 @@ const WORKER = "org.apache.kafka.connect.cli.ConnectDistributed";
 
 const lineOf = (index: number): string => `line ${index}`;
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;

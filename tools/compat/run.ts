@@ -21,6 +21,7 @@ import { kafkaStreams } from "./kafka-streams.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
 import { newGroupsSuite } from "./new-groups.ts";
+import { mirrorMaker } from "./mirror-maker.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
@@ -43,6 +44,7 @@ const SUITES: readonly Suite[] = [
   loginsSuite(reportNotRun),
   ...TRANSACTION_SUITES,
   newGroupsSuite(reportNotRun),
+  mirrorMaker,
   kafkaStreams,
   kafkaConnect,
 ];

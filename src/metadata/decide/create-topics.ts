@@ -10,6 +10,7 @@ import { LIMITS } from "../../model/limits.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../image-configs.ts";
+import { partitionHosts } from "../node-roles.ts";
 import type { MetadataRecord } from "../records.ts";
 import {
   checkAssignment,
@@ -100,7 +101,7 @@ function clampedReplicationFactor(
   configured: number,
   { votersCount }: DecideContext,
 ): number {
-  const registered = image.brokers.size;
+  const registered = partitionHosts(image).length;
   const expected = Math.min(configured, votersCount);
   if (registered < expected) {
     throw new OttlaError(

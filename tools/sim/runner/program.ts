@@ -178,6 +178,7 @@ Examples:
   $ npm run sim -- --minutes 10 --faults network,disk
   $ npm run sim -- --seeds 100 --with groups,compaction
   $ npm run sim -- --scenario all
+  $ npm run sim -- --scale --brokers 100   (see --scale --help)
 
 Exit codes: 0 all runs passed, 1 a run failed, 2 usage error, 3 no run failed but one was inconclusive.`,
     );

@@ -48,6 +48,7 @@ test.each([
   ["group.version", 3, { errorCode: 95, results: [] }],
 ])("UpdateFeatures of %s to %i", async (feature, maxVersionLevel, expected) => {
   const broker = {
+    refusal: () => undefined,
     upgradeCluster: async (request) => decideUpgradeCluster(imageOf(3), request).reply,
   };
   const request = {

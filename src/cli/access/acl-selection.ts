@@ -166,20 +166,18 @@ export function bindingsOf(options: AclSelection): AclBinding[] {
       );
     }
     const patternType = options.prefixed && type !== "cluster" ? "prefixed" : "literal";
-    return user
-      .map(principalOf)
-      .flatMap((principal) =>
-        named.map(
-          (operation): AclBinding => ({
-            ...resource,
-            patternType,
-            principal,
-            host,
-            operation,
-            permission,
-          }),
-        ),
-      );
+    return user.map(principalOf).flatMap((principal) =>
+      named.map(
+        (operation): AclBinding => ({
+          ...resource,
+          patternType,
+          principal,
+          host,
+          operation,
+          permission,
+        }),
+      ),
+    );
   });
   return distinctAcls(bindings);
 }

@@ -217,7 +217,10 @@ describe("stored state", () => {
     world.commit();
     world.compact();
     const types = world.log.map(({ key, value }) => decodeShareRecord(key, value)?.type);
-    expect(types.sort()).toEqual(["group", "state-epoch"]);
+    expect(types.toSorted((a, b) => String(a).localeCompare(String(b)))).toEqual([
+      "group",
+      "state-epoch",
+    ]);
   });
 
   test("a group expires only when it has neither members nor state", () => {

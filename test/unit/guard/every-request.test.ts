@@ -132,5 +132,7 @@ test.each([
 
 test("the cases have passed through every rule", () => {
   const names = [...Object.keys(RULES), ...Object.keys(ADMIN_RULES)];
-  expect(names.filter((name) => !reached.has(name)).sort()).toEqual(STREAMED);
+  expect(names.filter((name) => !reached.has(name)).sort((a, b) => a.localeCompare(b))).toEqual(
+    STREAMED,
+  );
 });

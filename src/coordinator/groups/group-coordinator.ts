@@ -205,10 +205,11 @@ export class GroupCoordinator implements GroupApi {
     const needsId = sent.memberId === "" && sent.memberEpoch === JOIN_EPOCH;
     const request = needsId ? { ...sent, memberId: uuidFrom(this.#ports.random.bytes(16)) } : sent;
     const shard = this.shardFor(request.groupId);
+    // The level comes last: a starting broker has an old one, and clients do not retry that error.
     const error =
-      levelRefusal(this.#options.image()) ??
       checkConsumerHeartbeat(request, this.#environment) ??
-      readRefusal(shard);
+      readRefusal(shard) ??
+      levelRefusal(this.#options.image());
     if (error !== undefined || "code" in shard) return refusedHeartbeat(error as GroupError);
     return await shard.submit(
       (groups, token, now) =>
@@ -457,8 +458,6 @@ function unnamedRefusal(
 /** An older coordinator skips the records of consumer groups, and would take them for empty groups. */
 function levelRefusal({ metadataVersion }: MetadataImage): GroupError | undefined {
   if (metadataVersion >= CONSUMER_GROUPS_METADATA_VERSION) return undefined;
-  // A starting broker has no metadata yet, and refuses with an error that clients retry.
-  if (metadataVersion === 0) return undefined;
   const message = `the consumer group protocol needs metadata.version ${CONSUMER_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\``;
   return { code: "UNSUPPORTED_VERSION", message, field: "metadata.version" };
 }

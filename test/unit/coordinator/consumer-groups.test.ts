@@ -19,6 +19,12 @@ test("a heartbeat is refused below metadata.version 5", async () => {
   expect(coordinator.listGroups({ states: [] }).groups).toEqual([]);
 });
 
+test("a broker with an old metadata.version sends members on to the coordinator", async () => {
+  const { groups } = await start(4);
+  const { error } = await groups.coordinatorOf(2).consumerGroupHeartbeat(heartbeatOf(JOIN));
+  expect(error?.code).toBe("NOT_COORDINATOR");
+});
+
 test("an invalid heartbeat gets Kafka's error and creates no group", async () => {
   const { coordinator, join } = await start();
   const cases: readonly (readonly [Partial<ConsumerGroupHeartbeat>, string])[] = [

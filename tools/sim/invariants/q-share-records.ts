@@ -34,6 +34,8 @@ interface Holder {
 interface Called {
   /** Orders calls and answers, which may share a virtual millisecond. */
   readonly step: number;
+  /** The broker's monotonic clock, on which its locks expire. It may drift. */
+  readonly clock: { readonly monotonicMs: number };
   readonly atMs: number;
   readonly holder: Holder;
 }
@@ -81,7 +83,9 @@ export class ShareRecordInvariants implements Invariant {
     const name = `${memberId} ${call.where.node}.${call.where.life}`;
     const holder = this.#holders.get(name) ?? { memberId, endedStep: 0 };
     this.#holders.set(name, holder);
-    this.#calls.set(call, { step: ++this.#step, atMs: this.#context.world.nowMs, holder });
+    const clock = this.#context.lifeOf(call.where.node)?.node.clock;
+    if (clock === undefined) return;
+    this.#calls.set(call, { step: ++this.#step, clock, atMs: clock.monotonicMs, holder });
     const end = (): void => {
       holder.endedStep = ++this.#step;
     };
@@ -180,7 +184,7 @@ export class ShareRecordInvariants implements Invariant {
     const isLive =
       lock !== undefined &&
       lock.called.holder.endedStep < lock.called.step &&
-      this.#context.world.nowMs < lock.untilMs;
+      lock.called.clock.monotonicMs < lock.untilMs;
     if (isLive && lock.leaderEpoch === next.leaderEpoch && next.leaderEpoch !== NONE) {
       const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} holds it`;
       this.#fail("Q1 a record has one live lock", key, offset, detail);

@@ -52,9 +52,14 @@ function run(
   });
 }
 
-function member(id: string, epoch: number, partitions: readonly number[]): LogRecord[] {
+function member(
+  id: string,
+  epoch: number,
+  partitions: readonly number[],
+  instanceId: string | null = null,
+): LogRecord[] {
   const metadata = encodeValue("member", {
-    instanceId: null,
+    instanceId,
     rackId: null,
     clientId: id,
     clientHost: "/",
@@ -112,8 +117,13 @@ function beat(memberId: string, [from, to]: [number, number], owned: number[], a
   );
 }
 
-function commit(memberId: string, generationId: number, partition: number): Step {
-  const request = { memberId, generationId, groupInstanceId: null };
+function commit(
+  memberId: string,
+  generationId: number,
+  partition: number,
+  groupInstanceId: string | null = null,
+): Step {
+  const request = { memberId, generationId, groupInstanceId };
   return answered("commit", request, { partitions: [{ topic: TOPIC, partition }] });
 }
 
@@ -158,6 +168,18 @@ test("G13: a commit from before the assignment, or from a former owner", async (
   expect(await run(memberEpochs, grown, [...grows, commit("a", 2, 0)])).toBeUndefined();
   const fenced = [...member("a", 2, [0]), removed("a"), ...member("b", 3, [0])];
   expect(await run(memberEpochs, fenced, [aJoins, bJoins, commit("a", 2, 0)])).toMatch(/^G13/);
+});
+
+test("G13: a restarted static member has owned what its predecessor owned", async () => {
+  const after = (predecessor: string, partition: number) =>
+    run(
+      memberEpochs,
+      [...member("a", 2, [0], predecessor), removed("a"), ...member("b", 3, [0, 1], "one")],
+      [beat("b", [0, 3], [], [0, 1]), commit("b", 2, partition, "one")],
+    );
+  expect(await after("one", 0)).toBeUndefined();
+  expect(await after("one", 1)).toMatch(/^G13/);
+  expect(await after("two", 0)).toMatch(/^G13/);
 });
 
 test("G14: two owners, epochs out of order, and half a conversion", async () => {

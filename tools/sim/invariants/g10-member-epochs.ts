@@ -200,7 +200,8 @@ export function memberEpochs(context: RunContext): Invariant {
         context.fail(COMMITS, `${taken}, but ${last.owner} got ${key} in epoch ${last.epoch}`);
       }
       if (epoch >= leastEpoch || log === undefined) continue;
-      if (hasOwned(newestFirst(log, groupId), memberId, key, epoch, leastEpoch)) continue;
+      const ids = memberIdsOf(newestFirst(log, groupId), request);
+      if (hasOwned(newestFirst(log, groupId), ids, key, epoch, leastEpoch)) continue;
       context.fail(COMMITS, `${taken}, but it is in ${leastEpoch} and has not owned ${key} since`);
     }
   }
@@ -288,16 +289,29 @@ function isMember(records: readonly MembershipRecord[], id: string): boolean {
   return false;
 }
 
+/** A restarted static member has a new id, and inherits its predecessor's assignment epochs. */
+function memberIdsOf(
+  records: Iterable<MembershipRecord>,
+  { groupInstanceId, memberId }: OffsetCommit,
+): ReadonlySet<string> {
+  const ids = new Set([memberId]);
+  if (groupInstanceId === null) return ids;
+  for (const { type, name, value } of records) {
+    if (type === "member" && value?.instanceId === groupInstanceId) ids.add(name);
+  }
+  return ids;
+}
+
 /** Whether the member had the partition at the end of epoch `from`, and in all epochs up to `to`. */
 function hasOwned(
   records: Iterable<MembershipRecord>,
-  memberId: string,
+  memberIds: ReadonlySet<string>,
   key: string,
   from: number,
   to: number,
 ): boolean {
   for (const { type, name, value } of records) {
-    if (type !== "current" || name !== memberId || value === null) continue;
+    if (type !== "current" || !memberIds.has(name) || value === null) continue;
     if (value.epoch > to || value.epoch < 0) continue;
     if (!ownedBy(value).includes(key)) return false;
     if (value.epoch <= from) return true;

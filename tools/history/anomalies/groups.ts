@@ -74,7 +74,10 @@ function checkBeginning(
   const who = key.processNames[process];
   if (certain !== undefined) {
     const least = Math.min(certain.offset, ...others.map(({ offset }) => offset));
-    if (firstOffset < least) {
+    // A commit below the leader's log start makes the consumer reset to the earliest offset. The next
+    // leader may have missed the deletion, and then its log starts below the commit, as in Kafka.
+    const mayHaveReset = least < key.removals.reachAt(firstAt);
+    if (firstOffset < least && !mayHaveReset) {
       check.findings.add("group-rewind", () => ({
         key: group.key,
         text: `${who} of ${group.group} was given offset ${firstOffset} in generation ${generation}, though ${least} or more was committed in generation ${certain.generation}`,

@@ -27,6 +27,13 @@ test.each([4_040_394_011, 4_040_394_013])("seed %i transforms each input once", 
   expect((await runSimulation({ seed, startBroker, faultsMs: 30_000 })).failure).toBeUndefined();
 });
 
+test.each([4_262_139_883, 4_262_139_912, 4_262_139_924])(
+  "seed %i keeps group members running while a broker starts",
+  async (seed) => {
+    expect((await runSimulation({ seed, startBroker, faultsMs: 15_000 })).failure).toBeUndefined();
+  },
+);
+
 // These found false alarms in the simulator's own checks.
 test.each([
   [500_084, 110_000],
@@ -42,6 +49,8 @@ test.each([
   [4_040_394_007, 30_000],
   [4_041_240_834, 30_000],
   [4_200_000_012, 30_000],
+  [4_262_139_898, 15_000],
+  [4_262_139_940, 15_000],
 ])("seed %i raises no false alarm in %i ms of faults", async (seed, faultsMs) => {
   expect((await runSimulation({ seed, startBroker, faultsMs })).failure).toBeUndefined();
 });

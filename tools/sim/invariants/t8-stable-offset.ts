@@ -43,7 +43,10 @@ export function stableOffset(context: RunContext): Invariant {
     for (const [producerId, { firstOffset }] of open) {
       const from = log.indexOf(Math.max(firstOffset, start));
       const passed = log.batches.slice(from, log.indexOf(stable));
-      const batch = passed.find((each) => each.producerId === producerId);
+      // A follower may get a batch that the leader's cleaner has emptied, before it gets the marker.
+      const batch = passed.find(
+        (each) => each.producerId === producerId && each.compacted?.producerId !== -1,
+      );
       if (batch === undefined || stable <= start) continue;
       context.fail(
         STABLE,

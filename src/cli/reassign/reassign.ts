@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { PartitionAssignment } from "../../client/index.ts";
 import { topicPartition } from "../arguments.ts";
-import { type ClusterOptions, withAdmin, withCluster } from "../common.ts";
+import { withAdmin, withCluster, withOutput } from "../common.ts";
 import { count, formatTable, UsageError, writeJson, writeLine } from "../output.ts";
 import { followJob, printJob } from "./follow-job.ts";
 import {
@@ -189,7 +189,7 @@ Examples:
 }
 
 function registerExport(reassign: Command): void {
-  withCluster(reassign.command("export"))
+  withOutput(withCluster(reassign.command("export")))
     .description("print the current assignments as a JSON file, to edit or to roll back with")
     .argument("[topics...]", "default: all topics")
     .addHelpText(
@@ -198,7 +198,7 @@ function registerExport(reassign: Command): void {
 Example:
   $ ottla partition reassign export orders > moves.json`,
     )
-    .action((names: readonly string[], options: ClusterOptions) =>
+    .action((names: readonly string[], options: JobOptions) =>
       withAdmin(options, async (admin) => {
         const [topics, moving] = await Promise.all([
           names.length === 0 ? admin.listTopics() : admin.describeTopics([...new Set(names)]),
@@ -213,6 +213,8 @@ Example:
             return { topic, partition, replicas: replicas.filter((id) => !added.includes(id)) };
           }),
         );
+        if (options.output === "json")
+          return await writeJson({ version: 1, partitions: assignments });
         await writeLine((await import("./assignments-file.ts")).formatAssignments(assignments));
       }),
     );

@@ -72,9 +72,8 @@ it.each([
 });
 
 it("offers --output on every command", () => {
-  const leaves = makeProgram().commands.flatMap((each) =>
-    each.commands.length > 0 ? each.commands : [each],
-  );
+  const leavesOf = (each) => (each.commands.length > 0 ? each.commands.flatMap(leavesOf) : [each]);
+  const leaves = leavesOf(makeProgram());
   const without = leaves.filter(({ options }) => !options.some(({ long }) => long === "--output"));
   expect(without.map((each) => each.name())).toEqual([]);
 });

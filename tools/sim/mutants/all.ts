@@ -4,6 +4,7 @@ import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
+import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import type { Mutant } from "./mutant.ts";
@@ -25,4 +26,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...TRANSACTION_MUTANTS,
   ...QUEUE_MUTANTS,
   ...ACL_MUTANTS,
+  ...JOB_MUTANTS,
 ];

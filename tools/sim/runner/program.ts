@@ -238,7 +238,8 @@ function jobsOf(options: Options): Jobs {
   if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
   const isPicked = features.length + without.length > 0;
   let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
-  if (features.includes("new-groups") && seed < FIRST_GROUP_SEED) {
+  const needsNewGroups = features.includes("new-groups") || features.includes("queues");
+  if (needsNewGroups && seed < FIRST_GROUP_SEED) {
     seed = FIRST_GROUP_SEED + (seed % (SEED_MAX - FIRST_GROUP_SEED));
   }
   const needsTransactions = features.includes("transactions") || features.includes("transforms");

@@ -40,7 +40,7 @@ test.each([
   [["--log", "--faults", "disk"], "cannot be used with"],
   [["--scenario", "all", "--faults", "disk"], "cannot be used with"],
   [["--faults", "crash,earthquake"], 'fault "earthquake" is neither a class (process'],
-  [["--with", "groups,streams"], '"streams" is none of groups, compaction'],
+  [["--with", "groups,streams"], '"streams" is none of groups, new-groups'],
   [["--with", "groups,light", "--without", "light"], "no seed is with and without light"],
   [["--with", "groups", "--raft"], "cannot be used with"],
   [["--scenario", "no-such-story"], "no such scenario"],

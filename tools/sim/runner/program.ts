@@ -2,6 +2,7 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
 import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
+import { FIRST_JOB_SEED } from "../clients/job-workload.ts";
 import { FIRST_TRANSACTION_SEED } from "../clients/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
@@ -17,6 +18,14 @@ import { Tally } from "./tally.ts";
 
 export const EXIT = { HELD: 0, FAILED: 1, USAGE: 2, UNKNOWN: 3 } as const;
 
+/** Earlier seeds lack these features, so that they keep their course. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  transactions: FIRST_TRANSACTION_SEED,
+  transforms: FIRST_TRANSACTION_SEED,
+  "new-groups": FIRST_GROUP_SEED,
+  queues: FIRST_GROUP_SEED,
+  jobs: FIRST_JOB_SEED,
+};
 const SEED_MAX = 0xffff_ffff;
 const DURATION_MS = 30_000;
 const TWICE_EVERY = 100;
@@ -238,14 +247,8 @@ function jobsOf(options: Options): Jobs {
   if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
   const isPicked = features.length + without.length > 0;
   let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
-  const needsNewGroups = features.includes("new-groups") || features.includes("queues");
-  if (needsNewGroups && seed < FIRST_GROUP_SEED) {
-    seed = FIRST_GROUP_SEED + (seed % (SEED_MAX - FIRST_GROUP_SEED));
-  }
-  const needsTransactions = features.includes("transactions") || features.includes("transforms");
-  if (needsTransactions && seed < FIRST_TRANSACTION_SEED) {
-    seed = FIRST_TRANSACTION_SEED + (seed % (SEED_MAX - FIRST_TRANSACTION_SEED));
-  }
+  const firstSeed = Math.max(0, ...features.map((feature) => FIRST_SEEDS[feature] ?? 0));
+  if (seed < firstSeed) seed = firstSeed + (seed % (SEED_MAX - firstSeed));
   const nextJob = (): Job | undefined => {
     while (seed <= SEED_MAX && isPicked && !hasFeatures(seed, features, without)) seed++;
     if (seed > SEED_MAX) return undefined;

@@ -12,6 +12,8 @@ export function uniqueIds(context: RunContext): Invariant {
   const blocks: { readonly start: number; readonly end: number; readonly to: string }[] = [];
   const epochs = new Map<number, string>();
   const incarnations = new Map<string, number>();
+  /** The epochs of unregistered brokers. One that still runs registers again, with a new epoch. */
+  const unregistered = new Set<number | undefined>();
   const topics = new Set<string>();
 
   function seeBlock(start: number, count: number, to: string): void {
@@ -33,13 +35,13 @@ export function uniqueIds(context: RunContext): Invariant {
     }
     epochs.set(epoch, incarnation);
     const known = incarnations.get(incarnation);
-    if (known !== undefined && known !== epoch) {
+    if (known !== undefined && known !== epoch && !unregistered.has(Math.min(known, epoch))) {
       context.fail(
         "C9 a life keeps its broker epoch",
         `incarnation ${incarnation} has epochs ${known} and ${epoch}`,
       );
     }
-    incarnations.set(incarnation, epoch);
+    incarnations.set(incarnation, Math.max(epoch, known ?? epoch));
   }
 
   return {
@@ -62,6 +64,9 @@ export function uniqueIds(context: RunContext): Invariant {
       }
       for (const record of records) {
         if (record.type === "register-broker") seeEpoch(record.brokerEpoch, record.incarnationId);
+        if (record.type === "unregister-broker") {
+          unregistered.add(before.brokers.get(record.brokerId)?.brokerEpoch);
+        }
         if (record.type !== "topic") continue;
         if (topics.has(record.topicId)) {
           context.fail(

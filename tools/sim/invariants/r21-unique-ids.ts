@@ -65,7 +65,7 @@ export function uniqueIds(context: RunContext): Invariant {
       for (const record of records) {
         if (record.type === "register-broker") seeEpoch(record.brokerEpoch, record.incarnationId);
         if (record.type === "unregister-broker") {
-          unregistered.add(before.brokers.get(record.brokerId)?.brokerEpoch);
+          unregistered.add(before.brokers.get(record.brokerId)?.epoch);
         }
         if (record.type !== "topic") continue;
         if (topics.has(record.topicId)) {

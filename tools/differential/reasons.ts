@@ -10,7 +10,7 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /^apiKeys\[\d+\]$/,
     ottla: /^absent$/,
     because:
-      "APIs that are not implemented are not advertised: delegation tokens, telemetry, moves between log directories, changes of voters, streams groups (KIP-1071), and the requests that Kafka's brokers send to its share coordinator",
+      "APIs that are not implemented are not advertised: delegation tokens, telemetry, changes of voters, streams groups (KIP-1071), and the requests that Kafka's brokers send to its share coordinator",
   },
   {
     api: "ApiVersions",

@@ -408,11 +408,13 @@ export class Broker implements ListenerApi, BrokerAccess {
     const { session } = this.#lifecycle;
     return upgradeCluster(
       {
+        ports: this.#ports,
         barrier: this.#barrier,
         image: () => this.image(),
-        askController: (checked) => session.request("upgrade-cluster", checked, timeoutMs),
+        askController: (checked, restMs) => session.request("upgrade-cluster", checked, restMs),
       },
       request,
+      timeoutMs,
     );
   }
 

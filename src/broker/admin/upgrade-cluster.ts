@@ -3,25 +3,40 @@ import type { UpgradeCluster, UpgradeClusterResult } from "../../metadata/comman
 import { decideUpgradeCluster } from "../../metadata/decide/upgrade-cluster.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { OttlaError } from "../../model/errors.ts";
+import type { Ports } from "../../ports/ports.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 
 export interface UpgradeContext {
+  readonly ports: Pick<Ports, "clock" | "timers">;
   readonly barrier: Pick<MetadataBarrier, "pass">;
   readonly image: () => MetadataImage;
-  readonly askController: (request: UpgradeCluster) => Promise<UpgradeClusterResult>;
+  readonly askController: (
+    request: UpgradeCluster,
+    timeoutMs: number,
+  ) => Promise<UpgradeClusterResult>;
 }
+
+const RETRY_MS = 100;
 
 /**
  * The controller may run release 0.1.0, which does not know this request. So the broker decides on
  * its own up-to-date metadata first, and forwards only an upgrade that every broker supports.
+ * An upgrade follows a rolling restart, so it often has to wait for the election of a controller.
  */
 export async function upgradeCluster(
-  { askController, barrier, image }: UpgradeContext,
+  { askController, barrier, image, ports }: UpgradeContext,
   request: UpgradeCluster,
+  timeoutMs: number,
 ): Promise<UpgradeClusterResult> {
-  if (!(await barrier.pass())) {
-    throw new OttlaError("NO_QUORUM", "the broker cannot confirm its metadata with the controller");
+  const deadlineMs = ports.clock.monotonicMs() + timeoutMs;
+  const remainingMs = (): number => deadlineMs - ports.clock.monotonicMs();
+  while (!(await barrier.pass())) {
+    if (remainingMs() <= RETRY_MS) {
+      const message = "the broker cannot confirm its metadata with the controller";
+      throw new OttlaError("NO_QUORUM", message);
+    }
+    await ports.timers.sleep(RETRY_MS);
   }
   const { records, reply } = decideUpgradeCluster(image(), request);
-  return records.length === 0 ? reply : await askController(request);
+  return records.length === 0 ? reply : await askController(request, remainingMs());
 }

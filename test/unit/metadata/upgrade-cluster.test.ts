@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { updateFeatures } from "../../../src/api/kafka/handlers/update-features.ts";
+import { upgradeCluster } from "../../../src/broker/admin/upgrade-cluster.ts";
 import { decideUpgradeCluster } from "../../../src/metadata/decide/upgrade-cluster.ts";
 import { EMPTY_IMAGE } from "../../../src/metadata/image.ts";
+import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 /** A cluster at level 2 whose brokers support up to these levels; the last broker is fenced. */
 function imageOf(...highest: number[]) {
@@ -66,3 +68,23 @@ test("refuses level 2 while a user's topic is named __transaction_state", () => 
   );
   expect(decide({ ...imageOf(3, 3), topicIds }).records).toMatchObject([{ level: 3 }]);
 });
+
+test.each([
+  [3_000, { metadataVersion: 3 }],
+  [60_000, { code: "NO_QUORUM" }],
+])(
+  "an upgrade waits 10 s for a controller that is elected after %i ms",
+  async (afterMs, result) => {
+    const { dispose, ports } = createMemoryPorts();
+    const electedMs = ports.clock.monotonicMs() + afterMs;
+    const context = {
+      ports,
+      barrier: { pass: async () => ports.clock.monotonicMs() >= electedMs },
+      image: () => imageOf(3),
+      askController: async (request) => decideUpgradeCluster(imageOf(3), request).reply,
+    };
+    const outcome = upgradeCluster(context, { validateOnly: false }, 10_000);
+    expect(await outcome.catch((error) => error)).toMatchObject(result);
+    dispose();
+  },
+);

@@ -168,9 +168,12 @@ export class CallerApi implements Operations {
     return this.#unguarded.image().topics.get(id)?.name;
   }
 
-  /** The registered brokers. Without Describe on the cluster, each has only the caller's listener. */
+  /**
+   * The registered brokers, ordered by id. Without Describe on the cluster, each has only the
+   * caller's listener.
+   */
   describeBrokers(): readonly BrokerRegistration[] {
-    const brokers = partitionHosts(this.image());
+    const brokers = partitionHosts(this.image()).toSorted((left, right) => left.id - right.id);
     if (this.allows("describe", "cluster")) return brokers;
     const { listenerName } = this.caller;
     return brokers.map((broker) => ({

@@ -105,24 +105,21 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     timeMs: context.ports.clock.wallMs(),
     controllerId,
     metadataVersion: image.metadataVersion,
-    brokers: broker
-      .describeBrokers()
-      .toSorted((left, right) => left.id - right.id)
-      .map((each) => {
-        const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
-        return {
-          id: each.id,
-          rack: each.rack ?? "",
-          state: stateOf(each),
-          brokerEpoch: each.epoch,
-          endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),
-          metadataVersions: { min: each.features[0], max: each.features[1] },
-          leaders,
-          replicas,
-          inSyncReplicas: inSync,
-          traffic: traffic.get(each.id) ?? null,
-        };
-      }),
+    brokers: broker.describeBrokers().map((each) => {
+      const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
+      return {
+        id: each.id,
+        rack: each.rack ?? "",
+        state: stateOf(each),
+        brokerEpoch: each.epoch,
+        endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),
+        metadataVersions: { min: each.features[0], max: each.features[1] },
+        leaders,
+        replicas,
+        inSyncReplicas: inSync,
+        traffic: traffic.get(each.id) ?? null,
+      };
+    }),
     quorum,
     counts: {
       topics: topics.filter(({ name }) => !isInternalTopic(name, image.metadataVersion)).length,

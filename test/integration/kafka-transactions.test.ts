@@ -226,6 +226,8 @@ it("advertises its features, and no supported level 0 before version 4", async (
 it("kafkajs commits and aborts records and offsets together", async () => {
   const test = await Case.create("kafkajs");
   const topic = test.name;
+  // kafkajs does not retry NOT_COORDINATOR, which a broker answers until it knows the offsets topic.
+  await expect.poll(() => test.fetchOffset()).toMatchObject({ committedOffset: -1 });
   const producer = kafka.producer({ transactionalId: topic, maxInFlightRequests: 1 });
   await producer.connect();
   for (const [index, value] of ["first", "aborted", "last"].entries()) {

@@ -13,10 +13,16 @@ import { numberInVersion } from "./shared/transaction-errors.ts";
 const ADDS_GROUP = 5;
 /** Earlier clients fail on COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296). */
 const RETRIES_LOADING = 2;
+/**
+ * How long the broker waits for a loading coordinator on behalf of an earlier client. kafkajs also
+ * fails on COORDINATOR_NOT_AVAILABLE, which is what such a client gets after this time.
+ */
+const LOADING_WAIT_MS = 5_000;
+const RETRY_MS = 20;
 
 export async function txnOffsetCommit(
   request: Requests["TxnOffsetCommit"],
-  { broker, version }: RequestContext,
+  { broker, connection, ports, version }: RequestContext,
 ): Promise<ResponseInputs["TxnOffsetCommit"]> {
   const { groupId, generationId, memberId, groupInstanceId } = request;
   const { transactionalId, producerId, producerEpoch } = request;
@@ -34,18 +40,26 @@ export async function txnOffsetCommit(
       }),
     ),
   );
+  const deadlineMs = ports.clock.monotonicMs() + (version < RETRIES_LOADING ? LOADING_WAIT_MS : 0);
   const errorCodes = await inPieces(offsets, OFFSETS_AT_ONCE, async (piece) => {
     if (piece.length === 0) return [];
-    const { error, partitions } = await broker.offsetCommit({
-      groupId,
-      generationId,
-      memberId,
-      groupInstanceId,
-      offsets: piece,
-      acceptsAnyValue: true,
-      transaction: { transactionalId, producerId, producerEpoch, version: flow },
-    });
-    return piece.map((_, index) => errorCodeOf(error ?? partitions[index]?.error, version));
+    for (;;) {
+      const { error, partitions } = await broker.offsetCommit({
+        groupId,
+        generationId,
+        memberId,
+        groupInstanceId,
+        offsets: piece,
+        acceptsAnyValue: true,
+        transaction: { transactionalId, producerId, producerEpoch, version: flow },
+      });
+      const errors = piece.map((_, index) => error ?? partitions[index]?.error);
+      const isLoading = errors.some((each) => each?.code === "COORDINATOR_LOAD_IN_PROGRESS");
+      if (!isLoading || connection.closed || ports.clock.monotonicMs() >= deadlineMs) {
+        return errors.map((each) => errorCodeOf(each, version));
+      }
+      await ports.timers.sleep(RETRY_MS);
+    }
   });
   let next = 0;
   return {

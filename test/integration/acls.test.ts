@@ -177,7 +177,8 @@ test("the REST Proxy's routes need Write and Read", async () => {
     call(user, "POST /topics/t/partitions/1", { records: [RECORDS] }, { "content-type": json });
   const read = (user?: string) =>
     call(user, "GET /topics/t/partitions/1/records?offset=0&timeout=100", undefined, {
-      accept: json,
+      // Other tests leave records in this partition that are not JSON.
+      accept: "application/vnd.kafka.binary.v2+json",
     });
   for (const request of [produce, read]) {
     const statuses = [];

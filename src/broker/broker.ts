@@ -179,6 +179,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#transactions = new TransactionCoordinator(ports, {
       self,
       image,
+      isCurrent,
       config: transactionsConfig(config.properties),
       groups,
       topics: this.#topics,
@@ -194,6 +195,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#shares = brokerShares(ports, {
       config,
       image,
+      isCurrent,
       partitions: this.#partitions,
       traffic: this.#traffic,
       store: this.#shareGroups.links,
@@ -347,7 +349,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {
-    return this.#lifecycle.configs.describe(resources);
+    return this.#lifecycle.configs.describe(resources, this.#lifecycle.hasCurrentMetadata);
   }
 
   describeProducers(

@@ -16,6 +16,7 @@ import { groupSources } from "../../metadata/group-configs.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerId } from "../../model/ids.ts";
+import { CONSUMER_GROUPS_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { LogCleanerConfig } from "../../storage/cleaner/log-cleaner.ts";
 import { itemError } from "../partitions.ts";
@@ -86,14 +87,18 @@ export class Configs {
     });
   }
 
-  describe(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {
+  /** `isCurrent`: whether the image is newer than this broker's start. */
+  describe(
+    resources: readonly DescribeConfigsOne[],
+    isCurrent: boolean,
+  ): readonly DescribedConfigs[] {
     return resources.map(({ resource, name, overrides }) => {
       try {
         const entries =
           resource === "topic"
             ? this.#describeTopic(name, overrides)
             : resource === "group"
-              ? this.#describeGroup(name)
+              ? this.#describeGroup(name, isCurrent)
               : this.#describeBroker(name);
         return { resource, name, error: undefined, entries };
       } catch (thrown) {
@@ -127,9 +132,10 @@ export class Configs {
     return describe("topic", this.#topicSources(image, name));
   }
 
-  #describeGroup(groupId: string): DescribedConfigs["entries"] {
+  #describeGroup(groupId: string, isCurrent: boolean): DescribedConfigs["entries"] {
     const image = this.#image();
-    if (image.metadataVersion === 0) {
+    // A starting broker may have an old level, and clients do not retry UNSUPPORTED_VERSION.
+    if (!isCurrent && image.metadataVersion < CONSUMER_GROUPS_METADATA_VERSION) {
       throw new OttlaError("BROKER_NOT_AVAILABLE", "the broker has not loaded the metadata yet");
     }
     checkGroupResource(image, groupId);

@@ -13,13 +13,15 @@ import type { ShareStore } from "./share-store.ts";
 export interface BrokerSharesOptions {
   readonly config: BrokerConfig;
   readonly image: () => MetadataImage;
+  /** Whether the image is newer than this broker's start. */
+  readonly isCurrent: () => boolean;
   readonly partitions: Partitions;
   readonly traffic: Traffic;
   readonly store: ShareStore;
 }
 
 export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareService {
-  const { config, image, partitions, traffic, store } = options;
+  const { config, image, isCurrent, partitions, traffic, store } = options;
   const configs = new GroupConfigs(config);
   return new ShareService(ports, {
     image,
@@ -33,9 +35,9 @@ export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareS
       traffic.of(topic).bytesOut += bytesCount;
     },
     unavailable: () => {
-      const { metadataVersion, topics } = image();
-      // A starting broker has no metadata yet. Its clients get errors that they retry.
-      if (metadataVersion >= SHARE_GROUPS_METADATA_VERSION || topics.size === 0) return undefined;
+      const { metadataVersion } = image();
+      // A starting broker may have an old level. It leads nothing yet, which clients retry.
+      if (metadataVersion >= SHARE_GROUPS_METADATA_VERSION || !isCurrent()) return undefined;
       const message = `share groups need metadata.version ${SHARE_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}`;
       return { code: "UNSUPPORTED_VERSION", message };
     },

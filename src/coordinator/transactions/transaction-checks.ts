@@ -15,8 +15,12 @@ import type {
 } from "../../transaction/calls.ts";
 import type { TransactionPartition } from "../../transaction/transaction.ts";
 
-export function checkLevel({ metadataVersion }: MetadataImage): TransactionError | undefined {
-  if (metadataVersion === 0) {
+/** A starting broker may have an old level, and clients do not retry UNSUPPORTED_VERSION. */
+export function checkLevel(
+  { metadataVersion }: MetadataImage,
+  isCurrent: boolean,
+): TransactionError | undefined {
+  if (!isCurrent && metadataVersion < TRANSACTIONS_METADATA_VERSION) {
     const message = "the broker has not loaded the cluster's metadata yet";
     return { code: "COORDINATOR_NOT_AVAILABLE", message };
   }

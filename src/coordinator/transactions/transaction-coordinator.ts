@@ -56,6 +56,8 @@ import { registerTransactionMetrics } from "./transaction-metrics.ts";
 export interface TransactionCoordinatorOptions {
   readonly self: BrokerId;
   readonly image: () => MetadataImage;
+  /** Whether the image is newer than this broker's start. */
+  readonly isCurrent: () => boolean;
   readonly config: TransactionsConfig;
   /** For creating `__consumer_offsets`, which a transaction may need before any consumer does. */
   readonly groups: GroupsConfig;
@@ -240,7 +242,7 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
   listTransactions(request: ListTransactions): ListedTransactions {
     const transactions: ListedTransaction[] = [];
     const listed = { unknownStates: unknownStates(request), transactions };
-    const matches = checkLevel(this.#options.image()) ?? this.#listFilter(request);
+    const matches = this.#checkLevel() ?? this.#listFilter(request);
     if ("code" in matches) return { error: matches, ...listed };
     for (const shard of this.shards()) {
       for (const one of shard.list()) if (matches(one)) transactions.push(one);
@@ -300,8 +302,12 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     return shard.submit(run, refuse);
   }
 
+  #checkLevel(): TransactionError | undefined {
+    return checkLevel(this.#options.image(), this.#options.isCurrent());
+  }
+
   #check(transactionalId: string): TransactionError | undefined {
-    return checkLevel(this.#options.image()) ?? checkTransactionalId(transactionalId);
+    return this.#checkLevel() ?? checkTransactionalId(transactionalId);
   }
 
   #shardFor(transactionalId: string): TransactionCoordinatorShard | TransactionError {

@@ -28,7 +28,9 @@ function sideOf(name: string, servers: string): Side {
   const kafka = new kafkajs.Kafka({
     brokers: servers.split(","),
     logLevel: kafkajs.logLevel.NOTHING,
-    retry: { retries: 10, initialRetryTime: 100, maxRetryTime: 500 },
+    // A new Kafka needs several seconds on a busy machine to create and load its offsets topic.
+    connectionTimeout: 10_000,
+    retry: { retries: 40, initialRetryTime: 100, maxRetryTime: 500 },
   });
   return { name, kafka, admin: kafka.admin() };
 }

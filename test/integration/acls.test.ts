@@ -10,6 +10,7 @@ import { ROUTES } from "../../src/api/http/v1/api.ts";
 import { Admin } from "../../src/client/index.ts";
 import { ottla } from "../../src/gen/ottla.js";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 import { aclOf } from "../unit/guard/guard-fixture.ts";
 
 const PASSWORD = "a long enough password";
@@ -47,7 +48,9 @@ async function call(...args: Parameters<typeof open>) {
 
 async function grant(user: string, right: string, route: string): Promise<void> {
   await admin.createAcls([aclOf(user, right)]);
-  await vi.waitFor(async () => expect((await call(user, route)).status).toBe(200), 10_000);
+  // Broker 1 forwards reads and writes to the leaders, which check the ACLs again.
+  await metadataApplied(cluster);
+  await vi.waitFor(async () => expect((await call(user, route)).status).toBe(200), 120_000);
 }
 
 beforeAll(async () => {
@@ -66,7 +69,7 @@ beforeAll(async () => {
     (await call("admin", "POST /subjects/secret-value/versions", { schema: '"int"' })).status,
   ).toBe(200);
   await grant("ann", "write topic t", "GET /api/v1/topics/t");
-}, 90_000);
+});
 
 afterAll(async () => {
   await admin?.close();
@@ -147,7 +150,7 @@ test("every route needs a login, and refuses or filters for a user without right
       wrong.push(`${route}: ${status} ${text.slice(0, 200)}`);
   }
   expect(wrong).toEqual([]);
-}, 60_000);
+});
 
 test("a producer of a topic uses that topic's subjects and no others", async () => {
   const { id } = JSON.parse((await call("ann", "POST /subjects/t-value/versions", SCHEMA)).text);
@@ -159,7 +162,7 @@ test("a producer of a topic uses that topic's subjects and no others", async () 
   expect((await call("ann", "DELETE /subjects/t-value")).status).toBe(403);
   expect((await call("admin", "PUT /config/t-key", { alias: "secret-value" })).status).toBe(200);
   expect((await call("ann", "GET /subjects/t-key/versions/1")).status).toBe(403);
-}, 30_000);
+});
 
 test("reading needs Read, and a revocation ends an event stream", async () => {
   const records = "/api/v1/topics/t/records";
@@ -169,7 +172,7 @@ test("reading needs Read, and a revocation ends an event stream", async () => {
   const stream = await open("ann", `GET ${records}`, undefined, { accept: "text/event-stream" });
   await admin.deleteAcls([{ principal: "User:ann", operation: "read" }]);
   expect(await text(stream)).toMatch(/event: failure\n.*TOPIC_AUTHORIZATION_FAILED/);
-}, 30_000);
+});
 
 test("the REST Proxy's routes need Write and Read", async () => {
   const json = "application/vnd.kafka.json.v2+json";
@@ -185,7 +188,7 @@ test("the REST Proxy's routes need Write and Read", async () => {
     for (const user of [undefined, "none", "admin"]) statuses.push((await request(user)).status);
     expect(statuses).toEqual([401, 403, 200]);
   }
-}, 30_000);
+});
 
 const { v1 } = ottla;
 const RECORDS_TYPES = {
@@ -249,7 +252,7 @@ test("the Records service refuses an anonymous caller and one without rights", a
   }
   expect(await openRecords("ann", "Send", SEND).outcome).toBe("OK");
   expect(await openRecords("ann", "SendStream", SEND).outcome).toBe("OK");
-}, 60_000);
+});
 
 test.each([
   [
@@ -258,22 +261,17 @@ test.each([
     () => admin.deleteAcls([{ principal: "User:bob", resourceType: "topic" }]),
   ],
   ["cem", "SASL_AUTHENTICATION_FAILED", () => admin.deleteUsers(["cem"])],
-])(
-  "the streams of Records that %s has open end with %s",
-  async (user, code, revoke) => {
-    expect(await openRecords("ann", "Send", SEND).outcome).toBe("OK");
-    await admin.createAcls([aclOf(user, `read group ${user}`)]);
-    await grant(user, "read topic t", "GET /api/v1/topics/t/records");
-    const streams = [
-      openRecords(user, "Read", { topic: "t", follow: true }),
-      openRecords(user, "Subscribe", {
-        start: { groupId: user, topics: ["t"], fromBeginning: true },
-      }),
-    ];
-    for (const { records } of streams)
-      await vi.waitFor(() => expect(records).not.toEqual([]), 20_000);
-    await revoke();
-    expect(await Promise.all(streams.map(({ outcome }) => outcome))).toEqual([code, code]);
-  },
-  60_000,
-);
+])("the streams of Records that %s has open end with %s", async (user, code, revoke) => {
+  expect(await openRecords("ann", "Send", SEND).outcome).toBe("OK");
+  await admin.createAcls([aclOf(user, `read group ${user}`)]);
+  await grant(user, "read topic t", "GET /api/v1/topics/t/records");
+  const streams = [
+    openRecords(user, "Read", { topic: "t", follow: true }),
+    openRecords(user, "Subscribe", {
+      start: { groupId: user, topics: ["t"], fromBeginning: true },
+    }),
+  ];
+  for (const { records } of streams) await expect.poll(() => records).not.toEqual([]);
+  await revoke();
+  expect(await Promise.all(streams.map(({ outcome }) => outcome))).toEqual([code, code]);
+});

@@ -4,6 +4,7 @@ import { Admin } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { ottla, spawnCommand } from "../support/cli.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -25,6 +26,7 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
   const available = (value: number) => async () =>
     (await metrics()).includes(`ottla_monitor_broker_available{broker="4"} ${value}`);
   try {
+    await metadataApplied(cluster);
     const healthy = await ottla(words("--once", "--json"));
     expect(healthy.code, healthy.stderr).toBe(0);
     expect(JSON.parse(healthy.stdout)).toMatchObject({
@@ -36,6 +38,11 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
 
     await cluster.killBroker(4);
     await eventually("broker 4 is unavailable", available(0));
+    // Until it is fenced, a monitor credits broker 4 with the probes that its successor serves.
+    await expect
+      .poll(async () => (await admin.describeCluster()).brokers)
+      .toContainEqual(expect.objectContaining({ id: 4, fenced: true }));
+    await metadataApplied(cluster);
     const broken = await ottla(words("--once"));
     expect(broken.stdout).toMatch(/^4 +down/m);
     expect(broken.code).toBe(5);
@@ -47,8 +54,11 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
     });
     await cluster.startBroker(4);
     await eventually("broker 4 is available again", available(1));
-    const [topic] = await admin.describeTopics(["ottla-monitor"]);
-    expect(topic?.partitions.map(({ leader }) => leader).sort()).toEqual([1, 2, 3, 4]);
+    const leaders = async () => {
+      const [topic] = await admin.describeTopics(["ottla-monitor"]);
+      return topic?.partitions.map(({ leader }) => leader).sort();
+    };
+    await expect.poll(leaders).toEqual([1, 2, 3, 4]);
     const text = await metrics();
     expect(text).toContain("ottla_monitor_records_lost_total 0");
     expect(text).toContain("ottla_monitor_records_duplicated_total 0");

@@ -6,6 +6,7 @@ import { startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 import { textConsumer } from "../support/consume.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 const PARTITIONS = [0, 1, 2, 3].map((partition) => ({ topic: "orders", partition }));
 
@@ -13,7 +14,13 @@ test("a rebalance, a decommission and a disk replacement fail no send, and lose 
   await using cluster = await startCluster({ brokers: 5, voters: 3 });
   const { bootstrapServers } = cluster;
   const address = ["-b", bootstrapServers.join()];
-  const run = (line: string, input = "") => ottla([...line.split(" "), ...address], { input });
+  // A command plans from the metadata of any broker, and so does the check that follows it.
+  const run = async (line: string, input = "") => {
+    await metadataApplied(cluster);
+    const result = await ottla([...line.split(" "), ...address], { input });
+    await metadataApplied(cluster);
+    return result;
+  };
   await using admin = new Admin({ bootstrapServers });
   const layout = async () => (await admin.describeTopics(["orders"]))[0]?.partitions ?? [];
   const replicasOn = async (id: number) =>
@@ -134,4 +141,4 @@ test("a rebalance, a decommission and a disk replacement fail no send, and lose 
     if (--left === 0) break;
   }
   expect(stored).toEqual(sent);
-}, 180_000);
+});

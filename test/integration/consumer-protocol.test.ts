@@ -6,6 +6,7 @@ import { factsToExplain } from "../../src/inspect/group-facts.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { fill, makeTopic, Seen, textConsumer, Worker } from "../support/consume.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 let { cluster, bootstrapServers, admin, producer, stop } = {} as GroupCluster;
 
@@ -16,6 +17,12 @@ beforeAll(async () => {
 });
 
 afterAll(() => stop());
+
+/** A coordinator that does not know the topic yet would give a new member an empty assignment. */
+async function createTopic(name: string, partitions: number): Promise<void> {
+  await makeTopic(admin, name, partitions);
+  await metadataApplied(cluster);
+}
 
 function member(groupId: string, options: Partial<Parameters<typeof textConsumer>[0]> = {}) {
   return textConsumer({ bootstrapServers, groupId, groupProtocol: "consumer", ...options });
@@ -41,7 +48,7 @@ function load(topic: string, partitions: number): () => Promise<number> {
 }
 
 it("a join revokes only what moves, and explain names a member that does not let go", async () => {
-  await makeTopic(admin, "moves", 4);
+  await createTopic("moves", 4);
   await using first = member("moves", { clientId: "slow" });
   await using second = member("moves");
   const revoked: TopicPartition[] = [];
@@ -87,7 +94,7 @@ it.each(["range", "cooperative-sticky"] as const)(
   "a classic %s group migrates member by member under load, and nothing is lost or repeated",
   async (assignor) => {
     const topic = `migrates-${assignor}`;
-    await makeTopic(admin, topic, 6);
+    await createTopic(topic, 6);
     const seen = new Seen();
     const classic = { groupProtocol: "classic", partitionAssignmentStrategy: [assignor] } as const;
     const workers = ["A", "B", "C"].map((name) => new Worker(name, member(topic, classic), seen));
@@ -116,12 +123,12 @@ it.each(["range", "cooperative-sticky"] as const)(
 );
 
 it("the broker matches a string pattern against whole names, also of later topics", async () => {
-  await makeTopic(admin, "logs.a", 1);
-  await makeTopic(admin, "old.logs.a", 1);
+  await createTopic("logs.a", 1);
+  await createTopic("old.logs.a", 1);
   await using consumer = member("patterns", { groupRemoteAssignor: "range" });
   await consumer.subscribe({ pattern: "logs\\..*" });
   expect(consumer.assignment()).toEqual([{ topic: "logs.a", partition: 0 }]);
-  await makeTopic(admin, "logs.b", 1);
+  await createTopic("logs.b", 1);
   await eventually("the new topic", () => consumer.assignment().length === 2);
   expect(await described("patterns")).toMatchObject({
     protocol: "range",
@@ -146,7 +153,7 @@ it("refuses an unknown assignor and the options of the classic protocol", async 
 });
 
 it("a static member gets its partitions back, and its instance id is not shared", async () => {
-  await makeTopic(admin, "static", 4);
+  await createTopic("static", 4);
   const subscription = { topics: ["static"] };
   await using other = member("static");
   await other.subscribe(subscription);
@@ -165,8 +172,8 @@ it("a static member gets its partitions back, and its instance id is not shared"
 });
 
 it("transform copies each record once while members join and leave", async () => {
-  await makeTopic(admin, "input", 4);
-  await makeTopic(admin, "output", 1);
+  await createTopic("input", 4);
+  await createTopic("output", 1);
   const seen = new Seen();
   const reader = new Worker("reader", member("audit", { isolationLevel: "read_committed" }), seen);
   await reader.consumer.subscribe({ topics: ["output"] });
@@ -202,7 +209,7 @@ it("transform copies each record once while members join and leave", async () =>
 });
 
 it("members keep their partitions when the coordinator is killed, and another can join", async () => {
-  await makeTopic(admin, "outage", 6);
+  await createTopic("outage", 6);
   const seen = new Seen();
   const start = async (name: string) => {
     const worker = new Worker(name, member("outage", { autoCommitIntervalMs: 100 }), seen);

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 const ORDERS = { topic: "orders", partition: 0 };
-const POLL = { timeout: 30_000 };
 let root: string;
 let cluster: Cluster;
 let admin: Admin;
@@ -34,7 +34,7 @@ async function sizes(id: number): Promise<Record<string, number>> {
 
 async function expectCopyIn(name: string): Promise<void> {
   const [size] = Object.values(await sizes(1));
-  await expect.poll(() => sizes(2), POLL).toEqual({ [join(root, name)]: size });
+  await expect.poll(() => sizes(2)).toEqual({ [join(root, name)]: size });
 }
 
 test("a replica moves between directories while a producer writes", async () => {
@@ -66,6 +66,7 @@ test("a broker starts with a dead drive and rebuilds its replica on the other", 
   // A file in the directory's place fails every access, also for root.
   await writeFile(join(root, "one"), "");
   await cluster.startBroker(2);
+  await metadataApplied(cluster);
   await expectCopyIn("two");
   expect((await admin.describeLogDirs(2)).at(-1)).toMatchObject({ offline: true });
   const metrics = await (await fetch(`${cluster.httpUrlOf(2)}/metrics`)).text();

@@ -86,9 +86,10 @@ it("configures, explains, resets and deletes a share group", async () => {
   await expect(admin.deleteShareGroupOffsets("mail", ["jobs"])).rejects.toMatchObject({
     code: "NON_EMPTY_GROUP",
   });
-  await queue.close();
+  // The first record is never settled, so there is nothing to wait for.
+  await queue.close({ timeoutMs: 10 });
   await working;
-  expect(await kinds()).toEqual(["no-members"]);
+  await expect.poll(kinds).toEqual(["no-members"]);
 
   await run("group reset-offsets mail --all-topics --to-offset 290 --execute");
   expect(await run("group describe mail")).toMatchObject([{ startOffset: 290, lag: 10 }]);

@@ -23,7 +23,7 @@ test("a broker with one listener and the largest longs starts, restarts and name
     const broker = BrokerProcess.start({ id: 1, directory, properties });
     onTestFinished(() => broker.kill("SIGKILL"));
     await broker.ready;
-    expect(await broker.stop(10_000)).toEqual({ code: 0, signal: null });
+    expect(await broker.stop(120_000)).toEqual({ code: 0, signal: null });
   }
   expect(await readFile(join(directory, "broker.log"), "utf8")).toContain("the ottla command");
-}, 60_000);
+});

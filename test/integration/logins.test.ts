@@ -30,7 +30,7 @@ beforeAll(async () => {
   admin = new Admin(cluster.clientOptions);
   await admin.createUser("alice", "alice-secret");
   await admin.createUser("bob", "bob-secret");
-}, 60_000);
+});
 
 afterAll(async () => {
   await admin?.close();
@@ -58,6 +58,7 @@ it("lets a stored user log in with SCRAM", async () => {
   const client = new Kafka({
     brokers: [...cluster.kafkaBootstrapServers],
     ssl: { ca },
+    connectionTimeout: 120_000,
     sasl: { mechanism: "scram-sha-512", username: "alice", password: "alice-secret" },
     logLevel: logLevel.NOTHING,
   }).admin();

@@ -6,15 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  FIRST_GRPC_PORT,
-  FIRST_KAFKA_PORT,
-  freePorts,
-  isPortFree,
-  localBrokers,
-} from "../../src/main/local-cluster.ts";
+import { FIRST_GRPC_PORT } from "../../src/main/local-cluster.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
+import { freeOffset } from "../support/free-offset.ts";
 import { comparable, type Step, stepsOf } from "../support/tutorial.ts";
 import { ROOT, textOf } from "../tidy/source-files.ts";
 
@@ -70,15 +65,6 @@ async function command(line: string, input = ""): Promise<string> {
   return stdout;
 }
 
-async function freePortOffset(): Promise<number> {
-  for (;;) {
-    const [port = 0] = await freePorts(1);
-    const offset = port - FIRST_KAFKA_PORT;
-    const ports = localBrokers(3, offset).flatMap(({ id: _, ...rest }) => Object.values(rest));
-    if ((await Promise.all(ports.map(isPortFree))).every(Boolean)) return offset;
-  }
-}
-
 /** The latest pid of broker 2, which the pages kill because clients bootstrap from broker 1. */
 function readyPid(): unknown {
   const events = jsonLines(dev.lines.join("\n"));
@@ -101,7 +87,7 @@ async function runStep({ kind, source }: Step): Promise<string> {
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ottla-manual-"));
-  portOffset = await freePortOffset();
+  portOffset = await freeOffset();
   environment = { OTTLA_BOOTSTRAP_SERVERS: `127.0.0.1:${FIRST_GRPC_PORT + portOffset}` };
   const script = manifest.scripts.start.split(" ").slice(1);
   dev = node(...script, "--data", directory, "--port-offset", `${portOffset}`, "--output", "json");
@@ -165,6 +151,10 @@ describe("examples", () => {
         .map(({ to }) => to)
         .sort(),
     ).toEqual(["not-an-address", "user-7@down.example.com"]);
+    // One worker may have done everything. The other handles SIGINT only once it has started.
+    await expect
+      .poll(async () => jsonLines(await command("group describe mail --members --output json")))
+      .toHaveLength(2);
     for (const { child } of workers) child.kill("SIGINT");
     await Promise.all(workers.map(({ succeeded }) => succeeded()));
     expect(new Set(sent()).size).toBe(sent().length);

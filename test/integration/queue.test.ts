@@ -16,13 +16,14 @@ import {
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { ottla } from "../support/cli.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 let cluster: Cluster;
 let admin: Admin;
 let producer: Producer;
 
 beforeAll(async () => {
-  const properties = { "group.share.min.record.lock.duration.ms": 1_000, "num.partitions": 1 };
+  const properties = { "group.share.min.record.lock.duration.ms": 10_000, "num.partitions": 1 };
   cluster = await startCluster({ brokers: 3, properties });
   admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
   producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
@@ -54,6 +55,11 @@ async function queueOf(name: string, values: readonly string[], partitions = 1) 
 
 /** Waits for `count` dead letters, and returns their reasons by value. */
 async function deadLetters(name: string, count: number): Promise<Record<string, unknown>> {
+  // The queue consumer creates the topic when it starts, and `assign` soon gives up on a missing one.
+  await eventually("the dead-letter topic exists", async () =>
+    (await admin.listTopics()).some((topic) => topic.name === `${name}.dead`),
+  );
+  await metadataApplied(cluster);
   await using consumer = new Consumer({ bootstrapServers: cluster.bootstrapServers });
   await consumer.assign([{ topic: `${name}.dead`, partition: 0 }]);
   const reasons = new Map<string, unknown>();
@@ -114,13 +120,14 @@ it.concurrent("renews a lock past its duration, until maxProcessingMs", async ()
   const options = await queueOf("slow", ["slow"]);
   await using queue = new QueueConsumer({
     ...options,
-    lockDurationMs: 2_000,
-    maxProcessingMs: 3_000,
+    // The renewal is due after half of this, so the machine may stall for the other half.
+    lockDurationMs: 10_000,
+    maxProcessingMs: 11_000,
   });
   const messages = queue.messages();
   const first: QueueMessage<unknown, unknown> = (await messages.next()).value;
   const second: QueueMessage<unknown, unknown> = (await messages.next()).value;
-  expect(first.signal.reason.message).toMatch(/within maxProcessingMs \(3000 ms\)/);
+  expect(first.signal.reason.message).toMatch(/within maxProcessingMs \(11000 ms\)/);
   await expect(first.ack()).rejects.toMatchObject({ code: "INVALID_RECORD_STATE" });
   expect(second.deliveryCount).toBe(2);
   await second.ack();

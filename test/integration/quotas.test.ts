@@ -7,7 +7,7 @@ import {
   logLevel,
   ResourcePatternTypes,
 } from "kafkajs";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 
@@ -34,7 +34,8 @@ beforeAll(async () => {
     values: { producer_byte_rate: RATE, consumer_byte_rate: RATE },
   };
   await admin.alterClientQuotas([quota]);
-  await vi.waitFor(async () => expect(await admin.describeClientQuotas()).toEqual([quota]), 10_000);
+  // The only broker is the controller, so it has applied the change.
+  expect(await admin.describeClientQuotas()).toEqual([quota]);
 });
 
 afterAll(async () => {

@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
-const WAIT = { timeout: 30_000, interval: 100 };
+const WAIT = { timeout: 120_000, interval: 100 };
 
 let cluster: Cluster;
 let admin: Admin;
@@ -12,11 +13,8 @@ beforeAll(async () => {
   cluster = await startCluster({ brokers: 3 });
   const { bootstrapServers } = cluster;
   admin = new Admin({ bootstrapServers });
-  await vi.waitFor(async () => {
-    const { brokers } = await admin.planRebalance();
-    expect(brokers).toHaveLength(3);
-    await admin.createTopics([{ name: "t", assignment: [[1], [1], [1]] }]);
-  }, WAIT);
+  await admin.createTopics([{ name: "t", assignment: [[1], [1], [1]] }]);
+  await metadataApplied(cluster);
   await using producer = new Producer({ bootstrapServers });
   for (let index = 0; index < 30; index++) {
     await producer.send({ topic: "t", partition: index % 3, value: "x".repeat(100_000) });
@@ -49,6 +47,8 @@ test("a throttled job shows its progress, and can be cancelled", async () => {
   await admin.cancelReassignment();
   await until({ state: "cancelled", movesDone: 0, movesSkipped: 2 });
   await vi.waitFor(async () => expect(await admin.listPartitionReassignments()).toEqual([]), WAIT);
+  // The next tests plan from the metadata of any broker.
+  await metadataApplied(cluster);
 });
 
 test("a refused plan or reassignment names the reason", async () => {

@@ -82,7 +82,7 @@ test("waits for a record until the timeout", async () => {
   expect((await rest(`${path}/records?offset=0&timeout=50`)).json).toEqual([]);
   const waiting = rest(`${path}/records?offset=0&timeout=20000`, JSON_FORMAT);
   const metrics = async () => (await fetch(`${cluster.httpUrl}/metrics`)).text();
-  await expect.poll(metrics, { timeout: 10_000 }).toMatch(/^ottla_http_event_streams\S* 1$/m);
+  await expect.poll(metrics).toMatch(/^ottla_http_event_streams\S* 1$/m);
   await rest(path, JSON_FORMAT, '{"records":[{"value":7}]}');
   expect((await waiting).json).toMatchObject([{ value: 7, offset: 0 }]);
 });

@@ -88,7 +88,7 @@ describe("a _schemas topic of another registry", () => {
     await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
     await admin.deleteTopics(["_schemas"]);
     for (const id of cluster.brokerIds) {
-      await vi.waitFor(async () => expect(await call("GET /subjects", undefined, id)).toEqual([]));
+      await expect.poll(() => call("GET /subjects", undefined, id)).toEqual([]);
     }
   });
 });
@@ -298,4 +298,4 @@ test("loses no acknowledged registration and reuses no id when the writing broke
     expect(acknowledged.map(({ id }) => stored.get(id))).toEqual(acknowledged);
   }
   await expect(produce({ keytype: "NOOP" }, {})).rejects.toThrow("only the schema registry");
-}, 60_000);
+});

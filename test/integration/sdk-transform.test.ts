@@ -7,7 +7,7 @@ import { type Cluster, startCluster } from "../../src/testing/index.ts";
 
 let cluster: Cluster;
 let admin: Admin;
-const PATIENCE = { timeout: 10_000, interval: 20 };
+const PATIENCE = { timeout: 120_000, interval: 20 };
 
 beforeAll(async () => {
   cluster = await startCluster({

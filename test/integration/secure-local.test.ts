@@ -8,11 +8,12 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { FIRST_KAFKA_PORT, freePorts, isPortFree } from "../../src/main/local-cluster.ts";
+import { isPortFree } from "../../src/main/local-cluster.ts";
 import { readClusterSecurity } from "../../src/main/security/local-security.ts";
 import type * as Testing from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { ottla, spawnCommand } from "../support/cli.ts";
+import { freeOffset } from "../support/free-offset.ts";
 import { httpsStatus } from "../support/https.ts";
 
 const root = mkdtempSync(join(tmpdir(), "ottla-secure-"));
@@ -62,16 +63,8 @@ describe("ottla dev --secure", () => {
     return { output, stop };
   }
 
-  async function freePortOffset(): Promise<number> {
-    for (;;) {
-      const [port] = (await freePorts(1)) as [number];
-      const others = await Promise.all([100, 198, 200, 300].map((n) => isPortFree(port + n)));
-      if (others.every(Boolean)) return port - FIRST_KAFKA_PORT;
-    }
-  }
-
   it("prints commands that work, serves no open console, and starts again", async () => {
-    const portOffset = await freePortOffset();
+    const portOffset = await freeOffset();
     const shell = (line: string) => promisify(execFile)("sh", ["-c", line], { cwd: root });
     const first = await startDev(portOffset);
     const [produce, consume] = first.output.match(/^ {2}\S.* --profile .*$/gm) as string[];
@@ -98,7 +91,7 @@ describe("ottla dev --secure", () => {
 
   it("refuses the directory of a plaintext cluster", async () => {
     mkdirSync(join(root, "plain", "broker-1"), { recursive: true });
-    const words = ["--data", join(root, "plain"), "--port-offset", `${await freePortOffset()}`];
+    const words = ["--data", join(root, "plain"), "--port-offset", `${await freeOffset()}`];
     const { code, stderr } = await ottla(["dev", "--secure", "--brokers", "1", ...words]);
     expect([code, stderr]).toEqual([2, expect.stringContaining("created without --secure")]);
   });

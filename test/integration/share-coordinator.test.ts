@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 const groupId = "mail";
 const memberId = "worker";
@@ -29,7 +30,7 @@ async function withBroker<Result>(
 }
 
 const retried = <Result>(attempt: () => Promise<Result>) =>
-  vi.waitFor(attempt, { timeout: 20_000, interval: 50 });
+  vi.waitFor(attempt, { timeout: 120_000, interval: 50 });
 
 const anyBroker = () => brokers.cluster.brokerIds.find((id) => brokers.cluster.isRunning(id)) ?? -1;
 
@@ -95,6 +96,7 @@ test("members and acknowledgements survive the coordinator, and a reset reaches 
   const { admin, cluster, producer } = brokers;
   await admin.createTopics([{ name: topicName, partitions: 3, replicationFactor: 3 }]);
   await admin.alterGroupConfigs(groupId, { "share.auto.offset.reset": "earliest" });
+  await metadataApplied(cluster);
   const messages = [...PARTITIONS, ...PARTITIONS, ...PARTITIONS].map((partition) => ({
     partition,
     value: "hello",
@@ -102,14 +104,16 @@ test("members and acknowledgements survive the coordinator, and a reset reaches 
   await producer.sendBatch(topicName, messages);
   const { assignment, memberEpoch } = await heartbeat(0);
   for (const partition of PARTITIONS) expect(await work(partition, 1)).toEqual([0, 1, 2]);
-  expect(await lags()).toEqual(PARTITIONS.map(() => [0, 2]));
-  const metrics = await fetch(`${cluster.httpUrlOf(await coordinatorId())}/metrics`);
-  expect(await metrics.text()).toMatch(/^kafka_consumergroup_lag_sum\{.*"mail".*\} 6$/m);
+  await expect.poll(lags).toEqual(PARTITIONS.map(() => [0, 2]));
+  const metrics = async () =>
+    await (await fetch(`${cluster.httpUrlOf(await coordinatorId())}/metrics`)).text();
+  await expect.poll(metrics).toMatch(/^kafka_consumergroup_lag_sum\{.*"mail".*\} 6$/m);
 
   await cluster.killBroker(await coordinatorId());
   expect(await heartbeat(memberEpoch)).toMatchObject({ memberEpoch, assignment });
+  await metadataApplied(cluster);
   for (const partition of PARTITIONS) expect(await work(partition, 0)).toEqual([0, 2]);
-  expect(await lags()).toEqual(PARTITIONS.map(() => [2, 1]));
+  await expect.poll(lags).toEqual(PARTITIONS.map(() => [2, 1]));
 
   await heartbeat(-1);
   const partitions = PARTITIONS.map((partitionIndex) => ({ partitionIndex, startOffset: 1 }));

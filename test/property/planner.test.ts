@@ -144,7 +144,7 @@ describe("a rebalance", () => {
       new Set(["3000/1000"]),
     );
     expect(copiesOf(plan)).toBe(30_000);
-  }, 60_000);
+  });
 });
 
 it("a decommission copies only its broker's replicas, and is refused only if it must be", () => {

@@ -79,9 +79,7 @@ async function open(limits: Partial<HttpLimits> = {}, names: readonly HttpApi[] 
 
 type Http = Awaited<ReturnType<typeof open>>;
 const untilStatus = (http: Http, status: number, ...args: Parameters<Http["send"]>) =>
-  expect
-    .poll(async () => (await http.send(...args)).status, { timeout: 10_000, interval: 5 })
-    .toBe(status);
+  expect.poll(async () => (await http.send(...args)).status, { interval: 5 }).toBe(status);
 
 describe("requests from browsers", () => {
   test.each([

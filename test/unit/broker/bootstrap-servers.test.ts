@@ -91,7 +91,7 @@ describe("an existing cluster", () => {
     await cluster.run([2, 3]);
     await cluster.world.runFor(6 * 60_000);
     expect(cluster.voterIdsOf(2)).toEqual([1, 2, 3]);
-  }, 60_000);
+  });
 
   test("takes back a voter with an empty disk", async () => {
     const cluster = new MemoryBrokers(THREE);

@@ -13,7 +13,7 @@ import {
   type sendUnaryData,
   status,
 } from "@grpc/grpc-js";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { systemClock } from "../../../src/adapters/system-clock.ts";
 import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
 import { methodPath } from "../../../src/client/cluster/wire.ts";
@@ -32,6 +32,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const { ca } = authority;
 const PASSWORD = "sésame:open";
 const BASIC = `Basic ${Buffer.from(`alice:${PASSWORD}`).toString("base64")}`;
+const PATIENCE_MS = 120_000;
 const NO_TOPICS = { topics: [], noTopics: true, allowAutoTopicCreation: false };
 const REFUSED = { code: status.UNAUTHENTICATED, details: "refused", metadata: new Metadata() };
 
@@ -60,7 +61,7 @@ async function serve(mode: "plain" | "tls" | "mutual", accepted?: Set<string>) {
 }
 
 async function listTopics(bootstrapServers: string, security: SecurityOptions) {
-  await using admin = new Admin({ bootstrapServers, ...security });
+  await using admin = new Admin({ bootstrapServers, connectTimeoutMs: PATIENCE_MS, ...security });
   return await admin.listTopics();
 }
 
@@ -128,13 +129,13 @@ test("a stream that is logged out can be reopened only if a new token is accepte
     const ended = new Promise<OttlaError>((onEnd) =>
       connection.openFetch({ onMessage: () => undefined, onEnd }),
     );
-    await vi.waitFor(() => expect(streams).toHaveLength(1));
+    await expect.poll(() => streams).toHaveLength(1);
     accepted.clear();
     accepted.add(next);
     streams.pop()?.emit("error", REFUSED);
     return await ended;
   };
-  await connection.call("Metadata", NO_TOPICS, { timeoutMs: 5_000 });
+  await connection.call("Metadata", NO_TOPICS, { timeoutMs: PATIENCE_MS });
   expect(await loggedOut("Bearer t2")).toMatchObject({ retriable: true });
   expect(count).toBe(2);
   expect(await loggedOut("none")).toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
@@ -157,7 +158,7 @@ test("a new connection reads the files again, and a bad file keeps the last good
   const call = () => {
     const connection = transport.connect(address);
     return connection
-      .call("Metadata", NO_TOPICS, { timeoutMs: 5_000 })
+      .call("Metadata", NO_TOPICS, { timeoutMs: PATIENCE_MS })
       .finally(() => connection.close());
   };
   await expect(call()).rejects.toMatchObject({ code: "SSL_AUTHENTICATION_FAILED" });

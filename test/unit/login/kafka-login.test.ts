@@ -38,7 +38,9 @@ async function open(settings: Record<string, string> = {}) {
   const kafkajs = async (sasl: object): Promise<void> => {
     const brokers = [`127.0.0.1:${port}`];
     const options = { brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } };
-    const admin = new Kafka({ ...options, sasl: sasl as SASLOptions }).admin();
+    // Without retries, the default of 1 s would fail on a busy machine.
+    const timeouts = { connectionTimeout: 120_000, authenticationTimeout: 120_000 };
+    const admin = new Kafka({ ...options, ...timeouts, sasl: sasl as SASLOptions }).admin();
     closers.push(() => admin.disconnect());
     await admin.connect();
     await admin.describeCluster();

@@ -10,6 +10,11 @@ const IDLE_COMPILER_CORES = 0.05;
 /** A shorter pass says too little about the compilers. */
 const MIN_PASS_SECONDS = 15;
 
+interface WarmUpOptions {
+  readonly journal: Journal;
+  readonly capSeconds: number;
+}
+
 /** Every second round is reversed, so that a steady drift of the machine cancels out. */
 export function orderOf<Item>(items: readonly Item[], round: number): readonly Item[] {
   return round % 2 === 1 ? items : [...items].reverse();
@@ -24,7 +29,7 @@ export function hasJit({ side }: Pick<Subject, "side">): boolean {
   return side !== "nats" && side !== "natsSync";
 }
 
-export function compilerSecondsOf({ side, pids }: Subject): number {
+export function compilerSecondsOf({ side, pids }: Pick<Subject, "side" | "pids">): number {
   return compilerSeconds(pids, side === "kafka" ? "jvm" : "v8");
 }
 
@@ -61,11 +66,19 @@ export async function warmOnce(
 export async function warmUntilCompiled(
   subject: Subject,
   names: readonly LoadName[],
-  options: SampleOptions & { readonly journal: Journal; readonly capSeconds: number },
+  options: SampleOptions & WarmUpOptions,
 ): Promise<void> {
-  const { journal, capSeconds } = options;
-  const loads = loadsOf(subject, names);
+  const loads = loadsOf(subject, names).map((name) => () => warmOnce(subject, [name], options));
   if (loads.length === 0) return;
+  options.journal.note(await repeatUntilCompiled(subject, loads, options));
+}
+
+/** Returns a sentence that says how the warm-up ended. */
+export async function repeatUntilCompiled(
+  subject: Pick<Subject, "side" | "pids">,
+  loads: readonly (() => Promise<unknown>)[],
+  { capSeconds, journal }: WarmUpOptions,
+): Promise<string> {
   const began = performance.now();
   const mark = () => ({
     at: (performance.now() - began) / 1e3,
@@ -74,7 +87,7 @@ export async function warmUntilCompiled(
   const marks = [mark()];
   const failuresCount = journal.failures.length;
   for (let step = 1; ; step++) {
-    await warmOnce(subject, [loads[(step - 1) % loads.length] as LoadName], options);
+    await loads[(step - 1) % loads.length]?.();
     const now = mark();
     marks.push(now);
     const pass = marks
@@ -88,10 +101,7 @@ export async function warmUntilCompiled(
     if (isIdle || isCapped || journal.failures.length - failuresCount >= loads.length) {
       const outcome = isIdle ? "until its JIT compilers were nearly idle" : "and hit the cap";
       const rest = subject.pids.length === 0 ? "" : ` The compilers last used ${usage}.`;
-      journal.note(
-        `${SIDES[subject.side]} warmed up for ${Math.round(now.at)} s, ${outcome}.${rest}`,
-      );
-      return;
+      return `${SIDES[subject.side]} warmed up for ${Math.round(now.at)} s, ${outcome}.${rest}`;
     }
     if (step % loads.length === 0) journal.say(`  the JIT compilers use ${usage}`);
   }

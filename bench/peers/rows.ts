@@ -57,7 +57,7 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
     },
   },
   secure: {
-    seconds: 110,
+    seconds: 280,
     async run({ journal, side, build, scale }) {
       if (side === "ottla") await secureRow(build, scale, journal);
     },

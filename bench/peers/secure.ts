@@ -15,16 +15,16 @@ import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
 import { Kload } from "./kload.ts";
 import { KILO_BYTES } from "./loads.ts";
-import { compilerSeconds, processorSeconds, settle, wait } from "./programs.ts";
-import { orderOf } from "./rounds.ts";
+import { processorSeconds, settle, wait } from "./programs.ts";
+import { orderOf, repeatUntilCompiled } from "./rounds.ts";
 import { kloadProgram, launcherOf } from "./toolchain.ts";
 
 const ACLS_COUNT = 10_000;
 const ACLS_PER_REQUEST = 1_000;
 const USER = "producer";
-const ROUNDS = 2;
+const ROUNDS = 4;
 const SAMPLE_SECONDS = 4;
-const WARM_SAMPLES = { ottla: 2, kafka: 8 } as const;
+const WARM_CAP_SECONDS = 120;
 const GAP_SECONDS = 5;
 const KILL_AFTER_MS = 2_000;
 const WITHIN_MS = 120_000;
@@ -60,11 +60,12 @@ export async function secureRow(build: Build, scale: number, journal: Journal): 
         `sasl.username=${USER}`,
         `sasl.password=${password}`,
       ]);
-      const subject = { side, pids, kload, admin: adminOf(addresses, security) };
-      subjects.push(subject);
-      await createAcls(subject.admin);
-      await warmUp(subject, scale, journal);
+      const admin = adminOf(addresses, security);
+      subjects.push({ side, pids, kload, admin });
+      await createAcls(admin);
     }
+    // Kafka goes first: its compilers can then finish their queue while Ottla warms up.
+    for (const subject of subjects.toReversed()) await warmUp(subject, scale, journal);
     await compareBulk(subjects, Math.ceil(SAMPLE_SECONDS * scale), journal);
     await kafka.stop();
     const { admin, kload } = subjects[0] as Secured;
@@ -80,20 +81,12 @@ export async function secureRow(build: Build, scale: number, journal: Journal): 
 }
 
 async function warmUp(subject: Secured, scale: number, journal: Journal): Promise<void> {
-  const { side, pids } = subject;
-  const count = Math.ceil(WARM_SAMPLES[side] * scale);
-  const seconds = Math.ceil(SAMPLE_SECONDS * scale);
-  const used = () => compilerSeconds(pids, side === "kafka" ? "jvm" : "v8");
-  const rates: number[] = [];
-  let cores = 0;
-  while (rates.length < count) {
-    const [before, began] = [used(), performance.now()];
-    rates.push(Math.round((await bulk(subject, seconds)).secureKilo));
-    cores = (used() - before) / ((performance.now() - began) / 1e3);
-  }
-  journal.note(
-    `With TLS, ${SIDES[side]} warmed up at ${rates.join(", ")} MB/s. Its compilers last used ${Math.round(cores * 100)}% of a core.`,
-  );
+  const load = async () => {
+    const { secureKilo } = await bulk(subject, Math.ceil(SAMPLE_SECONDS * scale));
+    journal.say(`  ${SIDES[subject.side]} with TLS: ${Math.round(secureKilo)} MB/s`);
+  };
+  const capSeconds = WARM_CAP_SECONDS * scale;
+  journal.note(`With TLS, ${await repeatUntilCompiled(subject, [load], { capSeconds, journal })}`);
 }
 
 async function compareBulk(

@@ -1,6 +1,6 @@
 /** Byte streams over TCP, with or without TLS. */
-import { channel } from "node:diagnostics_channel";
-import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
+import type { Socket } from "node:net";
+import { useReadBuffers } from "../grpc/read-buffers.ts";
 import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../ports/byte-streams.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -60,41 +60,45 @@ export class SocketStream implements ByteStream {
   #corked = false;
   #reason = "closed";
   #paused = false;
+  /** A TLS socket can close while `#early` holds its last records. `onEnd` waits for them. */
+  #owesEnd = false;
   /** A paused socket reads until data arrives, so that it notices a disconnect. This is that data. */
-  #early: Uint8Array | undefined;
+  readonly #early: Uint8Array[] = [];
 
-  constructor(accepted: Socket) {
-    this.remoteHost = plainAddress(accepted.remoteAddress ?? "");
-    this.remotePort = accepted.remotePort ?? 0;
-    this.certificate = certificateOf(accepted);
-    const moved = withReadBuffers(accepted, {
-      buffer: () => (this.#early === undefined && this.nextBuffer()) || SHARED_BUFFER,
+  constructor(socket: Socket) {
+    this.remoteHost = plainAddress(socket.remoteAddress ?? "");
+    this.remotePort = socket.remotePort ?? 0;
+    this.certificate = certificateOf(socket);
+    this.#socket = socket;
+    this.#hasReadBuffers = useReadBuffers(socket, {
+      buffer: () => (this.#early.length === 0 && this.nextBuffer()) || SHARED_BUFFER,
       callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
     });
-    const socket = moved ?? accepted;
-    this.#socket = socket;
-    this.#hasReadBuffers = moved !== undefined;
-    if (moved === undefined) {
+    if (!this.#hasReadBuffers) {
       // Receivers expect `slice` to copy, and that of a `Buffer` does not.
       socket.on("data", ({ buffer, byteOffset, length }: Uint8Array) =>
         this.onData(new Uint8Array(buffer, byteOffset, length)),
       );
-      socket.resume();
     }
+    socket.resume();
     socket.on("drain", () => this.onDrain());
     socket.on("error", (error) => {
       this.#reason = error.message;
+      this.#early.length = 0;
     });
-    socket.on("close", () => this.onEnd(this.#reason));
+    socket.on("close", () => {
+      this.#owesEnd = true;
+      this.#deliverEarly();
+    });
   }
 
   /** Returns whether to go on reading. */
   #onRead(bytesCount: number, buffer: Uint8Array): boolean {
     const isShared = buffer === SHARED_BUFFER;
     const chunk = isShared ? buffer.slice(0, bytesCount) : buffer.subarray(0, bytesCount);
-    if (this.#paused) this.#early = chunk;
+    if (this.#paused || this.#early.length > 0) this.#early.push(chunk);
     else this.onData(chunk);
-    return this.#early === undefined;
+    return this.#early.length === 0;
   }
 
   get queuedBytes(): number {
@@ -111,7 +115,8 @@ export class SocketStream implements ByteStream {
       // call.
       process.nextTick(this.#uncork);
     }
-    for (const chunk of chunks) socket.write(chunk);
+    // An empty write would make a TLS socket read, possibly into a buffer that it has just passed on.
+    for (const chunk of chunks) if (chunk.length > 0) socket.write(chunk);
   }
 
   readonly #uncork = (): void => {
@@ -127,15 +132,19 @@ export class SocketStream implements ByteStream {
   resume(): void {
     this.#paused = false;
     if (!this.#hasReadBuffers) this.#socket.resume();
-    else if (this.#early !== undefined) process.nextTick(this.#deliverEarly);
+    else if (this.#early.length > 0) process.nextTick(this.#deliverEarly);
   }
 
   readonly #deliverEarly = (): void => {
-    const chunk = this.#early;
-    if (chunk === undefined || this.#paused || this.#socket.destroyed) return;
-    this.#early = undefined;
-    this.onData(chunk);
-    this.#socket.resume();
+    while (this.#early.length > 0) {
+      if (this.#paused) return;
+      this.onData(this.#early.shift() as Uint8Array);
+    }
+    if (!this.#socket.destroyed) this.#socket.resume();
+    else if (this.#owesEnd) {
+      this.#owesEnd = false;
+      this.onEnd(this.#reason);
+    }
   };
 
   end(): void {
@@ -145,30 +154,8 @@ export class SocketStream implements ByteStream {
   }
 
   destroy(): void {
+    this.#early.length = 0;
     this.#socket.destroy();
+    if (this.#owesEnd) process.nextTick(this.#deliverEarly);
   }
-}
-
-/**
- * Node reads into the caller's buffers only on a socket that was created with `onread`, and a
- * server has no such option. So the connection moves to a new socket. That relies on internals of
- * Node: if they are missing, this returns undefined and leaves `accepted` as it is.
- */
-function withReadBuffers(accepted: Socket, onread: OnReadOpts): Socket | undefined {
-  // The handle of a TLS socket belongs to that socket.
-  if ("encrypted" in accepted) return undefined;
-  const owner = accepted as HandleOwner;
-  const handle = owner._handle;
-  if (typeof handle?.useUserBuffer !== "function") return undefined;
-  const moved: HandleOwner = new Socket({ handle, onread } as SocketConstructorOpts);
-  if (moved._handle !== handle) return undefined;
-  owner._handle = null;
-  accepted.destroy();
-  // Connections are counted from this channel, where Node reports only the destroyed socket.
-  channel("net.server.socket").publish({ socket: moved });
-  return moved;
-}
-
-interface HandleOwner extends Socket {
-  _handle?: { readonly useUserBuffer?: unknown } | null;
 }

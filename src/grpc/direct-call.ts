@@ -5,16 +5,19 @@
  * the HTTP/2 stream around it. That is costly for small messages. The bytes on the wire
  * are the same, so the other side of a call may use grpc-js.
  */
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectSocket, type Socket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
 import { formatAddress, type HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
+import { useReadBuffers } from "./read-buffers.ts";
 
 /** A connection is given up after this many checks without data or a ping from the server. */
 const SILENT_CHECKS_COUNT = 3;
+/** All streams read into this buffer, except for the rest of a large message. Each read is copied out. */
+const SHARED_BUFFER = Buffer.alloc(16 * 1024);
 
 export interface ReadOptions<In> {
   readonly maxMessageBytes: number;
@@ -86,7 +89,7 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
     if (!session.destroyed) session.setLocalWindowSize(windowBytes);
   });
   session.on("ping", onHeard).on("error", onError);
-  stream.on("response", onHeaders).on("trailers", onHeaders).on("data", onHeard);
+  stream.on("response", onHeaders).on("trailers", onHeaders);
   stream.on("error", onError).on("end", () => onEnd(reason));
   const closed = new Promise<void>((resolve) => {
     stream.on("close", () => {
@@ -96,7 +99,7 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
       resolve();
     });
   });
-  readMessages(stream, options, (details) => onEnd(`INTERNAL: ${details}`));
+  readMessages(stream, options, (details) => onEnd(`INTERNAL: ${details}`), onHeard);
   return {
     write(message, onWritten) {
       if (stream.writable) stream.write(prefixed(message), onWritten);
@@ -131,21 +134,43 @@ function readMessages<In>(
   stream: Http2Stream,
   { decode, maxMessageBytes, onMessage }: ReadOptions<In>,
   onMalformed: (details: string) => void,
+  onHeard?: () => void,
 ): void {
   const splitter = new MessageSplitter(maxMessageBytes);
   let isMalformed = false;
-  stream.on("data", (chunk: Buffer) => {
+  /** `read` is a chunk, or the count of bytes that were received in place. */
+  const onRead = (read: Buffer | number): void => {
+    onHeard?.();
     if (isMalformed) return;
     let messages: In[];
     try {
-      messages = splitter.take(chunk).map((bytes) => decode(bytes));
+      const taken = typeof read === "number" ? splitter.takeInPlace(read) : splitter.take(read);
+      messages = taken.map((bytes) => decode(bytes));
     } catch (thrown) {
       isMalformed = true;
       onMalformed(thrown instanceof Error ? thrown.message : String(thrown));
       return;
     }
     for (const message of messages) onMessage(message);
-  });
+  };
+  const receiveInPlace = (): void => {
+    useReadBuffers(stream, {
+      buffer: () => splitter.space ?? SHARED_BUFFER,
+      callback(bytesCount, buffer) {
+        onRead(buffer === SHARED_BUFFER ? copyOfShared(bytesCount) : bytesCount);
+        return true;
+      },
+    });
+  };
+  stream.on("data", onRead);
+  if (stream.pending) stream.once("ready", receiveInPlace);
+  else receiveInPlace();
+}
+
+function copyOfShared(bytesCount: number): Buffer {
+  const copy = Buffer.allocUnsafe(bytesCount);
+  SHARED_BUFFER.copy(copy, 0, 0, bytesCount);
+  return copy;
 }
 
 function reasonOf(headers: IncomingHttpHeaders): string | undefined {

@@ -26,6 +26,20 @@ export class MessageSplitter {
     this.#maxBytes = maxBytes;
   }
 
+  /** The place of the bytes that an incomplete message lacks. They may be received there. */
+  get space(): Buffer | undefined {
+    return this.#partial?.subarray(this.#partialBytes);
+  }
+
+  /** Takes bytes that were received into `space`. Returns the message if they complete it. */
+  takeInPlace(bytesCount: number): Buffer[] {
+    const message = this.#partial as Buffer;
+    this.#partialBytes += bytesCount;
+    if (this.#partialBytes < message.length) return [];
+    this.#partial = undefined;
+    return [message];
+  }
+
   /** Returns the messages that end in `chunk`. Throws at a compressed or oversized message. */
   take(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = [];

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { GrpcPeerNetwork } from "../../../src/adapters/grpc-peer-network.ts";
 import { NodeByteStreams, SocketStream } from "../../../src/adapters/node-byte-streams.ts";
@@ -10,6 +11,7 @@ import { FrameSplitter } from "../../../src/api/kafka/frames.ts";
 import type { ByteStream } from "../../../src/ports/byte-streams.ts";
 import type { PeerHandlers } from "../../../src/ports/peer-network.ts";
 import type { FetchedPartition } from "../../../src/replica/messages.ts";
+import { testAuthority } from "../../support/certificates.ts";
 
 const logger = PinoLogger.create({ level: "error" });
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
@@ -40,6 +42,15 @@ async function listen(onStream: (stream: ByteStream) => void) {
   return () => connect(listener.address.port, listener.address.host);
 }
 
+async function listenWithTls(onStream: (stream: ByteStream) => void) {
+  const pem = await (await testAuthority()).broker();
+  const server = createTlsServer(pem, (socket) => onStream(new SocketStream(socket)));
+  await once(server.listen(LOOPBACK), "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  return () => connectTls({ ...LOOPBACK, port, ca: pem.ca });
+}
+
 /** Accepts sockets whose handle cannot read into a given buffer. */
 async function listenWithoutInternals(onStream: (stream: ByteStream) => void) {
   const server = createServer({ pauseOnConnect: true }, (socket) => {
@@ -53,6 +64,7 @@ async function listenWithoutInternals(onStream: (stream: ByteStream) => void) {
 
 describe.each([
   { name: "read in place", listen, isInPlace: true },
+  { name: "with TLS", listen: listenWithTls, isInPlace: true },
   { name: "without Node's internals", listen: listenWithoutInternals, isInPlace: false },
 ])("client connections $name", ({ listen, isInPlace }) => {
   test("requests stay intact while connections interleave and pause", async () => {
@@ -83,6 +95,18 @@ describe.each([
     await vi.waitFor(() => expect(received.size).toBe(3), WAIT);
     for (const [port, digests] of sent) expect(received.get(port)?.map(digest)).toEqual(digests);
     expect(inPlaceCount > 0).toBe(isInPlace);
+  });
+
+  test("a connection that is destroyed with undelivered bytes ends once", async () => {
+    const ends: string[] = [];
+    const dial = await listen((stream) => {
+      stream.onEnd = (reason) => ends.push(reason);
+      stream.pause();
+      socket.once("finish", () => setTimeout(() => stream.destroy(), 20));
+      socket.end(body(40_000, 1));
+    });
+    const socket = dial().on("error", () => undefined);
+    await vi.waitFor(() => expect(ends).toEqual(["closed"]), WAIT);
   });
 
   test("a paused connection notices a disconnect", async () => {

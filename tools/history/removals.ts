@@ -48,7 +48,12 @@ export class Removals {
 
   /** Offsets below may be gone as line `at` is written. */
   reachAt(at: number): number {
-    if (this.byRetention || this.topicDeleted) return Number.POSITIVE_INFINITY;
+    return this.byRetention ? Number.POSITIVE_INFINITY : this.deletedAt(at);
+  }
+
+  /** Like `reachAt`, but without retention. */
+  deletedAt(at: number): number {
+    if (this.topicDeleted) return Number.POSITIVE_INFINITY;
     return lastBefore(this.#invokedAt, this.#reach, at);
   }
 

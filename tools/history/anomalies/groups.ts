@@ -18,7 +18,7 @@ import type { JsonObject } from "../format.ts";
 import { type Commit, type GroupKey, mayHold, type Ownership } from "../group-tables.ts";
 import { isCommitted } from "../key-order.ts";
 import { OK } from "../outcome.ts";
-import type { HistoryTables } from "../tables.ts";
+import { FROM_START, type HistoryTables, type KeyTable } from "../tables.ts";
 import { type KeyCheck, nameOf } from "./key-check.ts";
 import { lineOfPosition } from "./values.ts";
 
@@ -74,10 +74,7 @@ function checkBeginning(
   const who = key.processNames[process];
   if (certain !== undefined) {
     const least = Math.min(certain.offset, ...others.map(({ offset }) => offset));
-    // A commit below the leader's log start makes the consumer reset to the earliest offset. The next
-    // leader may have missed the deletion, and then its log starts below the commit, as in Kafka.
-    const mayHaveReset = least < key.removals.reachAt(firstAt);
-    if (firstOffset < least && !mayHaveReset) {
+    if (firstOffset < least && !mayHaveReset(key, least, firstAt)) {
       check.findings.add("group-rewind", () => ({
         key: group.key,
         text: `${who} of ${group.group} was given offset ${firstOffset} in generation ${generation}, though ${least} or more was committed in generation ${certain.generation}`,
@@ -100,6 +97,33 @@ function checkBeginning(
     text: `${who} of ${group.group} began at offset ${firstOffset} in generation ${generation}, though nothing above ${most} was committed, and missed ${nameOf(key, key.order.values[missed] as number)} at offset ${key.order.offsets[missed]}`,
     lines: [ownership.at, firstAt, lineOfPosition(key, missed)],
   }));
+}
+
+/**
+ * A commit below the leader's log start makes the consumer reset to the earliest offset. The next
+ * leader may have missed the removal, and then its log starts below the commit, as in Kafka.
+ * Retention counts only as far as a client saw it, or it would excuse every rewind.
+ */
+function mayHaveReset({ key, removals }: KeyCheck, committed: number, at: number): boolean {
+  if (committed < removals.deletedAt(at)) return true;
+  return removals.byRetention && committed < logStartSeen(key, at);
+}
+
+/** The highest log start offset that was shown to a request invoked before line `at`. */
+function logStartSeen({ deliveries, listed, readOffsets }: KeyTable, at: number): number {
+  let seen = 0;
+  for (const { invokedAt, offset, which } of listed) {
+    if (which === "earliest" && invokedAt < at) seen = Math.max(seen, offset);
+  }
+  for (const [delivery, start] of deliveries.start.entries()) {
+    if ((deliveries.invokedAt[delivery] as number) >= at) continue;
+    seen = Math.max(seen, deliveries.reset[delivery] as number);
+    if (deliveries.from[delivery] !== FROM_START || deliveries.end[delivery] === start) continue;
+    // A group's member reports no reset: it only continues above its position.
+    const first = readOffsets[start] as number;
+    if (first > (deliveries.next[delivery] as number)) seen = Math.max(seen, first);
+  }
+  return seen;
 }
 
 /**

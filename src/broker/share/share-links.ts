@@ -10,7 +10,6 @@ import {
 } from "../../coordinator/groups/share-group-coordinator.ts";
 import { refusedState } from "../../group/share/states.ts";
 import type { ItemError } from "../../metadata/commands.ts";
-import type { MetadataImage } from "../../metadata/image.ts";
 import { type BrokerId, NONE } from "../../model/ids.ts";
 import {
   NO_SHARE_STATE,
@@ -22,16 +21,14 @@ import {
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ShareCall, SharesDown, SharesUp } from "../../replica/share-messages.ts";
+import { BrokerLinks, type BrokerLinksOptions } from "../broker-links.ts";
 import type { ProduceOne, ProduceResult } from "../produce/produce-api.ts";
-import { unreachable } from "../transactions/peer-link.ts";
 import { ShareLink } from "./share-link.ts";
 import { ShareMessageBatch } from "./share-message-batch.ts";
 import type { DeadLetterBatch, ShareStore } from "./share-store.ts";
 
-export interface ShareLinksOptions {
+export interface ShareLinksOptions extends BrokerLinksOptions {
   readonly self: BrokerId;
-  readonly image: () => MetadataImage;
-  readonly interBrokerListenerName: string;
   readonly groups: Pick<GroupApi, "findCoordinator">;
   readonly coordinator: Pick<ShareGroupCoordinator, "accessState">;
   readonly produce: (one: ProduceOne) => Promise<Pick<ProduceResult, "error">>;
@@ -41,14 +38,12 @@ export interface ShareLinksOptions {
 const PRODUCE_TIMEOUT_MS = 10_000;
 
 export class ShareLinks implements ShareStore {
-  readonly #ports: Ports;
   readonly #options: ShareLinksOptions;
-  readonly #links = new Map<BrokerId, ShareLink>();
-  #closed = false;
+  readonly #links: BrokerLinks<ShareLink>;
 
   constructor(ports: Ports, options: ShareLinksOptions) {
-    this.#ports = ports;
     this.#options = options;
+    this.#links = new BrokerLinks(options, (link) => new ShareLink(ports, link));
   }
 
   read(request: ShareStateRequest): Promise<ShareStateReadResult> {
@@ -76,17 +71,12 @@ export class ShareLinks implements ShareStore {
     };
   }
 
-  /** A fenced broker may never answer, and its partitions have other leaders by then. */
   onMetadata(): void {
-    const { brokers } = this.#options.image();
-    for (const [brokerId, link] of [...this.#links]) {
-      if (brokers.get(brokerId)?.fenced !== false) link.end("it is fenced");
-    }
+    this.#links.onMetadata();
   }
 
   close(): void {
-    this.#closed = true;
-    for (const link of [...this.#links.values()]) link.end("this broker is shutting down");
+    this.#links.close();
   }
 
   async #callCoordinator(request: ShareStateRequest): Promise<ShareStateReadResult> {
@@ -99,7 +89,7 @@ export class ShareLinks implements ShareStore {
     const { image, self } = this.#options;
     if (brokerId === self) return this.#serve(call);
     // A broker of an older release does not know the channel.
-    const link = shareLevelRefusal(image().metadataVersion) ?? this.#linkTo(brokerId);
+    const link = shareLevelRefusal(image().metadataVersion) ?? this.#links.to(brokerId);
     return link instanceof ShareLink ? link.call(call) : Promise.resolve(refusedState(link));
   }
 
@@ -111,25 +101,5 @@ export class ShareLinks implements ShareStore {
     const batch = new Uint8Array(call.batch);
     const one = { topic, partition, batch, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS } as const;
     return { error: (await produce(one)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
-  }
-
-  #linkTo(brokerId: BrokerId): ShareLink | ItemError {
-    const known = this.#links.get(brokerId);
-    if (known !== undefined) return known;
-    if (this.#closed) return unreachable(brokerId, "this broker is shutting down");
-    const { image, interBrokerListenerName } = this.#options;
-    const endpoint = image()
-      .brokers.get(brokerId)
-      ?.endpoints.find(({ name }) => name === interBrokerListenerName);
-    if (endpoint === undefined) {
-      return unreachable(brokerId, `it has no listener ${interBrokerListenerName}`);
-    }
-    const link = new ShareLink(this.#ports, {
-      brokerId,
-      address: { host: endpoint.host, port: endpoint.port },
-      onEnd: () => this.#links.delete(brokerId),
-    });
-    this.#links.set(brokerId, link);
-    return link;
   }
 }

@@ -3,8 +3,6 @@
  * calls this broker directly. No call rejects, and none is retried here.
  */
 import type { MarkerTransport } from "../../coordinator/transactions/partition-links.ts";
-import type { ItemError } from "../../metadata/commands.ts";
-import type { MetadataImage } from "../../metadata/image.ts";
 import { type BrokerId, NONE } from "../../model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type {
@@ -13,74 +11,47 @@ import type {
   VerifyPartition,
   WriteMarker,
 } from "../../replica/transaction-messages.ts";
-import { PeerLink, unreachable } from "./peer-link.ts";
+import { BrokerLinks, type BrokerLinksOptions } from "../broker-links.ts";
+import { PeerLink } from "./peer-link.ts";
 import type { LocalAnswers } from "./peer-server.ts";
 
-export interface TransactionLinksOptions {
+export interface TransactionLinksOptions extends BrokerLinksOptions {
   readonly self: BrokerId;
   readonly incarnationId: string;
-  readonly image: () => MetadataImage;
-  readonly interBrokerListenerName: string;
   readonly local: LocalAnswers;
 }
 
 export class TransactionLinks implements MarkerTransport {
-  readonly #ports: Ports;
   readonly #options: TransactionLinksOptions;
-  readonly #links = new Map<BrokerId, PeerLink>();
+  readonly #links: BrokerLinks<PeerLink>;
   #streamsCount = 0;
-  #closed = false;
 
   constructor(ports: Ports, options: TransactionLinksOptions) {
-    this.#ports = ports;
     this.#options = options;
+    this.#links = new BrokerLinks(options, (link) => {
+      const { incarnationId } = options;
+      return new PeerLink(ports, { ...link, incarnationId, streamNumber: ++this.#streamsCount });
+    });
   }
 
   verify(coordinator: BrokerId, request: VerifyPartition): Promise<Verification> {
     if (coordinator === this.#options.self) return this.#options.local.verifyPartition(request);
-    const link = this.#linkTo(coordinator);
+    const link = this.#links.to(coordinator);
     if (link instanceof PeerLink) return link.verify(request);
     return Promise.resolve({ error: link, coordinatorEpoch: NONE });
   }
 
   writeMarker(leader: BrokerId, marker: WriteMarker): Promise<MarkerResult> {
     if (leader === this.#options.self) return this.#options.local.writeMarker(marker);
-    const link = this.#linkTo(leader);
+    const link = this.#links.to(leader);
     return link instanceof PeerLink ? link.writeMarker(marker) : Promise.resolve({ error: link });
   }
 
-  /** A fenced broker may never answer, and its partitions have other leaders by now. */
   onMetadata(): void {
-    const { brokers } = this.#options.image();
-    for (const [brokerId, link] of [...this.#links]) {
-      if (brokers.get(brokerId)?.fenced !== false) link.end("it is fenced");
-    }
+    this.#links.onMetadata();
   }
 
   close(): void {
-    this.#closed = true;
-    for (const link of [...this.#links.values()]) link.end("this broker is shutting down");
-  }
-
-  #linkTo(brokerId: BrokerId): PeerLink | ItemError {
-    const known = this.#links.get(brokerId);
-    if (known !== undefined) return known;
-    if (this.#closed) return unreachable(brokerId, "this broker is shutting down");
-    const { image, incarnationId, interBrokerListenerName } = this.#options;
-    const endpoint = image()
-      .brokers.get(brokerId)
-      ?.endpoints.find(({ name }) => name === interBrokerListenerName);
-    if (endpoint === undefined) {
-      return unreachable(brokerId, `it has no listener ${interBrokerListenerName}`);
-    }
-    const link = new PeerLink(this.#ports, {
-      brokerId,
-      address: { host: endpoint.host, port: endpoint.port },
-      incarnationId,
-      streamNumber: ++this.#streamsCount,
-      onEnd: () => this.#links.delete(brokerId),
-    });
-    this.#links.set(brokerId, link);
-    return link;
+    this.#links.close();
   }
 }

@@ -13,6 +13,7 @@ export const RESOURCE_TYPES = [
 ] as const;
 export type ResourceType = (typeof RESOURCE_TYPES)[number];
 
+/** In the order of their numbers in Kafka's protocol, which the Kafka listener relies on. */
 export const ACL_OPERATIONS = [
   "all",
   "read",

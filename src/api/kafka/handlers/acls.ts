@@ -1,13 +1,13 @@
 /** DescribeAcls, CreateAcls and DeleteAcls. They neither show nor change the ACLs of subjects. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import type {
-  AclBinding,
-  AclFilter,
-  AclOperation,
-  AclPermission,
-  PatternType,
-  ResourceType,
+import {
+  ACL_OPERATIONS,
+  type AclBinding,
+  type AclFilter,
+  type AclPermission,
+  type PatternType,
+  type ResourceType,
 } from "../../../security/acl/binding.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorFields, invalidRequest, refusalOf } from "./shared/admin-requests.ts";
@@ -26,22 +26,6 @@ const RESOURCE_TYPES: readonly ResourceType[] = [
 ];
 const PATTERN_TYPES: readonly (PatternType | "match")[] = ["match", "literal", "prefixed"];
 const PERMISSIONS: readonly AclPermission[] = ["deny", "allow"];
-const OPERATIONS: readonly AclOperation[] = [
-  "all",
-  "read",
-  "write",
-  "create",
-  "delete",
-  "alter",
-  "describe",
-  "cluster-action",
-  "describe-configs",
-  "alter-configs",
-  "idempotent-write",
-  "create-tokens",
-  "describe-tokens",
-  "two-phase-commit",
-];
 
 export function describeAcls(
   request: Requests["DescribeAcls"],
@@ -116,7 +100,7 @@ function bindingOf(creation: Requests["CreateAcls"]["creations"][number]): AclBi
     patternType,
     principal,
     host,
-    operation: nameOf("operation", creation.operation, OPERATIONS),
+    operation: nameOf("operation", creation.operation, ACL_OPERATIONS),
     permission: nameOf("permission_type", creation.permissionType, PERMISSIONS),
   };
 }
@@ -133,7 +117,7 @@ function filterOf(filter: Requests["DescribeAcls"]): AclFilter {
     patternType: unlessAny("pattern_type_filter", filter.patternTypeFilter, PATTERN_TYPES),
     principal: filter.principalFilter ?? undefined,
     host: filter.hostFilter ?? undefined,
-    operation: unlessAny("operation", filter.operation, OPERATIONS),
+    operation: unlessAny("operation", filter.operation, ACL_OPERATIONS),
     permission: unlessAny("permission_type", filter.permissionType, PERMISSIONS),
     excludeSubjects: true,
   };
@@ -146,7 +130,7 @@ function fieldsOf(acl: AclBinding) {
     patternType: FIRST + PATTERN_TYPES.indexOf(acl.patternType),
     principal: acl.principal,
     host: acl.host,
-    operation: FIRST + OPERATIONS.indexOf(acl.operation),
+    operation: FIRST + ACL_OPERATIONS.indexOf(acl.operation),
     permissionType: FIRST + PERMISSIONS.indexOf(acl.permission),
   };
 }

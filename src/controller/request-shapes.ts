@@ -122,6 +122,7 @@ export const REQUEST_SHAPES: {
     brokerId: nullable(brokerId),
     throttleBytesPerSecond: nullable(integer(1)),
     maxMovesPerBroker: integer(1, REASSIGNMENT_LIMITS.movingCount),
+    allowFewerRacks: optional(boolean),
     moves: list(
       object({ topic: name, partition, from: brokerIds, to: brokerIds, bytes: integer(0) }),
       REASSIGNMENT_LIMITS.movesCount,

@@ -17,10 +17,12 @@ export interface StartReassignment {
   readonly brokerId: BrokerId | null;
   readonly throttleBytesPerSecond: number | null;
   readonly maxMovesPerBroker: number;
+  /** Accepts moves that leave a partition on fewer racks. Default false. */
+  readonly allowFewerRacks?: boolean | undefined;
   readonly moves: readonly NamedMove[];
 }
 
-export interface JobDescription extends Omit<StartReassignment, "moves"> {
+export interface JobDescription extends Omit<StartReassignment, "allowFewerRacks" | "moves"> {
   readonly state: JobState;
   readonly message: string;
   readonly startedMs: number;

@@ -101,6 +101,7 @@ async function start(
     brokerId: kind === "decommission" ? (request.brokerId ?? 0) : null,
     throttleBytesPerSecond: request.throttleBytesPerSecond || null,
     maxMovesPerBroker: request.maxMovesPerBroker || REASSIGNMENT_LIMITS.defaultMovesPerBroker,
+    allowFewerRacks: request.allowFewerRacks ?? false,
     moves,
   } as const;
   requireJobs(broker);

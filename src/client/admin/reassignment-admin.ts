@@ -130,6 +130,7 @@ export async function execute(
     brokerId: brokerId ?? 0,
     throttleBytesPerSecond,
     maxMovesPerBroker,
+    allowFewerRacks,
     moves: plan.moves,
   };
   const reply = await cluster.find("StartReassignment", request, { ...call, hedge: false });

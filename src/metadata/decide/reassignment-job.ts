@@ -5,7 +5,9 @@ import {
   OPERATIONS_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../model/metadata-version.ts";
+import { redundancyRefusal } from "../../model/replica-rules.ts";
 import { type MetadataImage, topicByName } from "../image.ts";
+import { configuredMinIsr } from "../image-configs.ts";
 import { holdsPartitions } from "../node-roles.ts";
 import type {
   JobReply,
@@ -48,6 +50,7 @@ export function decideStartReassignment(
   const seen = new Set<string>();
   const waiting = moves.map((move) => checkedMove(image, move, seen));
   if (request.brokerId !== null) checkDrains(image, request.brokerId, waiting);
+  checkRedundancy(image, moves, request.allowFewerRacks ?? false);
   const job: ReassignmentJob = {
     id: request.id,
     kind: request.kind,
@@ -127,6 +130,21 @@ function checkedMove(image: MetadataImage, move: NamedMove, seen: Set<string>): 
   const unknown = to.find((id) => !holdsPartitions(image, id));
   if (unknown !== undefined) refuse(`${name} cannot move to broker ${unknown}: not registered`);
   return { topicId: topic.id, partition, from, to, bytes };
+}
+
+function checkRedundancy(
+  image: MetadataImage,
+  moves: readonly NamedMove[],
+  allowFewerRacks: boolean,
+): void {
+  // As in the planner, an empty rack is no rack.
+  const rackOf = (id: BrokerId) =>
+    holdsPartitions(image, id) ? image.brokers.get(id)?.rack || null : undefined;
+  for (const { topic, partition, from, to } of moves) {
+    const minIsr = to.length < from.length ? configuredMinIsr(image, topic) : 1;
+    const refusal = redundancyRefusal(from, to, { minIsr, allowFewerRacks, rackOf });
+    if (refusal !== undefined) refuse(`${topic}-${partition} ${refusal}`);
+  }
 }
 
 function checkDrains(image: MetadataImage, brokerId: BrokerId, moves: readonly JobMove[]): void {

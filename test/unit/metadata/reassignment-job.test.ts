@@ -39,8 +39,8 @@ beforeEach(() => {
   );
 });
 
-function create(name: string, assignment: number[][]) {
-  const topics = [{ name, partitionsCount: -1, replicationFactor: -1, assignment, configs: {} }];
+function create(name: string, assignment: number[][], configs: Record<string, string> = {}) {
+  const topics = [{ name, partitionsCount: -1, replicationFactor: -1, assignment, configs }];
   const request = { topics, validateOnly: false };
   return cluster.run((image, context) => decideCreateTopics(image, request, context)).topics[0];
 }
@@ -151,6 +151,42 @@ it.each<[Partial<StartReassignment>, string]>([
 ])("refuses a bad plan (%#)", (changes, reason) => {
   expect(() => start(changes)).toThrow(reason);
   expect(cluster.image.reassignmentJob).toBeUndefined();
+});
+
+function startOnRacks(from: number[], to: number[], changes: Partial<StartReassignment> = {}) {
+  for (const [index, rack] of ["a", "a", "b", "c"].entries()) {
+    cluster.register(4 + index, { rack });
+    cluster.unfence(4 + index);
+  }
+  create("racked", [from], { "min.insync.replicas": "2" });
+  const moves = [{ topic: "racked", partition: 0, from, to, bytes: 0 }];
+  return start({ kind: "reassign", brokerId: null, moves, ...changes });
+}
+
+it.each([
+  [[4, 6], [4, 5], false, "racked-0 would go from 2 racks to 1"],
+  [[4, 1], [1, 2], false, "racked-0 would go from 2 racks to 1"],
+  [[4, 6], [4], true, "racked-0 would go from 2 replicas to 1, below its min.insync.replicas of 2"],
+])("refuses to move from %j to %j", (from, to, allowFewerRacks, reason) => {
+  expect(() => startOnRacks(from, to, { allowFewerRacks })).toThrow(reason);
+  expect(cluster.image.reassignmentJob).toBeUndefined();
+});
+
+it.each([
+  [[4, 6], [4, 5], true],
+  [[4, 6], [5, 7], false],
+  [[4, 6, 7], [4, 6], false],
+  [[4], [5], false],
+])("moves from %j to %j, with allowFewerRacks %s", (from, to, allowFewerRacks) => {
+  expect(startOnRacks(from, to, { allowFewerRacks })?.movesTotal).toBe(1);
+});
+
+it("leaves a reassignment outside a job unchecked, as Kafka does", () => {
+  create("strict", [[1, 2]], { "min.insync.replicas": "2" });
+  const partitions = [{ topic: "strict", partition: 0, replicas: [1] }];
+  const request = { partitions, allowReplicationFactorChange: true };
+  const reply = cluster.run((image) => decideReassignPartitions(image, request));
+  expect(reply.partitions).toMatchObject([{ error: null }]);
 });
 
 it("needs metadata.version 7", () => {

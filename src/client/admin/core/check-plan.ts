@@ -1,6 +1,7 @@
 /** Turns target assignments into a plan, with its effect on each broker and its refusals. */
 import type { BrokerId } from "../../../model/ids.ts";
 import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+import { redundancyRefusal } from "../../../model/replica-rules.ts";
 import type {
   PartitionAssignment,
   PartitionMove,
@@ -109,16 +110,11 @@ function refusalOf(
     return `would have a replica on broker ${id}, which ${why}`;
   }
   if (!hasLeader) return "has no leader to copy from";
-  const needed = minIsr?.get(topic) ?? 1;
-  if (to.length < Math.min(from.length, needed)) {
-    return `would go from ${from.length} replicas to ${to.length}, below its min.insync.replicas of ${needed}`;
-  }
-  const racksOf = (ids: readonly BrokerId[]): number =>
-    new Set(ids.filter((id) => brokers.has(id)).map((id) => brokers.get(id)?.rack)).size;
-  if (!allowFewerRacks && racksOf(to) < Math.min(racksOf(from), to.length)) {
-    return `would go from ${racksOf(from)} racks to ${racksOf(to)}. Use a broker in another rack, or allow fewer racks`;
-  }
-  return undefined;
+  return redundancyRefusal(from, to, {
+    minIsr: minIsr?.get(topic) ?? 1,
+    allowFewerRacks,
+    rackOf: (id) => brokers.get(id)?.rack,
+  });
 }
 
 function drainRefusals(

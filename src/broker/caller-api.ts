@@ -42,6 +42,7 @@ export interface CallerGuard {
   readonly rights: Rights;
   readonly audit: Audit;
   readonly authorizer: Authorizer | undefined;
+  readonly unaudited: () => CallerApi;
 }
 
 export interface AclQuestion extends AclRequester {
@@ -105,6 +106,14 @@ export class CallerApi implements Operations {
   /** For filtering a list. Nothing is audited. */
   allows(operation: AclOperation, type: ResourceType, name?: string): boolean {
     return this.#guard?.rights.allows(operation, type, name) ?? true;
+  }
+
+  /**
+   * For a read that a listing can do without. The rights are the same, but a denial is neither
+   * logged nor counted, so that `acl suggest` does not propose the right.
+   */
+  forListing(): Pick<CallerApi, "describeLogDirectories" | "describeQuorum" | "topics"> {
+    return this.#guard?.unaudited() ?? this;
   }
 
   /** Whether the ACLs grant the right. Unlike `allows`, it can be false in audit mode. */

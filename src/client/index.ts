@@ -21,6 +21,7 @@ export {
   type CreateTopicsOptions,
   type DeletedRecords,
   type DeleteTopicsOptions,
+  type DescribeLogDirsOptions,
   type ElectedLeader,
   type LeaderElection,
   type ListedOffset,

@@ -8,6 +8,7 @@ import type { ConfigResourceType } from "../../metadata/records.ts";
 import { withoutSecrets } from "../../metadata/secret-configs.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
 import { LIMITS } from "../../model/limits.ts";
 import { checkCount, checkName, checkNumber } from "./checks.ts";
 import {
@@ -23,6 +24,7 @@ import { SECURITY_METHODS } from "./security-admin.ts";
 import { errorMessage, invalid } from "./status.ts";
 
 const v1 = ottla.v1;
+const COORDINATOR_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC]);
 
 export { type AdminCall, type AdminMethod, method };
 
@@ -76,8 +78,11 @@ async function metadata(
       `broker ${broker.brokerId} has no cluster metadata yet`,
     );
   }
-  const found =
-    names.length > 0 ? await broker.topics(names, request.allowAutoTopicCreation ?? false) : [];
+  const creates = request.allowAutoTopicCreation ?? false;
+  // To list groups or transactions, the SDK looks up their coordinators. If it may not, it asks all brokers.
+  const isListing = !creates && names.every((name) => COORDINATOR_TOPICS.has(name));
+  const source = isListing && names.length > 0 ? broker.forListing() : broker;
+  const found = names.length > 0 ? await source.topics(names, creates) : [];
   const live = broker.liveBrokers();
   const liveIds = new Set(live.map(({ id }) => id));
   const image = broker.image();
@@ -99,7 +104,10 @@ async function describeCluster(
   _request: ottla.v1.DescribeClusterRequest.$Properties,
   { broker }: AdminCall,
 ): Promise<ottla.v1.DescribeClusterResponse.$Properties> {
-  const quorum = await broker.describeQuorum().catch(() => undefined);
+  const quorum = await broker
+    .forListing()
+    .describeQuorum()
+    .catch(() => undefined);
   const image = broker.image();
   return {
     clusterId: image.clusterId ?? "",
@@ -274,10 +282,10 @@ async function alterConfigs(
 }
 
 async function describeLogDirs(
-  _request: ottla.v1.DescribeLogDirsRequest.$Properties,
+  { forListing }: ottla.v1.DescribeLogDirsRequest.$Properties,
   { broker }: AdminCall,
 ): Promise<ottla.v1.DescribeLogDirsResponse.$Properties> {
-  const directories = await broker.describeLogDirectories();
+  const directories = await (forListing ? broker.forListing() : broker).describeLogDirectories();
   return { logDirs: directories.map((each) => ({ ...each, replicas: [...each.replicas] })) };
 }
 

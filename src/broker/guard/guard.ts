@@ -12,7 +12,7 @@ import type { ListenerApi } from "../broker-api.ts";
 import type { Caller } from "../caller.ts";
 import { CallerApi } from "../caller-api.ts";
 import { QuotaMeter } from "../quota/quota-meter.ts";
-import { type Audit, AuditLog } from "./audit.ts";
+import { type Audit, AuditLog, NO_AUDIT } from "./audit.ts";
 import { Authorizer, type AuthorizerOptions } from "./authorizer.ts";
 import { Rights } from "./rights.ts";
 import { guarded } from "./rules/all.ts";
@@ -70,15 +70,16 @@ export class Guard {
     };
   }
 
-  as(caller: Caller): CallerApi {
+  as(caller: Caller, audit = this.audit): CallerApi {
     const { audits, autoCreatesTopics, broker } = this.#options;
     const authorizer = this.#authorizer;
     if (authorizer === undefined && !audits)
       return new CallerApi(broker, caller, undefined, this.#quotas);
-    const { audit } = this;
     const rights = new Rights(caller, audit, authorizer);
     const operations = guarded({ broker, caller, rights, audit, autoCreatesTopics });
-    return new CallerApi(broker, caller, { operations, rights, audit, authorizer }, this.#quotas);
+    const unaudited = () => this.as(caller, NO_AUDIT);
+    const guard = { operations, rights, audit, authorizer, unaudited };
+    return new CallerApi(broker, caller, guard, this.#quotas);
   }
 
   onMetadata(): void {

@@ -89,6 +89,7 @@ import type {
   CreateTopicsOptions,
   DeletedRecords,
   DeleteTopicsOptions,
+  DescribeLogDirsOptions,
   ElectedLeader,
   LeaderElection,
   ListedOffset,
@@ -548,12 +549,11 @@ export class Admin implements AsyncDisposable {
    */
   async describeLogDirs(
     brokerId: BrokerId,
-    options: CallOptions = {},
+    options: DescribeLogDirsOptions = {},
   ): Promise<readonly LogDirDescription[]> {
     const id = int32(brokerId, "brokerId");
-    return await this.#run(parse.callOptions(options), (call) =>
-      describeLogDirs(this.#cluster, id, call),
-    );
+    const { forListing, ...checked } = parse.describeLogDirsOptions(options);
+    return await this.#run(checked, (call) => describeLogDirs(this.#cluster, id, call, forListing));
   }
 
   /**

@@ -12,7 +12,8 @@ await bundleCommonJs();
 async function bundleCommand() {
   const bundle = await rolldown({ ...options, input: "dist/cli/main.js" });
   // The bundle replaces the compiler's output, so the command keeps its path.
-  await bundle.write({ dir: "dist/cli", chunkFileNames: "parts/[name].js" });
+  // Comments are about a third of the text that a starting broker would have to scan.
+  await bundle.write({ dir: "dist/cli", chunkFileNames: "parts/[name].js", comments: false });
 }
 
 /** For loaders that cannot `require` an ES module, such as Jest's. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { EXIT } from "../main/exit-codes.ts";
 import { endReaderless, note } from "./output.ts";
-import { runCommand } from "./program.ts";
+import { rootCommand, runProgram } from "./root-command.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // A reader that closes the pipe (`ottla consume | head`) is not an error.
@@ -13,4 +13,10 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 // Losing output on standard error does not stop the command.
 process.stderr.on("error", () => undefined);
 
-process.exit(await runCommand(process.argv.slice(2)));
+const words = process.argv.slice(2);
+// A broker starts sooner without the code of the other subcommands.
+const program =
+  words[0] === "broker"
+    ? rootCommand([(await import("./broker/broker.ts")).registerBroker])
+    : (await import("./program.ts")).makeProgram();
+process.exit(await runProgram(program, words));

@@ -1,8 +1,6 @@
-/** The `ottla` command: its subcommands and their shared error handling. */
+/** The `ottla` command with all its subcommands. */
 
-import { Command, CommanderError, Help, InvalidArgumentError, type Option } from "commander";
-import { EXIT } from "../main/exit-codes.ts";
-import { version } from "../main/version.ts";
+import type { Command } from "commander";
 import { registerAcl } from "./access/acl.ts";
 import { registerQuota } from "./access/quota.ts";
 import { registerUser } from "./access/user.ts";
@@ -10,121 +8,42 @@ import { registerBroker } from "./broker/broker.ts";
 import { registerHealth } from "./broker/health.ts";
 import { registerLog } from "./broker/log.ts";
 import { registerCluster } from "./cluster/cluster.ts";
-import { hasColour, paint } from "./colour.ts";
 import { registerCompletion } from "./completion.ts";
 import { registerConfig } from "./config/config.ts";
-import { CREDENTIAL_OPTIONS } from "./credentials.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
 import { registerMonitor } from "./monitor/monitor.ts";
-import { formatError, note } from "./output.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
+import { rootCommand } from "./root-command.ts";
 import { registerSchema } from "./schema/schema.ts";
 import { registerSecurity } from "./security/security.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
 import { registerTransaction } from "./transaction/transaction.ts";
 
-const SHARED_OPTIONS: ReadonlySet<string> = new Set([
-  "timeoutMs",
-  "bootstrapServer",
-  "registryUrl",
-  "profile",
-  "output",
-  "json",
-  ...CREDENTIAL_OPTIONS,
-  "help",
-]);
-
-/** Commander's help, but with a command's own options first and without "default: false" on flags. */
-function helpOptions(): Partial<Help> {
-  const plain = new Help();
-  const isShared = (option: Option) => SHARED_OPTIONS.has(option.attributeName());
-  return {
-    styleTitle: (text) => paint("heading", text),
-    styleOptionText: (text) => paint("command", text),
-    styleSubcommandText: (text) => paint("command", text),
-    visibleOptions(command) {
-      const all = plain.visibleOptions(command);
-      return [...all.filter((each) => !isShared(each)), ...all.filter(isShared)];
-    },
-    optionDescription: (option) =>
-      plain.optionDescription(option).replace(/ \(default: (?:false|\[\])\)$/, ""),
-  };
-}
-
 export function makeProgram(): Command {
-  const program = new Command("ottla")
-    .description("A Kafka-compatible distributed commit log, without a JVM.")
-    .version(version())
-    .showHelpAfterError("Run it with --help for its options and examples.")
-    .configureHelp(helpOptions())
-    .configureOutput({
-      outputError: (text) => note(text.trimEnd()),
-      getOutHasColors: () => hasColour(process.stdout),
-      getErrHasColors: () => hasColour(process.stderr),
-    })
-    .addHelpText(
-      "after",
-      `
-Examples:
-  $ ottla dev                                        three brokers on this machine
-  $ ottla topic create orders --partitions 6
-  $ echo 'alice:2 apples' | ottla produce orders --key-separator :
-  $ ottla consume orders --from beginning --exit-at-end
-
-Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some records failed.`,
-    );
-  registerDev(program);
-  registerBroker(program);
-  registerHealth(program);
-  registerSecurity(program);
-  registerTopic(program);
-  registerPartition(program);
-  registerProduce(program);
-  registerConsume(program);
-  registerGroup(program);
-  registerTransaction(program);
-  registerSchema(program);
-  registerCluster(program);
-  registerMonitor(program);
-  registerConfig(program);
-  registerUser(program);
-  registerAcl(program);
-  registerQuota(program);
-  registerLog(program);
-  registerProfile(program);
-  registerCompletion(program);
-  for (const command of [program, ...program.commands.flatMap(withSubcommands)]) {
-    command.exitOverride();
-    command.copyInheritedSettings(program);
-  }
-  return program;
-}
-
-function withSubcommands(command: Command): readonly Command[] {
-  return [command, ...command.commands.flatMap(withSubcommands)];
-}
-
-/** Prints any error and returns the exit code. Never rejects. */
-export async function runCommand(words: readonly string[]): Promise<number> {
-  try {
-    await makeProgram().parseAsync(words, { from: "user" });
-    return typeof process.exitCode === "number" ? process.exitCode : EXIT.DONE;
-  } catch (thrown) {
-    if (thrown instanceof InvalidArgumentError) {
-      // A command throws this for an option that only the command can validate.
-      note(`error: ${thrown.message}`);
-      return EXIT.USAGE;
-    }
-    if (thrown instanceof CommanderError) {
-      // Commander also throws after printing help or the version, with exit code 0.
-      return thrown.exitCode === 0 ? EXIT.DONE : EXIT.USAGE;
-    }
-    const { text, exit } = formatError(thrown);
-    note(text);
-    return exit;
-  }
+  return rootCommand([
+    registerDev,
+    registerBroker,
+    registerHealth,
+    registerSecurity,
+    registerTopic,
+    registerPartition,
+    registerProduce,
+    registerConsume,
+    registerGroup,
+    registerTransaction,
+    registerSchema,
+    registerCluster,
+    registerMonitor,
+    registerConfig,
+    registerUser,
+    registerAcl,
+    registerQuota,
+    registerLog,
+    registerProfile,
+    registerCompletion,
+  ]);
 }

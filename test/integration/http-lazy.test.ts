@@ -7,6 +7,7 @@ import { startCluster } from "../../src/testing/index.ts";
 
 /** The command is bundled, so its parts are recognized by their text and not by their file names. */
 const PARTS = {
+  commands: /--exit-at-end"/,
   guards: /sec-fetch-site/,
   routes: /openapi\.json/,
   zod: /ZodObject/,

@@ -4,7 +4,8 @@ import { expect, it, vi } from "vitest";
 import { NodeByteStreams } from "../../../src/adapters/node-byte-streams.ts";
 import { createNodePorts } from "../../../src/adapters/node-ports.ts";
 import { KafkaServer } from "../../../src/api/kafka/server.ts";
-import { runCommand } from "../../../src/cli/program.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
+import { runProgram } from "../../../src/cli/root-command.ts";
 import { EXIT } from "../../../src/main/exit-codes.ts";
 import { fakeBroker } from "../api/listener-fixture.ts";
 
@@ -12,7 +13,7 @@ import { fakeBroker } from "../api/listener-fixture.ts";
 function health(listeners: string, ...options: readonly string[]): Promise<number> {
   const settings = ["node.id=1", "log.dirs=/nowhere", `listeners=${listeners}`];
   const words = settings.flatMap((setting) => ["--set", setting]);
-  return runCommand(["health", ...words, ...options]);
+  return runProgram(makeProgram(), ["health", ...words, ...options]);
 }
 
 // Browsers refuse it, and `fetch` with them; a broker may well listen there.

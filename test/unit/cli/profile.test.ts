@@ -5,14 +5,16 @@ import { Command } from "commander";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type ClusterOptions, withCluster } from "../../../src/cli/common.ts";
 import { profilesPath } from "../../../src/cli/profile/profile-file.ts";
-import { runCommand } from "../../../src/cli/program.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
+import { runProgram } from "../../../src/cli/root-command.ts";
 import { brokerEnvironment } from "../../../src/main/environment.ts";
 import { EXIT } from "../../../src/main/exit-codes.ts";
 
 let directory: string;
 let printed: string[];
 
-const profile = (line: string): Promise<number> => runCommand(["profile", ...line.split(" ")]);
+const profile = (line: string): Promise<number> =>
+  runProgram(makeProgram(), ["profile", ...line.split(" ")]);
 
 async function selected(...words: readonly string[]): Promise<string> {
   const command = withCluster(new Command()).action(() => undefined);

@@ -3,7 +3,8 @@ import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { completionNodes, completionScript } from "../../../src/cli/completion.ts";
 import { formatError, formatTable, UsageError } from "../../../src/cli/output.ts";
-import { makeProgram, runCommand } from "../../../src/cli/program.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
+import { runProgram } from "../../../src/cli/root-command.ts";
 import { EXIT, exitCodeOf } from "../../../src/main/exit-codes.ts";
 import { OttlaError } from "../../../src/model/errors.ts";
 
@@ -61,7 +62,7 @@ describe("a wrong command line", () => {
     // Every line would begin with it: all records would have the same empty key.
     ["produce", "orders", "--key-separator", ""],
   ])("is refused before any cluster is asked: %s %s %s '%s'", async (...words) => {
-    expect(await runCommand(words)).toBe(EXIT.USAGE);
+    expect(await runProgram(makeProgram(), words)).toBe(EXIT.USAGE);
   });
 });
 

@@ -1,5 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { runCommand } from "../../../src/cli/program.ts";
+import { makeProgram } from "../../../src/cli/program.ts";
+import { runProgram } from "../../../src/cli/root-command.ts";
 import { EXIT } from "../../../src/main/exit-codes.ts";
 import type { MetadataImage, TopicImage } from "../../../src/metadata/image.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
@@ -39,7 +40,7 @@ it("all topics are described, however many there are", async () => {
   try {
     const server = `127.0.0.1:${endpoint.port}`;
     const words = ["topic", "describe", "--output", "json", "--bootstrap-server", server];
-    expect(await runCommand(words)).toBe(EXIT.DONE);
+    expect(await runProgram(makeProgram(), words)).toBe(EXIT.DONE);
   } finally {
     printed.mockRestore();
   }

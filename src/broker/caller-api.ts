@@ -112,7 +112,7 @@ export class CallerApi implements Operations {
    * For a read that a listing can do without. The rights are the same, but a denial is neither
    * logged nor counted, so that `acl suggest` does not propose the right.
    */
-  forListing(): Pick<CallerApi, "describeLogDirectories" | "describeQuorum" | "topics"> {
+  forListing(): Pick<CallerApi, "describeQuorum" | "topics"> {
     return this.#guard?.unaudited() ?? this;
   }
 

@@ -21,7 +21,6 @@ export {
   type CreateTopicsOptions,
   type DeletedRecords,
   type DeleteTopicsOptions,
-  type DescribeLogDirsOptions,
   type ElectedLeader,
   type LeaderElection,
   type ListedOffset,

@@ -54,8 +54,7 @@ export async function fetchUsage(
   );
   const sizes = new Map<string, readonly ReplicaUsage[]>();
   const fetchSizes = async (brokerId: number): Promise<void> => {
-    const options = { timeoutMs: PATIENCE_MS, forListing: true };
-    const directories = await admin.describeLogDirs(brokerId, options);
+    const directories = await admin.describeLogDirs(brokerId, { timeoutMs: PATIENCE_MS });
     for (const replica of directories.flatMap(({ replicas }) => replicas)) {
       const { offsetLag, sizeBytes } = replica;
       const key = keyOf(replica);

@@ -176,7 +176,7 @@ describe("Admin", () => {
     throttleReassignment: [1, call],
     cancelReassignment: [call],
     upgradeCluster: [{ ...change, metadataVersion: 1 }],
-    describeLogDirs: [1, { ...call, forListing: true }],
+    describeLogDirs: [1, call],
     alterReplicaLogDirs: [1, [{ topic: "t", partition: 0, path: "/data" }], call],
     describeCluster: [call],
     listGroups: [{ ...call, states: ["Empty"] }],

@@ -282,10 +282,10 @@ async function alterConfigs(
 }
 
 async function describeLogDirs(
-  { forListing }: ottla.v1.DescribeLogDirsRequest.$Properties,
+  _request: ottla.v1.DescribeLogDirsRequest.$Properties,
   { broker }: AdminCall,
 ): Promise<ottla.v1.DescribeLogDirsResponse.$Properties> {
-  const directories = await (forListing ? broker.forListing() : broker).describeLogDirectories();
+  const directories = await broker.describeLogDirectories();
   return { logDirs: directories.map((each) => ({ ...each, replicas: [...each.replicas] })) };
 }
 

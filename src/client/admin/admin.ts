@@ -89,7 +89,6 @@ import type {
   CreateTopicsOptions,
   DeletedRecords,
   DeleteTopicsOptions,
-  DescribeLogDirsOptions,
   ElectedLeader,
   LeaderElection,
   ListedOffset,
@@ -549,11 +548,12 @@ export class Admin implements AsyncDisposable {
    */
   async describeLogDirs(
     brokerId: BrokerId,
-    options: DescribeLogDirsOptions = {},
+    options: CallOptions = {},
   ): Promise<readonly LogDirDescription[]> {
     const id = int32(brokerId, "brokerId");
-    const { forListing, ...checked } = parse.describeLogDirsOptions(options);
-    return await this.#run(checked, (call) => describeLogDirs(this.#cluster, id, call, forListing));
+    return await this.#run(parse.callOptions(options), (call) =>
+      describeLogDirs(this.#cluster, id, call),
+    );
   }
 
   /**

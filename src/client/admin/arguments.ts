@@ -30,7 +30,6 @@ import type {
   ConfigResource,
   CreateTopicsOptions,
   DeleteTopicsOptions,
-  DescribeLogDirsOptions,
   LeaderElection,
   ListGroupOffsetsOptions,
   ListGroupsOptions,
@@ -85,10 +84,6 @@ export const upgradeOptions = options<UpgradeClusterOptions>("upgradeCluster()",
     }
     throw invalidArgument(field, value, "an integer from 1 to 32767");
   }),
-});
-export const describeLogDirsOptions = options<DescribeLogDirsOptions>("describeLogDirs()", {
-  ...CALL,
-  forListing: optional(boolean),
 });
 export const listGroupsOptions = options<ListGroupsOptions>("listGroups()", { ...CALL, states });
 export const listReachableOptions = options<ListReachableGroupsOptions>("listReachableGroups()", {

@@ -41,14 +41,12 @@ export async function describeLogDirs(
   cluster: ClusterClient,
   brokerId: BrokerId,
   options: CallOptions,
-  forListing = false,
 ): Promise<readonly LogDirDescription[]> {
   if (!Number.isInteger(brokerId) || brokerId < 0) {
     const message = `brokerId is ${String(brokerId)}; expected an integer of at least 0`;
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "brokerId" });
   }
-  const request = { forListing };
-  const { logDirs } = await callBroker(cluster, brokerId, "DescribeLogDirs", request, options);
+  const { logDirs } = await callBroker(cluster, brokerId, "DescribeLogDirs", {}, options);
   return logDirs.map(({ offline, path, replicas, totalBytes, usableBytes }) => ({
     path,
     replicas: replicas.map(({ future, offsetLag, partition, sizeBytes, topic }) => {

@@ -31,11 +31,6 @@ export interface DeleteTopicsOptions extends CallOptions {
   readonly ifExists?: boolean | undefined;
 }
 
-export interface DescribeLogDirsOptions extends CallOptions {
-  /** The sizes only add to a listing of topics, so the broker does not audit a denial. Default false. */
-  readonly forListing?: boolean | undefined;
-}
-
 export interface ListGroupsOptions extends CallOptions {
   /** Lists only groups in these states. Default: all groups. */
   readonly states?: readonly GroupState[] | undefined;

@@ -36,20 +36,11 @@ describe.each(["enforce", "audit"])("with authorizer.mode=%s", (mode) => {
     const answers = [
       await grpc("ann", "Metadata", { topics: ["__consumer_offsets", "__transaction_state"] }),
       await grpc("ann", "DescribeCluster", {}),
-      await grpc("ann", "DescribeLogDirs", { forListing: true }),
     ];
     expect(answers).toMatchObject(
       mode === "enforce"
-        ? [
-            { topics: [{ error: DENIED }, { error: DENIED }] },
-            { quorum: null },
-            { code: "CLUSTER_AUTHORIZATION_FAILED" },
-          ]
-        : [
-            { topics: [{ partitions: [{}] }, { partitions: [{}] }] },
-            { quorum: { leaderId: 1 } },
-            { logDirs: [{}] },
-          ],
+        ? [{ topics: [{ error: DENIED }, { error: DENIED }] }, { quorum: null }]
+        : [{ topics: [{ partitions: [{}] }, { partitions: [{}] }] }, { quorum: { leaderId: 1 } }],
     );
     expect(denialsOf("ann")).toEqual([]);
     await grpc("bob", "DescribeLogDirs", {});

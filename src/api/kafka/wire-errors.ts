@@ -13,6 +13,8 @@ const STAND_INS: Partial<Record<ErrorCode, ErrorCode>> = {
   // A log is closed when its replica leaves this broker.
   CLOSED: "NOT_LEADER_OR_FOLLOWER",
   DISK_FULL: "KAFKA_STORAGE_ERROR",
+  DIRECTORY_LOCKED: "KAFKA_STORAGE_ERROR",
+  DIRECTORY_DAMAGED: "KAFKA_STORAGE_ERROR",
   INVALID_ARGUMENT: "INVALID_REQUEST",
 };
 

@@ -2,6 +2,7 @@
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type { BrokerId } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
+import { MemoryBudget } from "../scheduling/memory-budget.ts";
 import { cleanerThreads } from "./cleaner-threads.ts";
 import { GrpcPeerNetwork } from "./grpc-peer-network.ts";
 import { levelStores } from "./level-stores.ts";
@@ -52,6 +53,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     cleaners: cleanerThreads,
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    memory: new MemoryBudget(),
     network: new GrpcPeerNetwork(logger, meter),
     logger,
     meter,

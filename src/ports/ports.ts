@@ -9,6 +9,7 @@ import type { Meter } from "./meter.ts";
 import type { Patterns } from "./patterns.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 import type { Random } from "./random.ts";
+import type { WorkMemory } from "./work-memory.ts";
 
 /**
  * All the I/O that is available to one incarnation of a broker. A crash ends the ports for good: in
@@ -21,6 +22,7 @@ export interface Ports {
   readonly stores: KeyValueStores;
   readonly files: Files;
   readonly codecs: Codecs;
+  readonly memory: WorkMemory;
   readonly cleaners: BatchCleaners;
   readonly hashes: Hashes;
   readonly patterns: Patterns;

@@ -1,7 +1,7 @@
 /**
  * The part of validation that cannot finish in one turn of the event loop: decompression, the scan
- * of a large batch, and recompression for `compression.type`. Memory is bounded for the whole
- * broker, because only a fixed number of batches is decompressed at a time.
+ * of a large batch, and recompression for `compression.type`. It runs within the broker's
+ * `WorkMemory`.
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
@@ -18,7 +18,6 @@ import {
 } from "../../record/batch.ts";
 import { type RecordRules, RecordScan, renumberRecords } from "../../record/record-scan.ts";
 import { checkBatchSize, type ProduceRules } from "../../record/validate.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
 
 /** Records scanned between two yields to the event loop: about a millisecond. */
 const STEP_RECORDS_COUNT = 16_384;
@@ -31,11 +30,9 @@ export type ValidationConfig = Pick<
 >;
 
 export class BatchValidator {
-  readonly #ports: Pick<Ports, "codecs" | "timers">;
-  readonly #small = new Semaphore(LIMITS.validatingBatchesCount);
-  readonly #large = new Semaphore(1);
+  readonly #ports: Pick<Ports, "codecs" | "memory" | "timers">;
 
-  constructor(ports: Pick<Ports, "codecs" | "timers">) {
+  constructor(ports: Pick<Ports, "codecs" | "memory" | "timers">) {
     this.#ports = ports;
   }
 
@@ -57,26 +54,9 @@ export class BatchValidator {
     if (trusted && headerSuffices(batch, rules)) {
       return stampCreateTime(batch, header.maxTimestamp, rules.crc32c);
     }
-    return this.#validateBounded({
-      batch,
-      rules,
-      source,
-      target,
-      level: config.compressionLevels[target],
-    });
-  }
-
-  /** Most codecs do not declare the uncompressed size, so a batch is first assumed to be small. */
-  async #validateBounded(job: Job): Promise<Batch> {
-    if (job.batch.bytes.length <= LIMITS.validatingBatchBytes) {
-      try {
-        return await this.#small.run(() => this.#validate(job, LIMITS.validatingBatchBytes));
-      } catch (thrown) {
-        if (!(thrown instanceof OttlaError) || thrown.code !== "LIMIT_EXCEEDED") throw thrown;
-      }
-    }
-    // Every reader has this limit too, so an acknowledged batch can be read.
-    return await this.#large.run(() => this.#validate(job, LIMITS.decompressedBatchBytes));
+    const job = { batch, rules, source, target, level: config.compressionLevels[target] };
+    // Every reader has the same limit, so an acknowledged batch can be read.
+    return this.#ports.memory.inflate(batch.bytes.length, (max) => this.#validate(job, max));
   }
 
   async #validate({ batch, rules, source, target, level }: Job, maxBytes: number): Promise<Batch> {

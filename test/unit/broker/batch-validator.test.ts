@@ -20,6 +20,7 @@ import {
 } from "../../../src/record/batch.ts";
 import { BatchBuilder, decodeRecords, type NewRecord } from "../../../src/record/records.ts";
 import { type ProduceRules, validateBatchHeader } from "../../../src/record/validate.ts";
+import { MemoryBudget } from "../../../src/scheduling/memory-budget.ts";
 import { openBatch } from "../../../src/storage/open-batch.ts";
 
 const { crc32c } = nativeCodecs;
@@ -51,7 +52,7 @@ function altered(bytes: Uint8Array, change: (view: DataView) => void): Uint8Arra
 }
 
 function validatorWith(codecs: Codecs): BatchValidator {
-  return new BatchValidator({ codecs, timers: systemTimers });
+  return new BatchValidator({ codecs, memory: new MemoryBudget(), timers: systemTimers });
 }
 
 async function validate(bytes: Uint8Array, options: Options = {}): Promise<Batch> {
@@ -162,8 +163,8 @@ describe("sizes", () => {
     });
     const bytes = await batchOf("lz4", many(5, { value }));
     await Promise.all(many(30).map(() => validate(bytes, { validator })));
-    const small = LIMITS.validatingBatchesCount * LIMITS.validatingBatchBytes;
-    expect(peak).toBeLessThanOrEqual(small + LIMITS.decompressedBatchBytes);
+    // A codec holds its output twice.
+    expect(2 * peak).toBeLessThanOrEqual(LIMITS.smallWorkBytes + LIMITS.largeWorkBytes);
   });
 
   test("max.message.bytes applies to the recompressed batch too", async () => {

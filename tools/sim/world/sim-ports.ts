@@ -2,6 +2,7 @@
 import { NODE_HASHES } from "../../../src/adapters/node-hashes.ts";
 import { re2Patterns } from "../../../src/adapters/re2-patterns.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
+import { MemoryBudget } from "../../../src/scheduling/memory-budget.ts";
 import { SimBatchCleaners } from "./sim-batch-cleaners.ts";
 import { SimCodecs } from "./sim-codecs.ts";
 import { SimFiles } from "./sim-files.ts";
@@ -36,6 +37,7 @@ export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
     cleaners: new SimBatchCleaners(incarnation),
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    memory: new MemoryBudget(),
     network: network.port(incarnation),
     logger: new SimLogger(incarnation),
     meter,

@@ -28,10 +28,11 @@ export const LIMITS = {
   batchBytes: 15 * 1024 * 1024,
   /** Uncompressed size of one batch. Decompression stops here, which defuses a compression bomb. */
   decompressedBatchBytes: 64 * 1024 * 1024,
-  /** Produced batches that a broker decompresses at once, and the uncompressed size of each. */
-  validatingBatchesCount: 4,
-  /** A batch that decompresses to more is validated again, one such batch at a time. */
-  validatingBatchBytes: 4 * 1024 * 1024,
+  /** A batch that decompresses to more is large work: it is decompressed again, one at a time. */
+  smallBatchBytes: 4 * 1024 * 1024,
+  /** Memory for decompressing and decoding, of all requests of a broker: small work, and large. */
+  smallWorkBytes: 64 * 1024 * 1024,
+  largeWorkBytes: 128 * 1024 * 1024,
   /** Invalid records that a Produce response names (KIP-467): for one batch, and in total. */
   recordErrorsPerBatchCount: 10_000,
   recordErrorsPerResponseCount: 100_000,

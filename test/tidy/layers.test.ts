@@ -36,7 +36,7 @@ const LAYERS = {
   transaction: layer("pure", `${COMMON} kafka-wire coordinator-core`),
   share: layer("pure", COMMON),
   ports: layer("types", `${COMMON} record raft metadata replica`),
-  scheduling: layer("host", "ports"),
+  scheduling: layer("host", "model ports"),
   storage: layer("host", `${COMMON} record raft replica ports scheduling`),
   quorum: layer("host", DATA),
   replication: layer("host", DATA),
@@ -46,7 +46,7 @@ const LAYERS = {
   grpc: layer("edge", COMMON, GRPC),
   adapters: layer(
     "edge",
-    `${COMMON} record raft metadata replica ports grpc gen`,
+    `${COMMON} record raft metadata replica ports scheduling grpc gen`,
     `${GRPC} ${CODECS} level pino prom-client re2js jose`,
   ),
   schema: layer(
@@ -55,7 +55,7 @@ const LAYERS = {
     "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
   ),
   registry: layer("pure", "base model schema"),
-  "api/kafka": layer("host", `${API} kafka-wire`),
+  "api/kafka": layer("host", `${API} scheduling kafka-wire`),
   client: layer(
     "edge",
     `${COMMON} record kafka-wire group transaction share ports adapters gen`,
@@ -67,7 +67,7 @@ const LAYERS = {
   "registry-host": layer("edge", `${API} schema registry gateway`, "node:crypto"),
   "api/grpc": layer(
     "edge",
-    `${API} grpc gen client gateway`,
+    `${API} scheduling grpc gen client gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(

@@ -13,7 +13,11 @@ import {
 
 export interface Format<Model> {
   parse(text: string, references: readonly ResolvedReference[]): Model;
+  /** Throws if the schema breaks a rule that applies only to new schemas. */
+  check?(model: Model): void;
   describe(model: Model): SchemaDescription;
+  inline?(model: Model): string;
+  isRaw?(model: Model): boolean;
   codec(model: Model): SchemaCodec;
   compare(reader: Model, writer: Model, report: Report): void;
   /** Decodes the writer's payloads into values of the reader's schema. */

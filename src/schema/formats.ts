@@ -48,7 +48,10 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
   };
   const parsed: ParsedSchema = {
     type,
-    describe() {
+    isRaw: format.isRaw?.(model) ?? false,
+    inlined: () => failAs("INVALID_SCHEMA", () => format.inline?.(model)),
+    describe(options) {
+      if (options?.lenient !== true) failAs("INVALID_SCHEMA", () => format.check?.(model));
       description ??= failAs("INVALID_SCHEMA", () => format.describe(model));
       return description;
     },

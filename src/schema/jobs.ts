@@ -1,8 +1,15 @@
 /** The messages between `SchemaWorker` and its thread. */
-import type { CheckOptions, EncodeOptions, SchemaErrorKind, SchemaSource } from "./types.ts";
+import type {
+  CheckOptions,
+  DescribeOptions,
+  EncodeOptions,
+  SchemaErrorKind,
+  SchemaSource,
+} from "./types.ts";
 
 export type SchemaJob = { readonly source: SchemaSource } & (
-  | { readonly kind: "describe" }
+  | { readonly kind: "describe"; readonly options: DescribeOptions }
+  | { readonly kind: "inline" }
   | { readonly kind: "canRead"; readonly writer: SchemaSource; readonly options: CheckOptions }
   | { readonly kind: "decode"; readonly payloads: readonly Uint8Array[] }
   | { readonly kind: "encode"; readonly texts: readonly string[]; readonly options: EncodeOptions }

@@ -23,7 +23,7 @@ export function parseJson(text: string, what: "schema" | "value"): unknown {
   }
 }
 
-function isDeeperThan(text: string, limit: number): boolean {
+export function isDeeperThan(text: string, limit: number): boolean {
   let depth = 0;
   let quoted = false;
   for (let at = 0; at < text.length; at++) {
@@ -46,6 +46,28 @@ export function printJson(value: unknown, sortKeys = false): string {
   const keys = Object.keys(value).filter((key) => value[key] !== undefined);
   if (sortKeys) keys.sort(byText);
   return `{${keys.map((key) => `${JSON.stringify(key)}:${printJson(value[key], sortKeys)}`).join(",")}}`;
+}
+
+/** Equal for values that differ only in the order of keys and the spelling of numbers. */
+export function canonicalJson(value: unknown, formOfNumber = decimalForm): string {
+  if (value instanceof LosslessNumber) return formOfNumber(value.value);
+  const print = (member: unknown): string => canonicalJson(member, formOfNumber);
+  if (Array.isArray(value)) return `[${value.map(print).join(",")}]`;
+  if (!isObject(value)) return printJson(value);
+  const keys = Object.keys(value).filter((key) => value[key] !== undefined);
+  return `{${keys.sort(byText).map((key) => `${JSON.stringify(key)}:${print(value[key])}`)}}`;
+}
+
+/** The one spelling of a JSON number, with every digit: `15e-1` for 1.50 and for 0.15E+1. */
+export function decimalForm(spelling: string): string {
+  const [, sign, whole, fraction = "", exponent = "0"] =
+    /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d{1,15}))?$/i.exec(spelling) ?? [];
+  if (whole === undefined) return spelling;
+  const digits = (whole + fraction).replace(/^0+/, "");
+  let end = digits.length;
+  while (digits[end - 1] === "0") end--;
+  const shift = Number(exponent) - fraction.length + digits.length - end;
+  return end === 0 ? "0" : `${sign}${digits.slice(0, end)}e${shift}`;
 }
 
 export function byText(a: string, b: string): number {

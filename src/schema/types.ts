@@ -26,10 +26,19 @@ export interface SchemaDescription {
   readonly key: string;
   /** The same, after normalization. */
   readonly normalizedKey: string;
+  /** Also equal if numbers are spelled differently, or references are inlined. Default: `key`. */
+  readonly meaningKey?: string;
+  /** Set if the given text has syntax that not all parsers of the format accept. */
+  readonly needsReprint?: boolean;
   /** The full name of the Avro type or of the first Protobuf message, or JSON Schema's title. */
   readonly name: string | undefined;
   /** Protobuf only: the base64 `FileDescriptorProto`. */
   readonly serialized: string | undefined;
+}
+
+export interface DescribeOptions {
+  /** Skip the rules for new schemas, which a stored or imported one may break. */
+  readonly lenient?: boolean | undefined;
 }
 
 /** One reason why a reader cannot read a writer's data. */
@@ -69,7 +78,11 @@ export interface SchemaCodec {
 
 export interface ParsedSchema extends SchemaCodec {
   readonly type: SchemaType;
-  describe(): SchemaDescription;
+  /** Whether a payload is the value itself, as Confluent's clients write Avro's `"bytes"`. */
+  readonly isRaw: boolean;
+  describe(options?: DescribeOptions): SchemaDescription;
+  /** Avro only: the text with the types of its references defined in it. */
+  inlined(): string | undefined;
   /** Avro only: with a `reader`, the value has that schema's fields, defaults and types. */
   decode(payload: Uint8Array, options?: { readonly reader?: ParsedSchema | undefined }): unknown;
 }

@@ -5,6 +5,7 @@ import type { Outcome, SchemaJob } from "./jobs.ts";
 import { SCHEMA_LIMITS } from "./limits.ts";
 import {
   type CheckOptions,
+  type DescribeOptions,
   type Difference,
   type EncodeOptions,
   type SchemaDescription,
@@ -39,8 +40,13 @@ export class SchemaWorker {
   }
 
   /** Parses, validates and prints a schema. */
-  describe(source: SchemaSource): Promise<SchemaDescription> {
-    return this.#run({ kind: "describe", source });
+  describe(source: SchemaSource, options: DescribeOptions = {}): Promise<SchemaDescription> {
+    return this.#run({ kind: "describe", source, options });
+  }
+
+  /** Avro only: the text with the types of its references defined in it. */
+  inline(source: SchemaSource): Promise<string | undefined> {
+    return this.#run({ kind: "inline", source });
   }
 
   /** Lists the reasons why `reader` cannot read what `writer` wrote. None means compatible. */

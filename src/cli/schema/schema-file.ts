@@ -1,5 +1,6 @@
 /** Reads a schema file. Its encoding and line endings do not change the schema. */
 import { extname } from "node:path";
+import { withoutComments } from "../../schema/avro/comments.ts";
 import { SCHEMA_LIMITS } from "../../schema/limits.ts";
 import type { SchemaType } from "../../schema/types.ts";
 import { UsageError } from "../output.ts";
@@ -62,7 +63,7 @@ async function readText(file: string): Promise<string> {
 
 function isAvro(text: string): boolean {
   try {
-    return ["record", "enum", "fixed"].includes(JSON.parse(text).type);
+    return ["record", "enum", "fixed"].includes(JSON.parse(withoutComments(text)).type);
   } catch {
     return false;
   }

@@ -20,9 +20,12 @@ interface Reader {
 export class AvroBinary {
   readonly #names = new Map<AvroType, string>();
   readonly #type: Type;
+  /** Confluent's clients write the schema `"bytes"` without Avro's length. */
+  readonly #isRaw: boolean;
   #itemsLeft = 0;
 
   constructor(root: AvroType) {
+    this.#isRaw = root.kind === "bytes";
     const { Type, types } = library("avsc");
     const long = types.LongType.__with({
       fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
@@ -57,10 +60,11 @@ export class AvroBinary {
   }
 
   write(value: unknown): Buffer {
-    return this.#type.toBuffer(value);
+    return this.#isRaw ? (value as Buffer) : this.#type.toBuffer(value);
   }
 
   read(payload: Uint8Array): unknown {
+    if (this.#isRaw) return Buffer.from(payload);
     this.#itemsLeft = payload.length + SCHEMA_LIMITS.emptyItems;
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
     const { offset, value } = this.#type.decode(bytes);

@@ -1,9 +1,12 @@
-import { type Format, keyOf, Mismatch } from "../format.ts";
-import { parseJson, printJson } from "../json-text.ts";
-import { errorAt } from "../types.ts";
+import { type Format, keyOf } from "../format.ts";
+import { isDeeperThan, parseJson, printJson } from "../json-text.ts";
+import { SCHEMA_LIMITS } from "../limits.ts";
+import { SchemaError } from "../types.ts";
 import { AvroBinary } from "./binary.ts";
 import { compareAvro } from "./compare.ts";
-import { type AvroSchema, type AvroType, branchName, isNamed, simpleName } from "./model.ts";
+import { checkDefaults } from "./defaults.ts";
+import { meaningOf } from "./meaning.ts";
+import { type AvroSchema, type AvroType, isNamed, namedTypesOf } from "./model.ts";
 import { parseAvro } from "./parse.ts";
 import { printAvro } from "./print.ts";
 import { resolvingDecoder } from "./resolve.ts";
@@ -13,13 +16,32 @@ export const AVRO: Format<AvroSchema> = {
   parse: parseAvro,
   compare: compareAvro,
   resolver: resolvingDecoder,
+  inline: ({ root }) => printAvro({ root, defined: namedTypesOf(root) }, false),
+  isRaw: ({ root }) => root.kind === "bytes",
+
+  check(schema) {
+    if (schema.badName !== undefined) throw schema.badName;
+    checkDefaults(schema);
+  },
 
   describe(schema) {
-    checkDefaults(schema);
     const [text, normalized] = [printAvro(schema, false), printAvro(schema, true)];
-    const name = isNamed(schema.root) ? schema.root.name : undefined;
+    // Printing moves a definition to its first use, which can be deeper than it was.
+    if (isDeeperThan(text, SCHEMA_LIMITS.schemaDepth)) {
+      const message = `with each type defined at its first use, the schema is nested more than ${SCHEMA_LIMITS.schemaDepth} levels deep`;
+      throw new SchemaError("TOO_LARGE", message);
+    }
     const key = keyOf(normalized);
-    return { text, normalized, key, normalizedKey: key, name, serialized: undefined };
+    return {
+      text,
+      normalized,
+      key,
+      normalizedKey: key,
+      meaningKey: keyOf(meaningOf(schema.root)),
+      needsReprint: schema.isJavaOnly,
+      name: isNamed(schema.root) ? schema.root.name : undefined,
+      serialized: undefined,
+    };
   },
 
   codec({ root }) {
@@ -35,19 +57,3 @@ export const AVRO: Format<AvroSchema> = {
     };
   },
 };
-
-/** Parsing skips this check, so that records of an imported schema with a bad default still decode. */
-function checkDefaults({ defined }: AvroSchema): void {
-  const defaults = new AvroValues("default", branchName);
-  for (const type of defined) {
-    for (const field of type.kind === "record" ? type.fields.values() : []) {
-      try {
-        if (field.default !== undefined) defaults.toWire(field.type, field.default);
-      } catch (thrown) {
-        if (!(thrown instanceof Mismatch)) throw thrown;
-        const problem = `the default does not fit the field's type: ${thrown.toError("INVALID_VALUE").message}`;
-        throw errorAt("INVALID_SCHEMA", `${simpleName(type.name)}.${field.name}`, problem);
-      }
-    }
-  }
-}

@@ -1,5 +1,6 @@
 /** A parsed Avro schema. A use of a named type is the same object as its definition. */
 import { type JsonObject, numberOf } from "../json-text.ts";
+import type { SchemaError } from "../types.ts";
 
 export const PRIMITIVES = [
   "null",
@@ -63,6 +64,21 @@ export interface AvroSchema {
   readonly root: AvroType;
   /** The named types that the text itself defines. The others come from references. */
   readonly defined: ReadonlySet<NamedType>;
+  /** Whether the text has a comment, a forward reference or other syntax that only Java accepts. */
+  readonly isJavaOnly: boolean;
+  /** The first name that a new schema may not have. Java does not check those of a stored one. */
+  readonly badName: SchemaError | undefined;
+}
+
+/** The named types that `root` uses, directly or not. A chain of them can be longer than the stack. */
+export function namedTypesOf(root: AvroType): Set<NamedType> {
+  const found = new Set([root]);
+  for (const type of found) {
+    if (type.kind === "union") for (const branch of type.branches) found.add(branch);
+    if (type.kind === "record") for (const field of type.fields.values()) found.add(field.type);
+    if ("items" in type) found.add(type.items);
+  }
+  return new Set([...found].filter(isNamed));
 }
 
 export function isNamed(type: AvroType): type is NamedType {

@@ -10,7 +10,10 @@ import {
 } from "./model.ts";
 
 /** `normalize` sorts the aliases and the attributes that the specification does not reserve. */
-export function printAvro({ defined, root }: AvroSchema, normalize: boolean): string {
+export function printAvro(
+  { defined, root }: Pick<AvroSchema, "defined" | "root">,
+  normalize: boolean,
+): string {
   const unprinted = new Set(defined);
 
   /** Takes values that are already printed, so that the keys stay in the given order. */

@@ -1,0 +1,61 @@
+/** The check of field defaults, which only a new schema must pass. */
+import { Mismatch } from "../format.ts";
+import { isObject, propertyOf } from "../json-text.ts";
+import { errorAt } from "../types.ts";
+import { type AvroSchema, type AvroType, branchName, simpleName } from "./model.ts";
+import { AvroValues } from "./values.ts";
+
+const DEFAULTS = new AvroValues("default", branchName);
+
+export function checkDefaults({ defined }: AvroSchema): void {
+  for (const type of defined) {
+    for (const field of type.kind === "record" ? type.fields.values() : []) {
+      const mismatch =
+        field.default === undefined ? undefined : mismatchOf(field.type, field.default);
+      if (mismatch === undefined || passesInJava(field.type, field.default)) continue;
+      const problem = `the default does not fit the field's type: ${mismatch.toError("INVALID_VALUE").message}`;
+      throw errorAt("INVALID_SCHEMA", `${simpleName(type.name)}.${field.name}`, problem);
+    }
+  }
+}
+
+function mismatchOf(type: AvroType, value: unknown): Mismatch | undefined {
+  try {
+    DEFAULTS.toWire(type, value);
+    return undefined;
+  } catch (thrown) {
+    if (thrown instanceof Mismatch) return thrown;
+    throw thrown;
+  }
+}
+
+/** Java takes any string as the default of an enum, of bytes and of a fixed type. */
+function passesInJava(type: AvroType, value: unknown): boolean {
+  switch (type.kind) {
+    case "enum":
+    case "bytes":
+    case "fixed":
+      return typeof value === "string";
+    case "union":
+      return type.branches.some((branch) => passesInJava(branch, value));
+    case "array":
+      return Array.isArray(value) && value.every((item) => passesInJava(type.items, item));
+    case "map":
+      return (
+        isObject(value) && Object.values(value).every((item) => passesInJava(type.items, item))
+      );
+    case "record":
+      return (
+        isObject(value) &&
+        [...type.fields.values()].every((field) => {
+          const given = propertyOf(value, field.name);
+          // The field's own default is checked with its record.
+          return given === undefined
+            ? field.default !== undefined
+            : passesInJava(field.type, given);
+        })
+      );
+    default:
+      return mismatchOf(type, value) === undefined;
+  }
+}

@@ -12,7 +12,9 @@ function run(job: SchemaJob): unknown {
   const schema = cache.parse(job.source);
   switch (job.kind) {
     case "describe":
-      return schema.describe();
+      return schema.describe(job.options);
+    case "inline":
+      return schema.inlined();
     case "canRead":
       return canRead(schema, cache.parse(job.writer), job.options);
     case "decode":

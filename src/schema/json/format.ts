@@ -1,6 +1,6 @@
 import { isInteger, parse } from "lossless-json";
 import { type Format, keyOf } from "../format.ts";
-import { isObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
+import { canonicalJson, isObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
 import { SchemaError } from "../types.ts";
 import { compareJsonSchema } from "./compare.ts";
 import type { JsonSchema } from "./model.ts";
@@ -13,8 +13,9 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
   parse: parseJsonSchema,
   compare: compareJsonSchema,
 
-  describe({ draft, text }) {
-    checkAgainstDraft(JSON.parse(text), draft);
+  check: ({ draft, text }) => checkAgainstDraft(JSON.parse(text), draft),
+
+  describe({ text }) {
     const json = parseJson(text, "schema");
     const normalized = printJson(json, true);
     const title = isObject(json) ? json["title"] : undefined;
@@ -25,6 +26,7 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
       normalized,
       key,
       normalizedKey: key,
+      meaningKey: keyOf(canonicalJson(json)),
       name,
       serialized: undefined,
     };

@@ -114,7 +114,7 @@ export class DataDirectory implements LogDirectory {
       states = await openStates(ports, options);
       const { journalMaxBytes: maxBytes, pending } = options;
       const journalOptions = { path: `${path}/journal`, maxBytes, pending };
-      const journal = await Journal.open(ports, journalOptions, states);
+      const journal = await Journal.open(ports, journalOptions, { states, marks });
       const directory = new DataDirectory(ports, options, { lock, meta, states, marks, journal });
       await directory.measure();
       return directory;

@@ -134,6 +134,11 @@ export class DurableMarks {
     if (end > 0) this.set(replica, { end, epoch: UNKNOWN_EPOCH });
   }
 
+  /** Raises the mark to an offset that the log reached, but may no longer reach. */
+  expect(replica: string, end: Offset): void {
+    if (end > this.get(replica).end) this.set(replica, { end, epoch: UNKNOWN_EPOCH });
+  }
+
   delete(replica: string): void {
     if (this.#marks.delete(replica)) this.#changed = true;
   }

@@ -17,10 +17,21 @@ import {
   writeInt64,
 } from "../../base/bytes.ts";
 import type { Crc32c } from "../../ports/codecs.ts";
-import { type Batch, readBatchHeader } from "../../record/batch.ts";
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  type Batch,
+  MAGIC_V2,
+  readBatchHeader,
+} from "../../record/batch.ts";
 
 const FRAME_HEADER_BYTES = 8;
 const ENTRY_HEADER_BYTES = 10;
+/** A key has at most 33 bytes. */
+const KEY_BYTES_MAX = 255;
+/** Positions in a batch. */
+const BATCH_LENGTH_AT = 8;
+const MAGIC_AT = 16;
 
 export interface JournalEntry {
   /** `<topicId>-<partition>`, which is ASCII. */
@@ -61,23 +72,69 @@ export interface DecodedFrames {
 export function decodeFrames(bytes: Uint8Array, crc32c: Crc32c): DecodedFrames {
   const entries: JournalEntry[] = [];
   let start = 0;
-  while (start + FRAME_HEADER_BYTES <= bytes.length) {
-    const length = readInt32(bytes, start + 4);
-    const end = start + FRAME_HEADER_BYTES + length;
-    if (length <= 0 || end > bytes.length) break;
-    if (crc32c(bytes.subarray(start + 4, end)) >>> 0 !== readUint32(bytes, start)) break;
-    for (let at = start + FRAME_HEADER_BYTES; at < end; ) {
-      const keyAt = at + ENTRY_HEADER_BYTES;
-      const batchAt = keyAt + readInt16(bytes, at + 8);
-      const header = readBatchHeader(bytes.subarray(batchAt, end));
-      entries.push({
-        replica: text(bytes.subarray(keyAt, batchAt)),
-        journalId: readInt64(bytes, at),
-        batch: { header, bytes: bytes.subarray(batchAt, batchAt + header.sizeBytes) },
-      });
-      at = batchAt + header.sizeBytes;
-    }
+  for (let end = frameEnd(bytes, start, crc32c); end !== undefined; ) {
+    for (const entry of entriesOf(bytes.subarray(start, end)) ?? []) entries.push(entry);
     start = end;
+    end = frameEnd(bytes, start, crc32c);
   }
   return { entries, intactBytes: start };
+}
+
+/**
+ * The position of the first intact frame whose first entry is accepted. The position of a damaged
+ * frame's successor is unknown, so every position is tried.
+ */
+export function findFrame(
+  bytes: Uint8Array,
+  crc32c: Crc32c,
+  accepts: (first: JournalEntry) => boolean,
+): number | undefined {
+  // Every batch contains its magic byte, so this skips the zeros at the end of the file.
+  const limit = bytes.lastIndexOf(MAGIC_V2);
+  for (let start = 0; start < limit; start++) {
+    const first = entryAt(bytes, start + FRAME_HEADER_BYTES);
+    if (first === undefined || !accepts(first)) continue;
+    if (frameEnd(bytes, start, crc32c) !== undefined) return start;
+  }
+  return undefined;
+}
+
+/** The entries of one frame, without a check of its CRC. Undefined unless they fill it exactly. */
+export function entriesOf(frame: Uint8Array): readonly JournalEntry[] | undefined {
+  const entries: JournalEntry[] = [];
+  for (let at = FRAME_HEADER_BYTES; at !== frame.length; ) {
+    const entry = entryAt(frame, at);
+    if (entry === undefined) return undefined;
+    entries.push(entry);
+    at += ENTRY_HEADER_BYTES + readInt16(frame, at + 8) + entry.batch.bytes.length;
+  }
+  return entries;
+}
+
+/** Undefined if no intact frame begins at `start`. */
+function frameEnd(bytes: Uint8Array, start: number, crc32c: Crc32c): number | undefined {
+  if (start + FRAME_HEADER_BYTES > bytes.length) return undefined;
+  const length = readInt32(bytes, start + 4);
+  const end = start + FRAME_HEADER_BYTES + length;
+  if (length <= 0 || end > bytes.length) return undefined;
+  const isIntact = crc32c(bytes.subarray(start + 4, end)) >>> 0 === readUint32(bytes, start);
+  return isIntact ? end : undefined;
+}
+
+/** Undefined if the bytes at `at` do not have the shape of an entry. */
+function entryAt(bytes: Uint8Array, at: number): JournalEntry | undefined {
+  const keyAt = at + ENTRY_HEADER_BYTES;
+  if (keyAt > bytes.length) return undefined;
+  const keyBytes = readInt16(bytes, at + 8);
+  const batchAt = keyAt + keyBytes;
+  if (keyBytes <= 0 || keyBytes > KEY_BYTES_MAX) return undefined;
+  if (bytes[batchAt + MAGIC_AT] !== MAGIC_V2) return undefined;
+  const sizeBytes = readInt32(bytes, batchAt + BATCH_LENGTH_AT) + BATCH_OVERHEAD_BYTES;
+  if (sizeBytes < BATCH_HEADER_BYTES || batchAt + sizeBytes > bytes.length) return undefined;
+  const batch = bytes.subarray(batchAt, batchAt + sizeBytes);
+  return {
+    replica: text(bytes.subarray(keyAt, batchAt)),
+    journalId: readInt64(bytes, at),
+    batch: { header: readBatchHeader(batch), bytes: batch },
+  };
 }

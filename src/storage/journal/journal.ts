@@ -12,6 +12,7 @@ import type { Offset } from "../../model/ids.ts";
 import type { JournalFile } from "../../ports/files.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Batch } from "../../record/batch.ts";
+import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
 import { cost } from "../log/tail-cache.ts";
 import { observeWrite } from "../log/write-times.ts";
@@ -19,7 +20,7 @@ import type { PendingOperations } from "../pending-operations.ts";
 import { segmentName } from "../segments/keys.ts";
 import { encodeFrame, type JournalEntry } from "./frames.ts";
 import { PackedBatches } from "./packed-batches.ts";
-import { readJournal } from "./replay.ts";
+import { type FoundFile, JournalReader } from "./replay.ts";
 
 /** The journal's limit is divided into this many files. */
 const FILES_COUNT = 16;
@@ -63,6 +64,8 @@ export class Journal {
   readonly #options: JournalOptions;
   readonly #fileBytes: number;
   readonly #replicas = new Map<string, PackedBatches<FileUse>>();
+  /** See `JournalReader.doubted`. A replica stays here until its log has been verified. */
+  readonly #doubted: Set<string>;
   /** Oldest first. */
   readonly #files = new Set<FileUse>();
   readonly #background = new Set<Promise<void>>();
@@ -79,33 +82,60 @@ export class Journal {
   #sizeBytes = 0;
   #memoryBytes = 0;
 
-  private constructor(ports: Ports, options: JournalOptions) {
+  private constructor(ports: Ports, options: JournalOptions, doubted: Set<string>) {
     this.#ports = ports;
+    this.#doubted = doubted;
     this.#options = options;
     this.#maxBytes = options.maxBytes;
     this.#fileBytes = Math.min(FILE_BYTES_MAX, Math.ceil(options.maxBytes / FILES_COUNT));
   }
 
-  /** Reads the batches that still count into memory. Rejects with the storage error. */
+  /**
+   * Reads the batches that still count into memory, and raises the marks of the replicas that damage
+   * may have cost their last batches. Rejects with the storage error.
+   */
   static async open(
     ports: Ports,
     options: JournalOptions,
-    states: Pick<ReplicaStates, "get">,
+    known: { readonly states: ReplicaStates; readonly marks: DurableMarks },
   ): Promise<Journal> {
-    const journal = new Journal(ports, options);
-    for await (const { path, number, intact, entries } of readJournal(
-      ports,
-      options.path,
-      states,
-    )) {
+    const reader = new JournalReader(ports, known);
+    const journal = new Journal(ports, options, reader.doubted);
+    const damaged: FoundFile[] = [];
+    for await (const file of reader.read(options.path)) {
+      const { path, number, intact, entries, damagedBytes } = file;
       journal.#nextNumber = number + 1;
+      if (damagedBytes > 0) damaged.push(file);
       // After a crash or a failed sync, a frame may be readable although it is not on disk.
-      if (entries.length > 0) await ports.files.replace(path, intact);
+      else if (entries.length > 0) await ports.files.replace(path, intact);
       const use = journal.#addFile(path, intact.length);
       for (const entry of entries) journal.#hold({ ...entry, timeIndex: undefined }, use);
       journal.#removeIfUnused(use);
     }
+    const { states, marks } = known;
+    for (const replica of reader.doubted) {
+      const last = journal.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1;
+      marks.expect(replica, Math.max(last + 1, states.get(replica).head?.cleanEnd ?? 0) + 1);
+    }
+    // The marks come first, because the rewritten files no longer show the damage.
+    await marks.write();
+    for (const { path, intact, damagedBytes } of damaged) {
+      ports.logger.error("a journal file has lost frames that were durable", {
+        path,
+        damagedBytes,
+      });
+      await ports.files.replace(path, intact);
+    }
     return journal;
+  }
+
+  /**
+   * The offset that the replica's log is known to have reached. `foundEnd` is where its segments and
+   * the batches that continue them end.
+   */
+  provenEnd(replica: string, foundEnd: Offset): Offset {
+    if (this.#doubted.has(replica)) return foundEnd + 1;
+    return (this.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1) + 1;
   }
 
   /** The size of the frames in the journal's files. */
@@ -189,6 +219,7 @@ export class Journal {
 
   /** Forgets the replica's batches below `end`, which are fsynced in its segments or void. */
   release(replica: string, end: Offset = Number.POSITIVE_INFINITY): void {
+    if (end === Number.POSITIVE_INFINITY) this.#doubted.delete(replica);
     const held = this.#replicas.get(replica);
     if (held === undefined) return;
     this.#memoryBytes -= held.memoryBytes;
@@ -206,7 +237,8 @@ export class Journal {
 
   /** Forgets the replica's batches unless they have this journal id. */
   releaseOthers(replica: string, journalId: number | undefined): void {
-    if (this.#replicas.get(replica)?.journalId !== journalId) this.release(replica);
+    const held = this.#replicas.get(replica);
+    if (held !== undefined && held.journalId !== journalId) this.release(replica);
   }
 
   /**
@@ -274,7 +306,7 @@ export class Journal {
       if (2 * use.bytes >= this.#fileBytes) this.#spare ??= this.#allocate();
       if (use.bytes >= this.#fileBytes) this.#endFile();
     } catch (error) {
-      // Recovery stops at a torn frame, so nothing may follow it in this file.
+      // A frame after a torn one would make recovery take the torn one for lost data.
       this.#endFile();
       throw error;
     } finally {

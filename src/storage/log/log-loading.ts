@@ -10,7 +10,8 @@
  * The durable mark decides what a defect (hole, bad CRC, decreasing epoch, damaged database) means.
  * At or above the mark, it is the torn end of unacknowledged writes and is truncated. Below the
  * mark, durable batches are gone and the replica must be rebuilt from its peers. An intact log that
- * ends below its mark has lost its tail; it is kept and reported.
+ * ends below its mark has lost its tail; it is kept and reported. The stored mark may be a second old,
+ * so it is first raised to what the journal proves.
  */
 import { isErrorCode, OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../model/ids.ts";
@@ -409,11 +410,13 @@ class LogLoader {
     const storedEnd = fold.end;
     const journaled = this.#foldJournaled(fold);
     const { logStartOffset } = this.#head;
-    const lost = this.#isLost(Math.max(fold.end, logStartOffset));
     const otherEpoch = this.#otherEpoch(fold);
     if (otherEpoch !== undefined) return { type: "damaged", reason: otherEpoch };
+    const { journal, marks } = this.#context.directory;
+    this.#mark = Math.max(this.#mark, journal.provenEnd(this.#context.key, fold.end));
+    const lost = this.#isLost(Math.max(fold.end, logStartOffset));
     if (lost) {
-      const { marks } = this.#context.directory;
+      marks.expect(this.#context.key, this.#mark);
       marks.forgetEpoch(this.#context.key);
       await marks.write();
     }

@@ -11,7 +11,7 @@ import { type EpochStart, LeaderEpochs } from "../../replica/leader-epochs.ts";
 import { decodeMarks } from "../directory/durable-marks.ts";
 import { parseDirectoryName } from "../directory/replica-names.ts";
 import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts";
-import { readJournal } from "../journal/replay.ts";
+import { JournalReader } from "../journal/replay.ts";
 import type { ReplicaName } from "../log-api.ts";
 import { PendingOperations } from "../pending-operations.ts";
 import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
@@ -179,8 +179,9 @@ async function describeReplicas(
       })
     : undefined;
   const journaled = new Map<string, Batch[]>();
-  if (states !== undefined) {
-    for await (const { entries } of readJournal(ports, `${root}/journal`, states)) {
+  const reader = states && new JournalReader(ports, { states, marks: marks ?? new Map() });
+  if (reader !== undefined) {
+    for await (const { entries } of reader.read(`${root}/journal`)) {
       for (const { replica, batch } of entries) {
         if (!journaled.has(replica)) journaled.set(replica, []);
         journaled.get(replica)?.push(batch);
@@ -200,6 +201,10 @@ async function describeReplicas(
     };
     if (state?.damaged === true) stateDefect("the replica's stored state fails its CRC");
     if (marks === undefined) stateDefect("the durable marks fail their CRC");
+    if (reader?.doubted.has(keyOf(name)) === true) {
+      const message = "a damaged frame of the journal may have held the replica's last batches";
+      defects.push({ kind: "lost-tail", offset: marks?.get(keyOf(name))?.end ?? 0, message });
+    }
     out.push({
       path,
       name: { ...name, topic: state?.head?.topic ?? name.topic },

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { concatBytes } from "../../../src/base/bytes.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import type { TopicConfig } from "../../../src/config/topic-config.ts";
 import { JOURNAL_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
@@ -243,6 +244,109 @@ describe("recovery", () => {
     ]);
     const { compared } = await compareReplicas(ports, "/data", "/other");
     expect(compared).toMatchObject([{ from: 1, upTo: 5, difference: undefined }]);
+  });
+});
+
+describe("damage that the durable marks are too old to show", () => {
+  /** Writes one frame for each partition in `order`, and returns the frames. No mark is written. */
+  async function framesOf(...order: number[]): Promise<Uint8Array[]> {
+    const logs = await start();
+    const frames: Uint8Array[] = [];
+    for (const partition of order) {
+      const before = journalFiles()[0]?.content.length ?? 0;
+      await written(logs, 1, { partition });
+      frames.push(journalFiles()[0]!.content.slice(before));
+    }
+    expect(await memory.ports.files.read("/data/marks")).toBeUndefined();
+    return frames;
+  }
+
+  function restartWith(...parts: Uint8Array[]): Promise<LevelLogs> {
+    journalFiles()[0]!.content = concatBytes([...parts, new Uint8Array(500)]);
+    return restart();
+  }
+
+  const flipped = (frame: Uint8Array, at = -2): Uint8Array => frame.with(at, frame.at(at)! ^ 0xff);
+  const lostOf = (logs: LevelLogs): number[] =>
+    logs.lostReplicas.map((one) => one.partition).sort();
+
+  test("a gap in a replica's entries is a lost tail until the replica has caught up", async () => {
+    const [a, b, c, d] = await framesOf(0, 0, 1, 0);
+    expect(lostOf(await restartWith(a!, flipped(b!), c!, d!))).toEqual([0]);
+    const logs = await restart();
+    expect(lostOf(logs)).toEqual([0]);
+    expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
+    await written(logs, 2);
+    expect(lostOf(await restart())).toEqual([]);
+  });
+
+  test("a gap is a loss although no bad frame is left", async () => {
+    const [a, , c] = await framesOf(0, 0, 0);
+    expect(lostOf(await restartWith(a!, c!))).toEqual([0]);
+  });
+
+  test("a replica whose last entry is damaged is lost, and the others are not", async () => {
+    const [a, b, c, d] = await framesOf(0, 1, 1, 2);
+    journalFiles()[0]!.content = concatBytes([a!, b!, flipped(c!), d!]);
+    const defects = [];
+    for await (const found of verifyDirectory(memory.restart("crash"), "/data")) {
+      defects.push(found.defects.length);
+    }
+    expect(defects).toEqual([0, 1, 0]);
+    // This start ends before it verifies a log.
+    await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+    expect(lostOf(await restart())).toEqual([1]);
+  });
+
+  test("the same holds for a log that has written to its segment since its mark", async () => {
+    const logs = await start();
+    const log = await logs.open(replica(), TOPIC_CONFIG);
+    log.append([makeBatch({ baseOffset: 0, valueBytes: 100_000 })]);
+    await log.flush();
+    await written(logs, 1);
+    await written(logs, 1, { partition: 1 });
+    expect(lostOf(await restartWith(flipped(journalFiles()[0]!.content, 0)))).toEqual([0]);
+  });
+
+  test("a damaged byte anywhere in a frame is noticed", async () => {
+    for (let at = 0, size = 1; at < size; at++) {
+      memory.dispose();
+      memory = createMemoryPorts();
+      const [a, b, c] = await framesOf(0, 0, 1);
+      size = b!.length;
+      const logs = await restartWith(a!, flipped(b!, at), c!);
+      expect(lostOf(logs), `byte ${at}`).toEqual([0]);
+      expect(await offsetsOf(logs, 1)).toEqual([0]);
+    }
+  });
+
+  test("an illegible frame counts against every replica without a later entry", async () => {
+    const [a, b, c] = await framesOf(0, 1, 2);
+    expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([0, 1]);
+  });
+
+  test("marks that are newer than an illegible frame name the replica", async () => {
+    const [a, b, c] = await framesOf(0, 1, 2);
+    await memory.ports.timers.sleep(TICKS_MS);
+    expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([1]);
+  });
+
+  test.each<[string, (last: Uint8Array, first: Uint8Array) => Uint8Array[]]>([
+    ["lacks its end", (last) => [last.subarray(0, 60)]],
+    ["lacks its beginning", (last) => [last.fill(0, 0, 8)]],
+    ["is followed by a stale frame", (last, first) => [last.subarray(0, 60), first]],
+    [
+      "is followed by a frame of an earlier journal id",
+      (last) => {
+        const [entry] = decodeFrames(last, crc32c).entries;
+        return [last.subarray(0, 60), encodeFrame([{ ...entry!, journalId: 1 }], crc32c)];
+      },
+    ],
+  ])("a last frame that %s is no loss", async (_, torn) => {
+    const [a, b, c] = await framesOf(0, 1, 1);
+    const logs = await restartWith(a!, b!, ...torn(c!, a!));
+    expect(lostOf(logs)).toEqual([]);
+    expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
   });
 });
 

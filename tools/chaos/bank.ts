@@ -139,7 +139,9 @@ export class Bank {
       isFenced ||= code === "PRODUCER_FENCED";
       recorded.ended(isUnknown ? "info" : "fail", code);
       this.#counts[isUnknown ? "unknown" : isFenced ? "fenced" : "aborted"]++;
-      if (thrown instanceof Error && thrown.cause !== undefined) {
+      // Only these two wrap another error of the SDK. The cause of a network error is gRPC's status.
+      const isWrapped = isUnknown || code === "TRANSACTION_ABORTED";
+      if (isWrapped && thrown instanceof Error && thrown.cause !== undefined) {
         expectPossible(this.#shared, `${process} (${String(thrown)})`, errorCode(thrown.cause));
       }
     }

@@ -90,6 +90,7 @@ class GrpcConnection implements Connection {
   readonly #metadata: Metadata;
   readonly #security: SharedSecurity;
   readonly #channel: ChannelSecurity;
+  #isClosed = false;
 
   constructor(address: BrokerAddress, clock: Clock, metadata: Metadata, security: SharedSecurity) {
     const { host, port } = address;
@@ -126,6 +127,13 @@ class GrpcConnection implements Connection {
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) {
         reject(abortedError(signal));
+        return;
+      }
+      // The connection to a broker that left the metadata is closed, even between two calls of one
+      // operation. grpc-js would throw a plain Error, which no caller retries.
+      if (this.#isClosed) {
+        const message = `${name} to ${this.#address}: the connection is closed`;
+        reject(new OttlaError("NETWORK_EXCEPTION", message));
         return;
       }
       const call = this.#client.makeUnaryRequest(
@@ -177,6 +185,7 @@ class GrpcConnection implements Connection {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#client.close();
   }
 

@@ -31,6 +31,11 @@ export function deserializer<Name extends keyof Calls>(
 
 /** Extracts the system's connection error from the text that grpc-js wraps around it. */
 const WRAPPED = /^No connection established\. Last error: (?:Error: )?(.+)\. Resolution note: $/;
+/**
+ * How grpc-js refuses an unknown method. It uses the same status for a call whose request or response
+ * was lost with its connection, and for HTTP status 404.
+ */
+const UNKNOWN_METHOD = "The server does not implement the method";
 
 /**
  * Returns the broker's error if the trailers name one, or else maps the gRPC status. `what`
@@ -46,17 +51,18 @@ export function statusError(error: ServiceError, what: string): OttlaError {
     });
   }
   const message = `${what}: ${error.details.replace(WRAPPED, "$1")}`;
+  if (error.code === status.UNIMPLEMENTED && error.details.startsWith(UNKNOWN_METHOD)) {
+    return new OttlaError(
+      "UNSUPPORTED_VERSION",
+      `${what}: the broker runs an older release without this call; upgrade it first`,
+      { cause: error },
+    );
+  }
   switch (error.code) {
     case status.DEADLINE_EXCEEDED:
       return new OttlaError("REQUEST_TIMED_OUT", message, { cause: error });
     case status.INVALID_ARGUMENT:
       return new OttlaError("INVALID_REQUEST", message, { cause: error });
-    case status.UNIMPLEMENTED:
-      return new OttlaError(
-        "UNSUPPORTED_VERSION",
-        `${what}: the broker runs an older release without this call; upgrade it first`,
-        { cause: error },
-      );
     case status.UNAUTHENTICATED:
       return new OttlaError("SASL_AUTHENTICATION_FAILED", message, { cause: error });
     case status.RESOURCE_EXHAUSTED:

@@ -50,8 +50,19 @@ export class Configs {
     const known = this.#effective.get(name);
     if (known !== undefined) return known;
     const effective = effectiveTopicConfig(this.#topicSources(image, name));
+    this.#forgetDeletedTopics(image);
     this.#effective.set(name, effective);
     return effective;
+  }
+
+  /** Deleting a topic without overrides leaves `image.configs` as it is, and so the cache. */
+  #forgetDeletedTopics({ topicIds }: MetadataImage): void {
+    const { size } = this.#effective;
+    // Waiting until half of the entries are stale keeps the cost per topic constant.
+    if (size === 0 || size < 2 * topicIds.size) return;
+    for (const name of this.#effective.keys()) {
+      if (!topicIds.has(name)) this.#effective.delete(name);
+    }
   }
 
   /** The cleaner's current settings. */

@@ -1,4 +1,4 @@
-/** One round of the soak. Its topic, groups, ids and connections are used once and never again. */
+/** One round of the soak, with a new topic, new group and producer ids, and new connections. */
 import { connect } from "node:net";
 import kafkajs from "kafkajs";
 import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
@@ -6,13 +6,15 @@ import type { Cluster } from "../../src/testing/index.ts";
 
 /** Outlives the rounds, and so collects the state of all their producers and groups. */
 export const LASTING_TOPIC = "lasting";
+/** One id for all rounds, because the settings of a group stay in the metadata when it is deleted. */
+const SHARE_GROUP = "workers";
 const PARTITIONS = 2;
 const RECORDS = 20;
 const VALUE = "x".repeat(200);
 const ON_PURPOSE = new Error("the soak aborts its transaction");
 
 /**
- * With the defaults, brokers rightly keep this state for hours or days, and would grow for as long.
+ * With the defaults, brokers rightly keep this state for hours or days, and grow for as long.
  */
 export const SHORT_EXPIRY = {
   "producer.id.expiration.ms": 60_000,
@@ -23,6 +25,8 @@ export const SHORT_EXPIRY = {
   "log.retention.ms": 60_000,
   "log.roll.ms": 30_000,
   "log.retention.check.interval.ms": 10_000,
+  // The metadata log is in memory up to its last snapshot, and a round adds about 4 KiB of heap.
+  "metadata.log.max.record.bytes.between.snapshots": 128 * 1024,
 } as const;
 
 interface Round {
@@ -51,7 +55,7 @@ export async function churn(cluster: Cluster, index: number): Promise<void> {
     await admin.deleteTopics([round.name]);
     // A share group never expires. The other groups are left to do so.
     if (READERS[index % READERS.length] === readInShareGroup)
-      await admin.deleteGroups([round.name]);
+      await admin.deleteGroups([SHARE_GROUP]);
   } finally {
     await admin.close();
   }
@@ -131,7 +135,7 @@ async function readInGroup(
 async function readInShareGroup({ cluster, name }: Round): Promise<void> {
   const queue = new QueueConsumer({
     clientId: name,
-    groupId: name,
+    groupId: SHARE_GROUP,
     topics: [name],
     autoOffsetReset: "earliest",
     ...cluster.clientOptions,

@@ -16,7 +16,8 @@ const ROUND_TIMEOUT_MS = 180_000;
 const ALLOWANCES = [
   { measure: "rssMiB", label: "RSS (MiB)", allowance: 10 },
   { measure: "heapMiB", label: "heap (MiB)", allowance: 2 },
-  { measure: "files", label: "open files", allowance: 5 },
+  // An open segment has four files, and stays open for up to a minute after its last use.
+  { measure: "files", label: "open files", allowance: 12 },
 ] as const;
 
 interface Options {

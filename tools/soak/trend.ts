@@ -10,19 +10,14 @@ export interface Trend {
 }
 
 /**
- * The first half of a run is warm-up. The second half is level if the median of its last third is
- * at most `allowance` above the median of its first third.
+ * The first half of a run is warm-up. The second half is level if the lowest sample of its last third
+ * is at most `allowance` above the lowest of its first third. A leak raises the lowest samples, while
+ * work in progress raises only the others.
  */
 export function trendOf(samples: readonly number[], allowance: number): Trend {
   const warm = samples.slice(Math.floor(samples.length / 2));
   const third = Math.ceil(warm.length / 3);
-  const before = median(warm.slice(0, third));
-  const after = median(warm.slice(-third));
+  const before = Math.min(...warm.slice(0, third));
+  const after = Math.min(...warm.slice(-third));
   return { before, after, isLevel: after - before <= allowance };
-}
-
-function median(values: readonly number[]): number {
-  const sorted = [...values].sort((left, right) => left - right);
-  const middle = (sorted.length - 1) / 2;
-  return ((sorted[Math.floor(middle)] as number) + (sorted[Math.ceil(middle)] as number)) / 2;
 }

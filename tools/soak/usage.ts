@@ -1,6 +1,6 @@
 /** Measures the memory and the open files of a broker. Linux only. */
 import { existsSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
-import { basename, extname, join } from "node:path";
+import { basename, join } from "node:path";
 import { eventually } from "../support/eventually.ts";
 
 const MIB = 1024 * 1024;
@@ -47,9 +47,9 @@ function openFiles(pid: number): string[] {
   });
 }
 
-/** Such as `socket`, `pipe`, `.ldb` or `MANIFEST`. */
+/** Such as `socket`, `pipe`, `N.ldb` or `MANIFEST-N`. */
 function kindOf(target: string): string {
   if (target.endsWith(" (deleted)")) return "deleted";
   if (!target.startsWith("/")) return target.replace(/:.*/, "");
-  return extname(target) || basename(target).replace(/-\d+$/, "");
+  return basename(target).replace(/\d+/g, "N");
 }

@@ -10,6 +10,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { damageJournal } from "../../tools/chaos/faults/storage-faults.ts";
 import { losePower, ShimControl } from "../../tools/chaos/shim-control.ts";
 
 const CREATED = 1;
@@ -76,6 +77,21 @@ describe("a loss of power", () => {
       const { cut } = losePower(join(root, "data"), shim.syncedBytes());
       expect([round, cut]).toEqual([round, 0]);
     }
+  });
+});
+
+describe("a damaged journal", () => {
+  it("has one inverted byte in the written part of its newest used file", () => {
+    mkdirSync(join(root, "data", "journal"));
+    const paths = ["older", "newer\0\0\0", "\0\0\0"].map((text, index) =>
+      file(`journal/0${index}`, text),
+    );
+    damageJournal(join(root, "data"), 1);
+    expect(paths.map((path) => readFileSync(path, "latin1"))).toEqual([
+      "older",
+      "new\x9ar\0\0\0",
+      "\0\0\0",
+    ]);
   });
 });
 

@@ -12,6 +12,7 @@ import { HistoryFileSink } from "./history-file-sink.ts";
 import { type Judgement, judgeHistory } from "./judge.ts";
 import { Load } from "./load.ts";
 import { type FaultResult, Nemesis, oneLine } from "./nemesis.ts";
+import { recover, unrecovered } from "./recovery.ts";
 import { scheduleOf } from "./schedule.ts";
 import type { Site } from "./site.ts";
 import { Stage } from "./stage.ts";
@@ -45,6 +46,8 @@ export interface RunReport {
   readonly failedSends: number;
   readonly reads: number;
   readonly minutes: number;
+  /** The cluster did not recover. The run ended at once, and some of its clients still run. */
+  readonly isAbandoned: boolean;
   /** Where history, logs and metrics lie; undefined if nothing was kept. */
   readonly kept: string | undefined;
 }
@@ -88,12 +91,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     const judgement = judgeHistory(path);
     const report = reportOf(seed, played, judgement, (performance.now() - began) / 60_000);
     say(judgement.table.trimEnd().split("\n").join("\n      "));
-    const failed =
-      report.verdict !== "valid" ||
-      report.faults.some(({ outcome, wholeMs }) => {
-        return outcome === "made" && wholeMs === undefined;
-      });
-    if (!failed) {
+    if (report.verdict === "valid") {
       rmSync(path, { force: true });
       return report;
     }
@@ -134,6 +132,9 @@ interface Played {
   readonly reads: number;
   /** What would make a valid history worthless, or is wrong beside it. */
   readonly complaints: readonly string[];
+  /** The broken promises that the history does not show. */
+  readonly violations: readonly string[];
+  readonly isAbandoned: boolean;
 }
 
 async function play(
@@ -161,6 +162,8 @@ async function play(
   load.start();
   crew.start();
   const faults: FaultResult[] = [];
+  const violations: string[] = [];
+  let isAbandoned = false;
   {
     await using stage = new Stage({ cluster, load, topic: TOPIC, groupId: GROUP.groupId, say });
     const nemesis = new Nemesis({
@@ -171,15 +174,26 @@ async function play(
     const schedule = scheduleOf(on.kinds, prng.fork("schedule"));
     const due = performance.now() + on.minutes * 60_000;
     const gaps = prng.fork("between");
-    while (performance.now() < due && !on.ending() && !sink.full) {
+    while (performance.now() < due && !on.ending() && !sink.full && !isAbandoned) {
       await sleep(gaps.between(...BETWEEN_MS));
       const kind = schedule.next().value;
       const result = await nemesis.strike(kind, prng.fork(`fault ${faults.length}`));
       faults.push(result);
       say(lineOf(faults.length, result, load));
+      if (result.violation === undefined) continue;
+      say(`!!! ${result.violation}`);
+      violations.push(result.violation);
+      isAbandoned = result.wholeMs === undefined;
     }
-    const lacking = await stage.untilWhole(OUTCOMES_MS);
-    if (lacking !== undefined) say(`!!! the cluster does not become whole: ${lacking}`);
+    const lacking = isAbandoned ? undefined : (await recover(stage)).lacking;
+    if (lacking !== undefined) violations.push(unrecovered(lacking));
+    isAbandoned ||= lacking !== undefined;
+  }
+  if (isAbandoned) {
+    // The final reads would only run into their timeouts, while Docker rotates the logs away.
+    sink.close();
+    const { complaints, polled: reads } = crew;
+    return { faults, load, reads, complaints, violations, isAbandoned };
   }
   const complaints: string[] = [];
   let settled = false;
@@ -197,7 +211,7 @@ async function play(
   if (!(await crew.readFinally())) say("!!! the final read is not complete");
   sink.close();
   complaints.push(...crew.complaints);
-  return { faults, load, reads: crew.polled, complaints };
+  return { faults, load, reads: crew.polled, complaints, violations, isAbandoned };
 }
 
 async function createTopics(bootstrapServers: readonly string[]): Promise<void> {
@@ -222,7 +236,7 @@ export function seconds(ms: number): string {
 
 function reportOf(
   seed: number,
-  { complaints, faults, load, reads }: Played,
+  { complaints, faults, isAbandoned, load, reads, violations: broken }: Played,
   { verdict }: Judgement,
   minutes: number,
 ): RunReport {
@@ -234,12 +248,14 @@ function reportOf(
     failedSends: load.failed,
     reads,
     minutes,
+    isAbandoned,
     kept: undefined,
   };
   // A group that skipped records has lost them for its program, as much as a log would have.
-  const violations = complaints.filter(
-    (each) => each.startsWith("O5") || each.startsWith(BANK_RULE),
-  );
+  const violations = [
+    ...broken,
+    ...complaints.filter((each) => each.startsWith("O5") || each.startsWith(BANK_RULE)),
+  ];
   if (violations.length > 0) {
     return { ...counts, verdict: "invalid", why: [...verdict.why, ...violations] };
   }

@@ -218,15 +218,17 @@ export class ChaosCluster {
     ]);
   }
 
-  /** `docker update` of one container's limits. */
-  async update(id: number, limits: readonly string[]): Promise<void> {
-    await run(["docker", "update", ...limits, this.container(id)]);
+  /** Limits each broker to a share of one core. Without `percent`, removes the limit. */
+  async limitCpu(ids: readonly number[], percent?: number): Promise<void> {
+    const quota = percent === undefined ? "-1" : `${percent}000`;
+    const limits = ["--cpu-period", "100000", "--cpu-quota", quota];
+    await Promise.all(ids.map((id) => run(["docker", "update", ...limits, this.container(id)])));
   }
 
   /** Sets the limit of memory; without one: what the container was made with. */
   async limitMemory(id: number, bytes?: number): Promise<void> {
     const limit = String(bytes ?? this.#memoryBytes.get(id) ?? PLENTY_BYTES);
-    await this.update(id, ["--memory", limit, "--memory-swap", limit]);
+    await run(["docker", "update", "--memory", limit, "--memory-swap", limit, this.container(id)]);
   }
 
   /** Runs a program in the container. */

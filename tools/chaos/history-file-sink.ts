@@ -11,6 +11,7 @@ export class HistoryFileSink {
   #pending: string[] = [];
   #pendingCharacters = 0;
   #bytes = 0;
+  #isClosed = false;
 
   constructor(path: string, bytesMax: number) {
     this.path = path;
@@ -24,6 +25,8 @@ export class HistoryFileSink {
   }
 
   readonly take = (line: HistoryLine): void => {
+    // Clients may outlive a run that ends early.
+    if (this.#isClosed) return;
     const text = `${JSON.stringify(line)}\n`;
     this.#pending.push(text);
     this.#pendingCharacters += text.length;
@@ -41,6 +44,7 @@ export class HistoryFileSink {
 
   close(): void {
     this.flush();
+    this.#isClosed = true;
     closeSync(this.#file);
   }
 }

@@ -1,12 +1,14 @@
 /**
  * Injects one fault at a time: waits for a healthy cluster under load, starts the fault, heals it and
  * measures its cost. A fault that could not be injected, or had nothing to disturb, is `unknown`. It
- * is retried once and then reported.
+ * is retried once and then reported. A cluster that does not recover fails the run.
  */
 import type { Prng } from "../../src/base/prng.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import type { FaultKind, InjectedFault } from "./faults/fault-kind.ts";
 import { flush } from "./faults/network-faults.ts";
+import { type Leadership, needlessMoves } from "./leaderships.ts";
+import { RECOVERY_MS, recover, unrecovered } from "./recovery.ts";
 import type { ClusterView, Stage } from "./stage.ts";
 import { sleep, until } from "./waiting.ts";
 
@@ -20,6 +22,13 @@ export interface FaultResult {
   /** From the beginning of healing until every replica is in sync; undefined if it never was. */
   readonly wholeMs: number | undefined;
   readonly acknowledged: number;
+  /** The promise that the cluster broke, which makes the run invalid. */
+  readonly violation?: string;
+}
+
+interface Attempt extends FaultResult {
+  /** The leader changes during a fault that only slows the cluster. */
+  readonly moves?: readonly string[];
 }
 
 export interface NemesisOptions {
@@ -31,7 +40,6 @@ export interface NemesisOptions {
 
 const WARM_UP_MS = 60_000;
 const RATE_WINDOW_MS = 1_000;
-const RECOVERED_MS = 180_000;
 /** Longer than it should take: then it is said what took so long. */
 const SLOW_MS = 6_000;
 /** Acknowledgements of every partition after which it counts as working again. */
@@ -46,23 +54,35 @@ export class Nemesis {
 
   /** Never rejects. */
   async strike(kind: FaultKind, prng: Prng): Promise<FaultResult> {
+    const { stage } = this.#options;
+    const obstacle = kind.obstacle(stage.cluster.site);
+    if (obstacle !== undefined) return unknown(kind, obstacle);
     const first = await this.#try(kind, prng.fork("first"));
-    if (first.outcome === "made" || kind.obstacle(this.#options.stage.cluster.site) !== undefined) {
-      return first;
+    if (first.violation !== undefined) return first;
+    if (first.outcome === "unknown") {
+      stage.say(`${kind.name}: unknown, ${first.detail}; once more`);
+      return await this.#try(kind, prng.fork("second"));
     }
-    this.#options.stage.say(`${kind.name}: unknown, ${first.detail}; once more`);
-    return await this.#try(kind, prng.fork("second"));
+    if (!first.moves?.length) return first;
+    // A busy host can stall one broker at any time, which rightly moves its leaders. A move counts
+    // only if the same fault causes one again.
+    stage.say(`${kind.name}: ${first.detail}; once more`);
+    const second = await this.#try(kind, prng.fork("first"));
+    if (second.violation !== undefined || !second.moves?.length) return second;
+    return { ...second, violation: `${kind.name} moved leaders in two attempts` };
   }
 
-  async #try(kind: FaultKind, prng: Prng): Promise<FaultResult> {
+  async #try(kind: FaultKind, prng: Prng): Promise<Attempt> {
     const { history, stage } = this.#options;
-    const { cluster } = stage;
-    const obstacle = kind.obstacle(cluster.site);
-    if (obstacle !== undefined) return unknown(kind, obstacle);
+    const { cluster, load } = stage;
+    const { events, lacking } = await recover(stage);
+    for (const event of events) stage.say(event);
+    if (lacking !== undefined)
+      return { ...unknown(kind, lacking), violation: unrecovered(lacking) };
     const ready = await this.#ready();
     if (typeof ready === "string") return unknown(kind, ready);
-    const before = stage.load.acknowledged;
-    stage.load.resetGaps();
+    const before = { acknowledged: load.acknowledged, failed: load.failed };
+    load.resetGaps();
     const fault = (phase: "begin" | "end", targets: readonly string[]): void => {
       const line = { p: "nemesis", type: "info", f: "fault", kind: kind.name } as const;
       history.write({ ...line, targets, phase });
@@ -70,49 +90,61 @@ export class Nemesis {
     fault("begin", []);
     let injected: InjectedFault;
     try {
-      injected = await kind.inject({ cluster, prng, view: ready, stage });
+      injected = await kind.inject({ cluster, prng, view: ready.view, stage });
     } catch (thrown) {
       fault("end", []);
       await this.#repair();
       return unknown(kind, `it could not be made: ${oneLine(thrown)}`);
     }
-    const targets = injected.targets.map((id) => `broker-${id}`);
     await sleep(injected.holdMs);
+    const told = [injected.detail, `held ${(injected.holdMs / 1000).toFixed(1)} s`];
     const healing = performance.now();
-    let seen: string | undefined;
     try {
-      seen = await injected.heal();
+      const seen = await injected.heal();
+      if (seen !== undefined) told.push(seen);
     } catch (thrown) {
-      seen = `it could not be healed: ${oneLine(thrown)}`;
+      told.push(`it could not be healed: ${oneLine(thrown)}`);
       await this.#repair();
     }
-    fault("end", targets);
-    const lacking = await stage.untilWhole(RECOVERED_MS);
+    fault(
+      "end",
+      injected.targets.map((id) => `broker-${id}`),
+    );
+    const recovery = await recover(stage);
     const wholeMs = performance.now() - healing;
-    const slow = wholeMs > SLOW_MS ? [`last to come was ${stage.lastLacking}`] : [];
-    const flows = await this.#flows();
-    const gapMs = Math.max(...stage.load.partitions.map((each) => stage.load.longestGapMs(each)));
-    const held = `held ${(injected.holdMs / 1000).toFixed(1)} s`;
-    const told = [injected.detail, held, ...(seen === undefined ? [] : [seen]), ...slow].join("; ");
+    told.push(...recovery.events);
+    if (wholeMs > SLOW_MS && stage.lastLacking !== "")
+      told.push(`last to come was ${stage.lastLacking}`);
+    const missing = recovery.lacking ?? (await this.#stalled());
+    const moves = kind.onlySlows ? await this.#movesSince(ready.leaderships) : [];
     const result = {
       fault: kind.name,
+      outcome: "made",
       targets: injected.targets,
-      gapMs,
-      acknowledged: stage.load.acknowledged - before,
-    };
-    if (lacking === undefined && flows)
-      return { ...result, outcome: "made", detail: told, wholeMs };
-    const missing = lacking ?? "a partition takes no records";
-    await this.#repair();
-    const detail = `${told}; ${RECOVERED_MS / 1000} s after healing: ${missing}`;
-    return { ...result, outcome: "made", detail, wholeMs: undefined };
+      detail: [...told, ...moves].join("; "),
+      gapMs: Math.max(...load.partitions.map((each) => load.longestGapMs(each))),
+      acknowledged: load.acknowledged - before.acknowledged,
+    } as const;
+    if (missing !== undefined) {
+      return { ...result, wholeMs: undefined, violation: `${kind.name}: ${unrecovered(missing)}` };
+    }
+    const failed = load.failed - before.failed;
+    if (!kind.onlySlows || failed === 0) return { ...result, wholeMs, moves };
+    const codes = [...load.failures.keys()].join(", ");
+    return { ...result, wholeMs, violation: `${kind.name} failed ${failed} sends (${codes})` };
+  }
+
+  async #movesSince(before: readonly Leadership[]): Promise<readonly string[]> {
+    try {
+      return needlessMoves(before, await this.#options.stage.leaderships());
+    } catch (thrown) {
+      return [`the leaders are unknown: ${oneLine(thrown)}`];
+    }
   }
 
   /** The view to begin with, or why a fault would prove nothing. */
-  async #ready(): Promise<ClusterView | string> {
+  async #ready(): Promise<{ view: ClusterView; leaderships: readonly Leadership[] } | string> {
     const { leastPerSecond, stage } = this.#options;
-    const lacking = await stage.untilWhole(WARM_UP_MS);
-    if (lacking !== undefined) return `the cluster is not whole: ${lacking}`;
     let perSecond = 0;
     const flows = await until(
       async () => {
@@ -125,21 +157,24 @@ export class Nemesis {
     );
     if (!flows) return `only ${perSecond} records a second, at least ${leastPerSecond} are wanted`;
     try {
-      return await stage.view();
+      return { view: await stage.view(), leaderships: await stage.leaderships() };
     } catch (thrown) {
       return `nobody says who leads: ${oneLine(thrown)}`;
     }
   }
 
-  async #flows(): Promise<boolean> {
+  /** Waits for acknowledgements on every partition. Returns which have none, if any. */
+  async #stalled(): Promise<string | undefined> {
     const { load } = this.#options.stage;
     const { partitions } = load;
     const counts = partitions.map((each) => load.acks(each));
-    return await until(
-      () =>
-        partitions.every((each) => load.acks(each) - (counts[each] as number) >= RECOVERED_ACKS),
-      { timeoutMs: WARM_UP_MS, periodMs: 20 },
-    );
+    const stalled = (): readonly number[] =>
+      partitions.filter((each) => load.acks(each) - (counts[each] as number) < RECOVERED_ACKS);
+    const flows = await until(() => stalled().length === 0, {
+      timeoutMs: RECOVERY_MS,
+      periodMs: 20,
+    });
+    return flows ? undefined : `partitions ${stalled().join(", ")} take no records`;
   }
 
   /** Takes back everything that a fault may have left behind, whichever it was. */
@@ -151,7 +186,7 @@ export class Nemesis {
         const { paused, running } = await cluster.state(id);
         if (paused) await cluster.unpause(id);
         if (!running) await cluster.start([id]);
-        await cluster.update(id, ["--cpu-quota", "-1"]);
+        await cluster.limitCpu([id]);
         await cluster.limitMemory(id);
         // Refused where it is connected.
         await cluster.connect(id).catch(() => undefined);

@@ -84,7 +84,7 @@ Faults: ${FAULTS.map(({ name }) => name).join(", ")}
 Groups: ${FAULT_GROUPS.join(", ")}
 Drills: ${DRILLS.map(({ name }) => name).join(", ")}
 
-Exit codes: 0 the history is valid or inconclusive (the reason is printed), 1 it is invalid,
+Exit codes: 0 the run is valid or inconclusive (the reason is printed), 1 it is invalid,
 2 usage error, 4 the run could not start (no Docker, or the cluster did not come up).
 A drill that misses its target says so and exits with 0.`,
     );
@@ -199,6 +199,8 @@ async function main(): Promise<number> {
     });
     reports.push(report);
     tell(report);
+    // Its clients would write into the next run's cluster.
+    if (report.isAbandoned) break;
   }
   return finish(reports, options.report);
 }

@@ -17,7 +17,7 @@ import { join } from "node:path";
 
 const PAGE_BYTES = 4096;
 const NOTE_BYTES = 32;
-const CREATED = 1n;
+const WRITTEN = 3n;
 
 /** Places in the page, by the order of `struct control`. */
 const SLOTS = {
@@ -83,8 +83,9 @@ export class ShimControl {
     for (let at = 0; at + NOTE_BYTES <= notes.length; at += NOTE_BYTES) {
       const file = `${notes.readBigUInt64LE(at + 8)}:${notes.readBigUInt64LE(at + 16)}`;
       const size = Number(notes.readBigInt64LE(at + 24));
-      // A file that was opened empty begins anew; the length that is durable may also fall, by a cut.
-      bytes.set(file, notes.readBigInt64LE(at) === CREATED ? 0 : size);
+      // A synced write can only extend the durable length. Creating or syncing a file replaces it.
+      const isWrite = notes.readBigInt64LE(at) === WRITTEN;
+      bytes.set(file, isWrite ? Math.max(bytes.get(file) ?? 0, size) : size);
     }
     return bytes;
   }

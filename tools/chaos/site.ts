@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
 import { refusalOf } from "./command.ts";
 
 /** Each: why not; undefined if it can be done. */
@@ -18,7 +18,7 @@ export interface Site {
   readonly noShim: string | undefined;
 }
 
-const SHIM_SOURCE = fileURLToPath(new URL("../../../tools/chaos/shim/chaos.c", import.meta.url));
+const SHIM_SOURCE = join(PACKAGE_ROOT, "tools", "chaos", "shim", "chaos.c");
 export const SHIM_FILE = "chaos.so";
 
 /** Looks, and compiles the shim into `directory`. */
@@ -33,6 +33,7 @@ export function surveySite(directory: string): Site {
   };
 }
 
-function compileShim(output: string): string | undefined {
+/** Returns the reason if it cannot be compiled. */
+export function compileShim(output: string): string | undefined {
   return refusalOf(["cc", "-O2", "-shared", "-fPIC", "-o", output, SHIM_SOURCE, "-ldl"]);
 }

@@ -3,6 +3,7 @@ import type { Prng } from "../../src/base/prng.ts";
 import { Admin, type TopicDescription } from "../../src/client/index.ts";
 import { partitionOfGroup } from "../../src/group/offsets-topic/partition-of.ts";
 import type { ChaosCluster } from "./cluster.ts";
+import type { Leadership } from "./leaderships.ts";
 import type { Load } from "./load.ts";
 import { until } from "./waiting.ts";
 
@@ -38,6 +39,8 @@ export class Stage implements AsyncDisposable {
   readonly #admin: Admin;
   /** What was missing last, before everything was whole: whom the time to full ISR is due to. */
   lastLacking = "";
+  /** Brokers whose data a fault has damaged. Only they may refuse their disk. */
+  readonly damaged = new Set<number>();
 
   constructor(options: StageOptions) {
     this.#options = options;
@@ -90,6 +93,12 @@ export class Stage implements AsyncDisposable {
         })),
       ),
     ];
+  }
+
+  /** The leader of each partition of the load. */
+  async leaderships(): Promise<readonly Leadership[]> {
+    const [topic] = await this.#admin.describeTopics([this.#options.topic]);
+    return topic?.partitions ?? [];
   }
 
   /** What is missing, in few words; "" once every replica is in sync. */

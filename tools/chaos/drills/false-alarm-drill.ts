@@ -17,7 +17,7 @@ async function falseAlarms(context: DrillContext): Promise<Figure> {
     const proxies = await ProxiedLinks.between(cluster, allLinks(cluster));
     try {
       for (const id of cluster.ids) {
-        await cluster.update(id, ["--cpu-period", "100000", "--cpu-quota", "50000"]);
+        await cluster.limitCpu([id], 50);
       }
       const settled = await until(async () => (await stage.lacking()) === "", {
         timeoutMs: SETTLED_MS,

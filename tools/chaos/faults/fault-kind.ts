@@ -15,10 +15,15 @@ export interface InjectedFault {
 export interface FaultKind {
   readonly name: string;
   readonly group: "process" | "network" | "proxy" | "resources" | "storage" | "clock";
+  /** The fault slows all brokers alike, so no send may fail and no leader may move. */
+  readonly onlySlows?: true;
   /** Why this machine cannot make it; undefined if it can. */
   readonly obstacle: (site: Site) => string | undefined;
   /** Makes it. It must undo what it had begun if it throws. */
   readonly inject: (on: FaultStage) => Promise<InjectedFault>;
 }
+
+/** How long all brokers stay slow: several session timeouts, so that a needless fencing shows. */
+export const ALL_SLOW_MS = [8_000, 15_000] as const;
 
 export const NO_OBSTACLE = (): undefined => undefined;

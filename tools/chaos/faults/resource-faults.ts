@@ -2,9 +2,9 @@
 import type { ChaosCluster } from "../cluster.ts";
 import { SMALL_DISK_BYTES } from "../cluster.ts";
 import { run } from "../command.ts";
-import { someVictim } from "../stage.ts";
+import { type FaultStage, someVictim } from "../stage.ts";
 import { until } from "../waiting.ts";
-import { type FaultKind, NO_OBSTACLE } from "./fault-kind.ts";
+import { ALL_SLOW_MS, type FaultKind, type InjectedFault, NO_OBSTACLE } from "./fault-kind.ts";
 
 const HOLD_MS = [3_000, 12_000] as const;
 const MIB = 1024 * 1024;
@@ -30,13 +30,6 @@ async function residentBytes(cluster: ChaosCluster, id: number): Promise<number>
   return Number(kib) * 1024;
 }
 
-async function startIfEnded(cluster: ChaosCluster, id: number): Promise<string | undefined> {
-  const { exitCode, oomKilled, running } = await cluster.state(id);
-  if (running) return undefined;
-  await cluster.start([id]);
-  return oomKilled ? "killed for want of memory" : `ended with exit code ${exitCode}`;
-}
-
 /** Leaves so much room; what is written meanwhile may make that refused, then it is tried again. */
 async function fill(cluster: ChaosCluster, id: number, left: number): Promise<void> {
   for (let tries = 1; ; tries++) {
@@ -50,27 +43,46 @@ async function fill(cluster: ChaosCluster, id: number, left: number): Promise<vo
   }
 }
 
+async function starveCpu(
+  { cluster }: FaultStage,
+  fault: { readonly targets: readonly number[]; readonly percent: number; readonly holdMs: number },
+): Promise<InjectedFault> {
+  const { holdMs, percent, targets } = fault;
+  await cluster.limitCpu(targets, percent);
+  return {
+    targets,
+    detail: `${percent} % of one core`,
+    holdMs,
+    heal: async () => {
+      await cluster.limitCpu(targets);
+      return undefined;
+    },
+  };
+}
+
 export const RESOURCE_FAULTS: readonly FaultKind[] = [
   {
     name: "cpu-starved",
     group: "resources",
     obstacle: NO_OBSTACLE,
-    inject: async (on) => {
-      const { cluster, prng } = on;
-      const target = someVictim(on);
-      const percent = prng.pick([2, 5, 10, 20]);
-      const holdMs = prng.between(...HOLD_MS);
-      await cluster.update(target, ["--cpu-period", "100000", "--cpu-quota", `${percent}000`]);
-      return {
-        targets: [target],
-        detail: `${percent} % of one processor`,
-        holdMs,
-        heal: async () => {
-          await cluster.update(target, ["--cpu-quota", "-1"]);
-          return undefined;
-        },
-      };
-    },
+    inject: (on) =>
+      starveCpu(on, {
+        targets: [someVictim(on)],
+        percent: on.prng.pick([2, 5, 10, 20]),
+        holdMs: on.prng.between(...HOLD_MS),
+      }),
+  },
+  {
+    name: "cpu-starved-all",
+    group: "resources",
+    onlySlows: true,
+    obstacle: NO_OBSTACLE,
+    inject: (on) =>
+      starveCpu(on, {
+        targets: on.cluster.ids,
+        percent: on.prng.pick([5, 10, 20]),
+        holdMs: on.prng.between(...ALL_SLOW_MS),
+      }),
   },
   {
     name: "memory-squeezed",
@@ -88,7 +100,7 @@ export const RESOURCE_FAULTS: readonly FaultKind[] = [
         holdMs,
         heal: async () => {
           await cluster.limitMemory(target);
-          return await startIfEnded(cluster, target);
+          return undefined;
         },
       };
     },
@@ -118,9 +130,8 @@ export const RESOURCE_FAULTS: readonly FaultKind[] = [
         holdMs: prng.between(1_000, 5_000),
         heal: async () => {
           await cluster.limitMemory(target);
-          const how = await startIfEnded(cluster, target);
           await eaten;
-          return how;
+          return undefined;
         },
       };
     },
@@ -141,7 +152,7 @@ export const RESOURCE_FAULTS: readonly FaultKind[] = [
         holdMs,
         heal: async () => {
           await cluster.resizeSmall(target, SMALL_DISK_BYTES);
-          return await startIfEnded(cluster, target);
+          return undefined;
         },
       };
     },
@@ -164,7 +175,7 @@ export const RESOURCE_FAULTS: readonly FaultKind[] = [
         holdMs,
         heal: async () => {
           cluster.shim(target).set("descriptors", 0);
-          return await startIfEnded(cluster, target);
+          return undefined;
         },
       };
     },

@@ -6,25 +6,28 @@ import {
   closeSync,
   fstatSync,
   openSync,
+  readFileSync,
   readSync,
   statSync,
   truncateSync,
+  writeFileSync,
   writeSync,
 } from "node:fs";
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import type { Prng } from "../../../src/base/prng.ts";
 import { emptyDirectory, filesBelow, losePower } from "../shim-control.ts";
 import type { FaultStage } from "../stage.ts";
 import { someBroker, someVictim } from "../stage.ts";
-import { until } from "../waiting.ts";
-import type { FaultKind, InjectedFault } from "./fault-kind.ts";
+import { sleep } from "../waiting.ts";
+import { ALL_SLOW_MS, type FaultKind, type InjectedFault } from "./fault-kind.ts";
 
 const HOLD_MS = [2_000, 10_000] as const;
 const FILES_MOST = 3;
 const BITS_MOST = 8;
 const TAIL_BYTES = [1, 64 * 1024] as const;
-/** A broker that says that its disk is damaged, and does not come back, gets a new one. */
-const RETURN_MS = 30_000;
+/** The damaged byte is among the last of the journal, which no other file has yet. */
+const JOURNAL_END_BYTES = [0, 20_000] as const;
+const STAGGER_MS = [0, 1_500] as const;
 
 function fragileOf({ cluster }: FaultStage): number {
   if (cluster.small === undefined) throw new Error("no broker of this run is fragile");
@@ -39,36 +42,51 @@ function damaged(name: string, damage: (on: FaultStage, data: string) => string)
     // The data belongs to the broker's user.
     obstacle: ({ noMount }) => noMount,
     inject: async (on): Promise<InjectedFault> => {
-      const { cluster, prng } = on;
+      const { cluster, prng, stage } = on;
       const target = fragileOf(on);
       const holdMs = prng.between(...HOLD_MS);
       if (prng.chance(1, 2)) await cluster.stop(target);
       else await cluster.kill([target]);
+      stage.damaged.add(target);
       const detail = damage(on, cluster.dataOf(target));
-      return { targets: [target], detail, holdMs, heal: () => comeBack(on, target) };
+      const heal = async (): Promise<undefined> => {
+        await cluster.start([target]);
+      };
+      return { targets: [target], detail, holdMs, heal };
     },
   };
 }
 
-/** Starts a broker; one that refuses its disk gets an empty one, as an operator would give it. */
-async function comeBack(
-  { cluster, stage }: FaultStage,
-  target: number,
-): Promise<string | undefined> {
-  await cluster.start([target]);
-  let ended = false;
-  await until(
-    async () => {
-      ended = !(await cluster.state(target)).running;
-      return ended || (await stage.lacking()) === "";
+function slowSyncs(
+  { cluster }: FaultStage,
+  fault: { readonly targets: readonly number[]; readonly delayMs: number; readonly holdMs: number },
+): InjectedFault {
+  const { delayMs, holdMs, targets } = fault;
+  for (const id of targets) cluster.shim(id).set("syncDelayUs", delayMs * 1_000);
+  return {
+    targets,
+    detail: `a sync takes ${delayMs} ms longer`,
+    holdMs,
+    heal: async () => {
+      for (const id of targets) cluster.shim(id).set("syncDelayUs", 0);
+      return undefined;
     },
-    { timeoutMs: RETURN_MS },
-  );
-  if (!ended) return undefined;
-  const { exitCode } = await cluster.state(target);
-  emptyDirectory(cluster.dataOf(target));
-  await cluster.start([target]);
-  return `it refused its disk with exit code ${exitCode}, and got an empty one`;
+  };
+}
+
+/** Inverts one byte of the newest journal file, `backBytes` before the end of what was written. */
+export function damageJournal(data: string, backBytes: number): string {
+  for (const path of filesBelow(join(data, "journal")).toReversed()) {
+    const bytes = readFileSync(path);
+    // A journal file is filled with zeros before its first use.
+    const last = bytes.findLastIndex((byte) => byte !== 0);
+    if (last < 0) continue;
+    const at = Math.max(0, last - backBytes);
+    bytes[at] = (bytes[at] as number) ^ 0xff;
+    writeFileSync(path, bytes, { flag: "r+" });
+    return `byte ${at} of the ${last + 1} in ${relative(data, path)}`;
+  }
+  throw new Error("the journal is empty");
 }
 
 function drawFiles(prng: Prng, files: readonly string[]): readonly string[] {
@@ -131,11 +149,7 @@ export const STORAGE_FAULTS: readonly FaultKind[] = [
         holdMs,
         heal: async () => {
           shim.set("syncFails", 0);
-          const failed = `${shim.get("syncsFailed") - before} syncs failed`;
-          const { exitCode, running } = await cluster.state(target);
-          if (running) return failed;
-          await cluster.start([target]);
-          return `${failed}, it ended with exit code ${exitCode}`;
+          return `${shim.get("syncsFailed") - before} syncs failed`;
         },
       };
     },
@@ -144,22 +158,50 @@ export const STORAGE_FAULTS: readonly FaultKind[] = [
     name: "fsync-slow",
     group: "storage",
     obstacle: ({ noShim }) => noShim,
+    inject: async (on) =>
+      slowSyncs(on, {
+        targets: [someVictim(on)],
+        delayMs: on.prng.pick([50, 200, 1_000, 5_000]),
+        holdMs: on.prng.between(...HOLD_MS),
+      }),
+  },
+  {
+    name: "fsync-slow-all",
+    group: "storage",
+    onlySlows: true,
+    obstacle: ({ noShim }) => noShim,
+    inject: async (on) =>
+      slowSyncs(on, {
+        targets: on.cluster.ids,
+        delayMs: on.prng.pick([300, 1_000, 3_000]),
+        holdMs: on.prng.between(...ALL_SLOW_MS),
+      }),
+  },
+  {
+    name: "damaged-journal-outage",
+    group: "storage",
+    obstacle: ({ noMount }) => noMount,
     inject: async (on) => {
-      const { cluster, prng } = on;
-      const target = someVictim(on);
-      const delayMs = prng.pick([50, 200, 1_000, 5_000]);
-      const holdMs = prng.between(...HOLD_MS);
-      cluster.shim(target).set("syncDelayUs", delayMs * 1_000);
+      const { cluster, prng, stage } = on;
+      const target = fragileOf(on);
+      await cluster.kill(cluster.ids);
+      stage.damaged.add(target);
+      const where = damageJournal(cluster.dataOf(target), prng.between(...JOURNAL_END_BYTES));
+      // The damaged broker starts first or second, so that it is a candidate in the first election.
+      const order = prng
+        .shuffle(cluster.ids.filter((id) => id !== target))
+        .toSpliced(prng.below(2), 0, target);
+      const staggerMs = prng.between(...STAGGER_MS);
       return {
-        targets: [target],
-        detail: `a sync takes ${delayMs} ms longer`,
-        holdMs,
+        targets: order,
+        detail: `broker ${target} has ${where} inverted; starts are ${staggerMs} ms apart`,
+        holdMs: prng.between(500, 3_000),
         heal: async () => {
-          cluster.shim(target).set("syncDelayUs", 0);
-          const { exitCode, running } = await cluster.state(target);
-          if (running) return undefined;
-          await cluster.start([target]);
-          return `it ended with exit code ${exitCode}`;
+          for (const id of order) {
+            await cluster.start([id]);
+            await sleep(staggerMs);
+          }
+          return undefined;
         },
       };
     },

@@ -1,9 +1,9 @@
 /*
  * Preloaded into a broker (LD_PRELOAD), so that a test can do to it what a disk and a clock do:
  *
- * - notes what was made durable: after each successful fsync or fdatasync, how long the file was
- *   when it began; so that a loss of power can be made by cutting files to their durable lengths;
- * - lets fsync and fdatasync fail with EIO, as a dying disk does;
+ * - notes the durable length of each file, so that a power loss can cut the file to it. A sync is a
+ *   call of fsync or fdatasync, or a write to a file that was opened with O_DSYNC or O_SYNC;
+ * - lets syncs fail with EIO, as a dying disk does;
  * - lets them take longer;
  * - moves the wall clock;
  * - lowers the limit of open file descriptors, which nobody but the process itself (or a host's
@@ -13,8 +13,9 @@
  * directory that CHAOS_DIR names. What it notes goes to the file `synced` beside it, in records of 32
  * bytes, appended by one write each, so that the note outlives a process that is killed.
  *
- * Limits: writes through a mapping are not seen (LevelDB 1.20 and Node make none), and a file is
- * known by device and inode, from when it was opened empty for writing.
+ * Limits: writes through a mapping or io_uring are not seen (LevelDB 1.20 and Node make none), an
+ * unsynced write within the durable length is not undone, and a file is known by device and inode,
+ * from when it was opened empty for writing.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -29,6 +30,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/time.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -43,7 +45,9 @@ struct control {
   int64_t syncs_failed;
 };
 
-enum { CREATED = 1, SYNCED = 2 };
+/* SYNCED: the whole file is durable. WRITTEN: a synced write ended at this position. */
+enum { CREATED = 1, SYNCED = 2, WRITTEN = 3 };
+enum { DELAY_STEP_US = 10000 };
 
 struct note {
   int64_t kind;
@@ -105,18 +109,21 @@ static void obey_descriptors(void) {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+/* Delays a sync, and returns whether it fails. A delay ends as soon as the test lifts it. */
+static int disturb_sync(void) {
+  for (int64_t waited = 0; waited < control->sync_delay_us; waited += DELAY_STEP_US) {
+    usleep(DELAY_STEP_US);
+  }
+  if (control->sync_fails == 0) return 0;
+  __atomic_add_fetch(&control->syncs_failed, 1, __ATOMIC_RELAXED);
+  errno = EIO;
+  return 1;
+}
+
 static int sync_file(int fd, int (*real)(int)) {
   struct stat file;
   int known = control != NULL && fstat(fd, &file) == 0;
-  if (control != NULL) {
-    int64_t delay = control->sync_delay_us;
-    if (delay > 0) usleep((useconds_t)delay);
-    if (control->sync_fails != 0) {
-      __atomic_add_fetch(&control->syncs_failed, 1, __ATOMIC_RELAXED);
-      errno = EIO;
-      return -1;
-    }
-  }
+  if (control != NULL && disturb_sync()) return -1;
   int result = real(fd);
   /* What was written since the sync began may be durable or not: the length from before counts. */
   if (result == 0 && known && S_ISREG(file.st_mode)) write_note(SYNCED, &file, file.st_size);
@@ -125,6 +132,40 @@ static int sync_file(int fd, int (*real)(int)) {
 
 int fsync(int fd) { return sync_file(fd, real_fsync); }
 int fdatasync(int fd) { return sync_file(fd, real_fdatasync); }
+
+/* The flag is read for each write, because Node closes descriptors without the C library. */
+static int is_synced_write(int fd, struct stat *file) {
+  if (control == NULL) return 0;
+  int flags = fcntl(fd, F_GETFL);
+  /* O_SYNC includes the bit of O_DSYNC. */
+  return flags >= 0 && (flags & O_DSYNC) != 0 && fstat(fd, file) == 0 && S_ISREG(file->st_mode);
+}
+
+/* Defines one of the write functions. `end` is where a write of `written` bytes has ended. */
+#define WRITE_FUNCTION(name, parameters, arguments, end)    \
+  ssize_t name parameters {                                 \
+    static ssize_t(*real) parameters;                       \
+    if (real == NULL) real = dlsym(RTLD_NEXT, #name);       \
+    struct stat file;                                       \
+    if (!is_synced_write(fd, &file)) return real arguments; \
+    if (disturb_sync()) return -1;                          \
+    ssize_t written = real arguments;                       \
+    if (written > 0) write_note(WRITTEN, &file, end);       \
+    return written;                                         \
+  }
+
+WRITE_FUNCTION(write, (int fd, const void *bytes, size_t count), (fd, bytes, count),
+               lseek(fd, 0, SEEK_CUR))
+WRITE_FUNCTION(writev, (int fd, const struct iovec *parts, int count), (fd, parts, count),
+               lseek(fd, 0, SEEK_CUR))
+WRITE_FUNCTION(pwrite, (int fd, const void *bytes, size_t count, off_t at),
+               (fd, bytes, count, at), at + written)
+WRITE_FUNCTION(pwrite64, (int fd, const void *bytes, size_t count, off64_t at),
+               (fd, bytes, count, at), at + written)
+WRITE_FUNCTION(pwritev, (int fd, const struct iovec *parts, int count, off_t at),
+               (fd, parts, count, at), at + written)
+WRITE_FUNCTION(pwritev64, (int fd, const struct iovec *parts, int count, off64_t at),
+               (fd, parts, count, at), at + written)
 
 /* A new file may have the inode of one that was removed: what is known of that is void. */
 static int opened(int fd, int flags) {

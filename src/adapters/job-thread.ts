@@ -1,87 +1,164 @@
 /**
- * A worker thread for work whose cost a client chooses. It has a heap limit and a deadline per job,
- * so that a job cannot delay heartbeats or end the broker. It ends when it is idle.
+ * Runs work whose cost a client chooses in worker threads, with a limit on its heap and CPU time, so
+ * that a job cannot delay heartbeats or end the broker. Threads end when they are idle.
+ *
+ * One quick job and one long job run at a time, so quick jobs never wait for a long one. A job is
+ * quick until it has used a tenth of its CPU time. If another long job is running then, it is stopped
+ * and later starts again as a long job. Jobs must therefore have no effects.
  */
-import { once } from "node:events";
-import { join } from "node:path";
-import { parentPort, Worker } from "node:worker_threads";
 import type { Timer, Timers } from "../ports/clock.ts";
-import { PACKAGE_ROOT } from "./package-root.ts";
+import { type JobOwner, JobQueue } from "./job-queue.ts";
+import { type JobResult, JobWorker, type JobWorkerOptions } from "./job-worker.ts";
 
-export interface JobThreadOptions<Job> {
-  readonly name: string;
-  /** The path below `dist` of the module that calls `serveJobs`. */
-  readonly file: string;
-  readonly heapMb: number;
+export interface JobThreadOptions<Job> extends JobWorkerOptions {
+  /** CPU time, so that a busy or paused machine fails no job. */
   readonly jobMs: number;
   readonly idleMs: number;
-  /** Makes the error for a job that needed more than `limit`, such as "100 ms". */
+  /** Makes the error for a job that needed more than `limit`, such as "256 MB". */
   readonly exceeded: (limit: string, job: Job) => Error;
+  /** Makes the retriable error for a job that did not get its turn. */
+  readonly busy: (reason: string) => Error;
 }
+
+interface Task<Job, Answer> {
+  readonly job: Job;
+  readonly owner: JobOwner;
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (error: Error) => void;
+  ticksCount: number;
+}
+
+interface Lane<Job, Answer> {
+  readonly queue: JobQueue<Task<Job, Answer>>;
+  running:
+    | { readonly task: Task<Job, Answer>; readonly worker: JobWorker<Job, Answer> }
+    | undefined;
+}
+
+const QUICK_SHARE = 0.1;
+const TICK_MS = 25;
+/** How long a job may wait and run. It is counted in ticks, so a pause of the process adds nothing. */
+const PATIENCE_MS = 60_000;
 
 export class JobThread<Job, Answer> {
   readonly #timers: Timers;
   readonly #options: JobThreadOptions<Job>;
-  #worker: Worker | undefined;
+  readonly #quick: Lane<Job, Answer> = { queue: new JobQueue(), running: undefined };
+  readonly #long: Lane<Job, Answer> = { queue: new JobQueue(), running: undefined };
+  readonly #lanes = [this.#long, this.#quick];
+  #spare: JobWorker<Job, Answer> | undefined;
+  #ticks: Timer | undefined;
   #idle: Timer | undefined;
-  /** Jobs run one at a time, so that a deadline is charged to the job that missed it. */
-  #last: Promise<unknown> = Promise.resolve();
 
   constructor(timers: Timers, options: JobThreadOptions<Job>) {
     this.#timers = timers;
     this.#options = options;
   }
 
-  run(job: Job): Promise<Answer> {
-    const running = this.#last.then(() => this.#run(job));
-    this.#last = running.catch(() => undefined);
-    return running;
+  /** A job without an owner counts as a connection of its own. */
+  run(job: Job, owner: JobOwner = { caller: "", connection: {} }): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      this.#quick.queue.add({ job, owner, resolve, reject, ticksCount: 0 });
+      this.#dispatch();
+    });
   }
 
-  /** Ends the thread. The next job starts another. */
+  /** Ends the threads and fails their jobs. The next job starts another thread. */
   close(): void {
-    this.#idle?.cancel();
-    void this.#worker?.terminate();
-    this.#worker = undefined;
+    this.#dropJobs(() => "the broker is shutting down");
+    this.#spare?.close();
+    this.#spare = undefined;
+    this.#dispatch();
   }
 
-  async #run(job: Job): Promise<Answer> {
-    const { exceeded, heapMb, idleMs, jobMs } = this.#options;
+  #dispatch(): void {
+    for (const lane of this.#lanes) {
+      while (lane.running === undefined && lane.queue.jobs.size > 0) this.#start(lane);
+    }
     this.#idle?.cancel();
-    const worker = this.#worker ?? (await this.#start());
-    const late = new AbortController();
-    const deadline = this.#timers.after(jobMs, () => late.abort());
+    if (this.#lanes.some(({ running }) => running !== undefined)) {
+      this.#ticks ??= this.#timers.every(TICK_MS, () => this.#tick());
+      return;
+    }
+    this.#ticks?.cancel();
+    this.#ticks = undefined;
+    for (const { queue } of this.#lanes) queue.forgive();
+    if (this.#spare === undefined) return;
+    this.#idle = this.#timers.after(this.#options.idleMs, () => this.close());
+  }
+
+  #start(lane: Lane<Job, Answer>): void {
+    const task = lane.queue.take() as Task<Job, Answer>;
     try {
-      worker.postMessage(job);
-      const [answer] = await once(worker, "message", { signal: late.signal });
-      if (this.#worker === worker) this.#idle = this.#timers.after(idleMs, () => this.close());
-      return answer as Answer;
+      const worker =
+        this.#spare?.hasEnded === false ? this.#spare : new JobWorker<Job, Answer>(this.#options);
+      this.#spare = undefined;
+      worker.run(task.job, (result) => this.#finish(task, worker, result));
+      lane.running = { task, worker };
     } catch {
-      this.close();
-      throw exceeded(late.signal.aborted ? `${jobMs} ms` : `${heapMb} MB`, job);
-    } finally {
-      deadline.cancel();
+      task.reject(this.#options.busy(NO_THREAD));
     }
   }
 
-  async #start(): Promise<Worker> {
-    const { file, heapMb, name } = this.#options;
-    const resourceLimits = { maxOldGenerationSizeMb: heapMb };
-    const worker = new Worker(join(PACKAGE_ROOT, "dist", file), { name, resourceLimits });
-    // The job that waits gets the error. Without a listener it would end the process.
-    worker.on("error", () => undefined);
-    worker.on("exit", () => {
-      if (this.#worker === worker) this.#worker = undefined;
+  #finish(
+    task: Task<Job, Answer>,
+    worker: JobWorker<Job, Answer>,
+    result: JobResult<Answer>,
+  ): void {
+    const { busy, exceeded, heapMb } = this.#options;
+    for (const lane of this.#lanes) if (lane.running?.task === task) lane.running = undefined;
+    if (result === "unavailable") task.reject(busy(NO_THREAD));
+    else if (result === "failed") task.reject(exceeded(`${heapMb} MB`, task.job));
+    else {
+      task.resolve(result.answer);
+      if (this.#spare === undefined) this.#spare = worker;
+      else worker.close();
+    }
+    this.#dispatch();
+  }
+
+  #tick(): void {
+    const { exceeded, jobMs } = this.#options;
+    const [long, quick] = [this.#long, this.#quick];
+    this.#dropJobs((task) => {
+      if (task.owner.signal?.aborted === true) return "the client has gone";
+      const isLate = ++task.ticksCount * TICK_MS > PATIENCE_MS;
+      return isLate ? `the worker threads were busy for ${PATIENCE_MS} ms` : undefined;
     });
-    await once(worker, "message");
-    worker.unref();
-    this.#worker = worker;
-    return worker;
+    if (long.running !== undefined && long.running.worker.usedMs > jobMs) {
+      const { task, worker } = long.running;
+      long.running = undefined;
+      worker.close();
+      task.reject(exceeded(`${jobMs} ms of CPU time`, task.job));
+    }
+    if (quick.running !== undefined && quick.running.worker.usedMs > jobMs * QUICK_SHARE) {
+      const { task, worker } = quick.running;
+      for (const { queue } of this.#lanes) queue.charge(task.owner);
+      if (long.running === undefined && long.queue.jobs.size === 0) long.running = quick.running;
+      else {
+        worker.close();
+        long.queue.add(task);
+      }
+      quick.running = undefined;
+    }
+    this.#dispatch();
+  }
+
+  /** Fails the waiting and running jobs for which there is a reason. */
+  #dropJobs(reasonFor: (task: Task<Job, Answer>) => string | undefined): void {
+    for (const lane of this.#lanes) {
+      const { queue, running } = lane;
+      for (const task of running === undefined ? queue.jobs : [running.task, ...queue.jobs]) {
+        const reason = reasonFor(task);
+        if (reason === undefined) continue;
+        task.reject(this.#options.busy(reason));
+        queue.delete(task);
+        if (task !== running?.task) continue;
+        running.worker.close();
+        lane.running = undefined;
+      }
+    }
   }
 }
 
-/** The thread's side: answers each job in turn. */
-export function serveJobs<Job, Answer>(answer: (job: Job) => Answer): void {
-  parentPort?.on("message", (job: Job) => parentPort?.postMessage(answer(job)));
-  parentPort?.postMessage("ready");
-}
+const NO_THREAD = "a worker thread could not start";

@@ -8,6 +8,7 @@ import type { Codecs } from "../ports/codecs.ts";
 import type { Random } from "../ports/random.ts";
 import { GrpcTransport } from "./cluster/grpc-transport.ts";
 import type { Transport } from "./cluster/transport.ts";
+import type { BatchSlicer } from "./consumer/slices.ts";
 import type { SecurityOptions } from "./security.ts";
 
 export interface ClientEnvironment {
@@ -16,6 +17,8 @@ export interface ClientEnvironment {
   readonly random: Random;
   readonly codecs: Codecs;
   readonly transport: Transport;
+  /** Only for the consumers that run inside a broker. */
+  readonly slicer?: BatchSlicer | undefined;
 }
 
 /** Returns the real environment, with the given parts replaced. */
@@ -31,5 +34,6 @@ export function clientEnvironment(
     random: overrides.random ?? systemRandom,
     codecs: overrides.codecs ?? nativeCodecs,
     transport: overrides.transport ?? new GrpcTransport(clock, clientId, security),
+    slicer: overrides.slicer,
   };
 }

@@ -1,4 +1,5 @@
 /** A consumer with a manual assignment, whose batches are awaited with a timeout. */
+import type { JobOwner } from "../adapters/job-queue.ts";
 import type { Caller } from "../broker/caller.ts";
 import type {
   Assignment,
@@ -9,11 +10,17 @@ import type {
 } from "../client/index.ts";
 import type { Timers } from "../ports/clock.ts";
 import type { Gateway } from "./gateway.ts";
+import { HEADER_BYTES, RECORD_BYTES } from "./limits.ts";
+import { type Pace, paceOf } from "./pace.ts";
+import type { ReadShare } from "./read-memory.ts";
 
 export type RawBatch = MessageBatch<Buffer | null, Buffer | null>;
 
 export interface SourceOptions {
   readonly caller: Caller;
+  readonly owner: JobOwner;
+  /** Counts the records that the reader holds. */
+  readonly share: ReadShare;
   readonly isolation: IsolationLevel;
   /** Makes `next` reject with ABORTED. */
   readonly signal: AbortSignal;
@@ -29,6 +36,8 @@ export const BATCH_LIMITS = { maxMessages: 1_000, maxBytes: 256 * 1024 };
 
 export class BatchSource {
   readonly consumer: Consumer;
+  readonly share: ReadShare;
+  readonly pace: Pace;
   readonly #timers: Timers;
   readonly #signal: AbortSignal;
   #iteration = new AbortController();
@@ -37,22 +46,27 @@ export class BatchSource {
   #arrived: { readonly batch: RawBatch } | { readonly error: unknown } | undefined;
   #wake: () => void = () => {};
 
-  constructor(gateway: Gateway, { caller, isolation, signal }: SourceOptions) {
+  constructor(gateway: Gateway, options: SourceOptions) {
+    const { isolation, share, signal } = options;
+    this.share = share;
+    this.pace = paceOf(gateway.ports);
     this.#timers = gateway.ports.timers;
     this.#signal = signal;
-    this.consumer = gateway.newConsumer(caller, {
+    this.consumer = gateway.newConsumer(options, {
       ...FETCH_SIZES,
       isolationLevel: isolation,
       autoOffsetReset: "earliest",
     });
     signal.addEventListener("abort", this.#stop, { once: true });
+    share.signal.addEventListener("abort", this.#stop, { once: true });
   }
 
   /** Replaces the assignment. Batches of the previous one are dropped. */
   assign(assignments: readonly Assignment[]): void {
     this.#stop();
     this.#iteration = new AbortController();
-    if (this.#signal.aborted) this.#stop();
+    if (this.#signal.aborted || this.share.signal.aborted) this.#stop();
+    this.share.dropBuffers();
     this.#waiting = false;
     this.#arrived = undefined;
     // The iteration reports the errors of the assignment.
@@ -77,14 +91,18 @@ export class BatchSource {
     }
     const arrived = this.#arrived;
     this.#arrived = undefined;
+    this.share.signal.throwIfAborted();
+    if (arrived === undefined && !this.share.isBusy) this.share.dropBuffers();
     if (arrived !== undefined && "error" in arrived) throw arrived.error;
     return arrived?.batch;
   }
 
   async close(): Promise<void> {
     this.#signal.removeEventListener("abort", this.#stop);
+    this.share.signal.removeEventListener("abort", this.#stop);
     this.#stop();
     await this.consumer.close({ timeoutMs: 0 });
+    this.share.dropBuffers();
   }
 
   readonly #stop = (): void => this.#iteration.abort();
@@ -108,7 +126,12 @@ export class BatchSource {
 
 /** Roughly the memory that a record takes. */
 export function bytesOf({ headers, key, value }: RawRecord): number {
-  let bytes = 100 + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers) bytes += 50 + header.key.length + (header.value?.length ?? 0);
+  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers)
+    bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
   return bytes;
+}
+
+export function totalBytesOf(records: readonly RawRecord[]): number {
+  return records.reduce((sum, record) => sum + bytesOf(record), 0);
 }

@@ -34,6 +34,8 @@ export interface ConnectionOptions {
   /** Names the broker in errors. */
   readonly name: string;
   readonly open: () => PeerStream<GatewayUp, GatewayDown>;
+  /** Gets the size of each fetch response. */
+  readonly onFetched?: ((bytes: number) => void) | undefined;
 }
 
 interface CallEvents {
@@ -132,7 +134,10 @@ export class GatewayConnection implements Connection {
   ): ProduceStream<Calls[Name]["request"]> {
     const [serialize, deserialize] = [serializer(name), deserializer(name)];
     const call = this.#open(name, 0, {
-      onMessage: (bytes) => events.onMessage(deserialize(bytes)),
+      onMessage: (bytes) => {
+        if (name === "Fetch") this.#options.onFetched?.(bytes.length);
+        events.onMessage(deserialize(bytes));
+      },
       onEnd: (error) => events.onEnd(error ?? this.#broken(`it ended the ${name} stream`)),
     });
     return {

@@ -1,5 +1,5 @@
 /** The entry point of the filter thread. It answers each job in turn. */
-import { serveJobs } from "../adapters/job-thread.ts";
+import { serveJobs } from "../adapters/job-worker.ts";
 import { compileFilter, type FilterInput } from "./filter-expression.ts";
 
 export interface FilterJob {

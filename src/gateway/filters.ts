@@ -2,16 +2,24 @@
 import { JobThread } from "../adapters/job-thread.ts";
 import type { RawRecord } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
-import type { Timers } from "../ports/clock.ts";
+import type { Ports } from "../ports/ports.ts";
+import { bytesOf } from "./batch-source.ts";
 import type { FilterInput } from "./filter-expression.ts";
 import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
+import { type Pace, paceOf } from "./pace.ts";
+import type { ReadRequest } from "./read-start.ts";
+
+/** One job. Copying it to the thread blocks the event loop. */
+const CHUNK_BYTES = 512 * 1024;
 
 export class Filters {
   readonly #thread: JobThread<FilterJob, FilterAnswer>;
+  readonly #pace: Pace;
 
-  constructor(timers: Timers) {
-    this.#thread = new JobThread(timers, {
+  constructor(ports: Pick<Ports, "clock" | "timers">) {
+    this.#pace = paceOf(ports);
+    this.#thread = new JobThread(ports.timers, {
       name: "record-filter",
       file: "gateway/filter-thread.js",
       heapMb: GATEWAY_LIMITS.filterHeapMb,
@@ -19,19 +27,45 @@ export class Filters {
       idleMs: GATEWAY_LIMITS.clientIdleMs,
       exceeded: (limit, { records }) =>
         refusal(`needed more than ${limit} for ${records.length} records; simplify it`),
+      busy: (reason) =>
+        new OttlaError("THROTTLING_QUOTA_EXCEEDED", `the filter did not run: ${reason}; try again`),
     });
   }
 
-  /** Says which records match. Rejects with INVALID_REQUEST for an invalid or too costly filter. */
-  async match(expression: string, records: readonly RawRecord[]): Promise<readonly boolean[]> {
-    const answer = await this.#thread.run({ expression, records: records.map(inputOf) });
-    if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);
-    return answer.matches;
+  /**
+   * Says which records match, or undefined if the request has no filter. Rejects with
+   * INVALID_REQUEST for an invalid or too costly filter, also if there are no records.
+   */
+  async match(
+    { decoder, filter, owner }: Pick<ReadRequest, "decoder" | "filter" | "owner">,
+    stored: readonly RawRecord[],
+  ): Promise<readonly boolean[] | undefined> {
+    if (filter === undefined) return undefined;
+    const records = (await decoder?.forFilter(filter, stored)) ?? stored;
+    const matches: boolean[] = [];
+    do {
+      if (this.#pace.due) await this.#pace.pause();
+      const job = { expression: filter, records: chunkOf(records, matches.length) };
+      const answer = await this.#thread.run(job, owner);
+      if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);
+      matches.push(...answer.matches);
+    } while (matches.length < records.length);
+    return matches;
   }
 
   close(): void {
     this.#thread.close();
   }
+}
+
+function chunkOf(records: readonly RawRecord[], start: number): readonly FilterInput[] {
+  const chunk: FilterInput[] = [];
+  for (let at = start, bytes = 0; at < records.length && bytes < CHUNK_BYTES; at++) {
+    const record = records[at] as RawRecord;
+    chunk.push(inputOf(record));
+    bytes += bytesOf(record);
+  }
+  return chunk;
 }
 
 function inputOf({ headers, key, offset, partition, timestamp, value }: RawRecord): FilterInput {

@@ -20,11 +20,14 @@ import type { GatewayDown, GatewayUp, TrafficTotals } from "../ports/gateway-mes
 import type { PeerAddress, PeerStream } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../ports/replica-probe.ts";
+import { batchSlicer } from "./batch-slices.ts";
+import { FETCH_SIZES, type SourceOptions } from "./batch-source.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { localStream } from "./local-stream.ts";
+import { ReadMemory } from "./read-memory.ts";
 
 export type Acks = "all" | 1 | 0;
 
@@ -46,6 +49,7 @@ const POLL_MS = 10;
 export class Gateway {
   readonly ports: Ports;
   readonly filters: Filters;
+  readonly memory: ReadMemory;
   readonly #options: GatewayOptions;
   readonly #pool: ClientPool;
   #readsCount = 0;
@@ -53,7 +57,8 @@ export class Gateway {
   constructor(options: GatewayOptions) {
     this.#options = options;
     this.ports = options.ports;
-    this.filters = new Filters(options.ports.timers);
+    this.filters = new Filters(options.ports);
+    this.memory = new ReadMemory(options.ports);
     this.#pool = new ClientPool(options.ports.timers, GATEWAY_LIMITS);
   }
 
@@ -90,12 +95,27 @@ export class Gateway {
   }
 
   /** A consumer has a position, so it is not shared. The caller must close it. */
-  newConsumer(caller: Caller, options: Omit<ConsumerOptions, "bootstrapServers">): Consumer {
-    return new Consumer({ ...options, ...this.#clientOptions(caller) });
+  newConsumer(
+    { caller, owner, share }: SourceOptions,
+    options: Omit<ConsumerOptions, "bootstrapServers">,
+  ): Consumer {
+    // Batches that the consumer drops unopened are not reported, and its credit bounds the rest.
+    const onFetched = (bytes: number): void =>
+      share.set("fetched", Math.min(share.held("fetched"), FETCH_SIZES.prefetchBytes) + bytes);
+    const connect = (address: PeerAddress) => this.#connect(caller, address, onFetched);
+    const slicer = batchSlicer(this.ports, share, owner.connection);
+    const { environment, ...common } = this.#clientOptions(caller);
+    const own = { ...environment, slicer, transport: { connect } };
+    return new Consumer({ ...options, ...common, environment: own });
   }
 
-  /** Runs a read that holds records in memory. Rejects with THROTTLING_QUOTA_EXCEEDED if too many do. */
-  async boundedRead<Result>(read: () => Promise<Result>): Promise<Result> {
+  /**
+   * Runs a paged read. Rejects with THROTTLING_QUOTA_EXCEEDED if too many are in progress. A read
+   * does not count while it awaits `aside`, so that costly filters keep no other read out.
+   */
+  async boundedRead<Result>(
+    read: (aside: <Value>(work: Promise<Value>) => Promise<Value>) => Promise<Result>,
+  ): Promise<Result> {
     const { readsCount } = GATEWAY_LIMITS;
     if (this.#readsCount >= readsCount) {
       const message = `the broker is serving ${readsCount} reads, which is its limit; try again`;
@@ -103,7 +123,10 @@ export class Gateway {
     }
     this.#readsCount++;
     try {
-      return await read();
+      return await read((work) => {
+        this.#readsCount--;
+        return work.finally(() => this.#readsCount++);
+      });
     } finally {
       this.#readsCount--;
     }
@@ -174,20 +197,24 @@ export class Gateway {
     };
   }
 
-  #connect(caller: Caller, address: PeerAddress): GatewayConnection {
+  #connect(
+    caller: Caller,
+    address: PeerAddress,
+    onFetched?: (bytes: number) => void,
+  ): GatewayConnection {
     const { network, timers } = this.ports;
     const { brokerId } = this.#options.broker.as(caller);
     const own = [SELF, this.#addressOf(caller, brokerId) ?? SELF].map(addressText);
     if (!own.includes(addressText(address))) {
       const open = () => network.open(address, "gateway");
-      return new GatewayConnection({ caller, timers, open, name: addressText(address) });
+      return new GatewayConnection({ caller, timers, open, onFetched, name: addressText(address) });
     }
     const open = () => {
       const [opener, acceptor] = localStream<GatewayUp, GatewayDown>();
       this.#options.accept(acceptor);
       return opener;
     };
-    return new GatewayConnection({ caller, timers, open, name: `broker ${brokerId}` });
+    return new GatewayConnection({ caller, timers, open, onFetched, name: `broker ${brokerId}` });
   }
 
   #addressOf(caller: Caller, id: BrokerId): PeerAddress | undefined {

@@ -1,6 +1,10 @@
 /** The limits of one broker's gateway. docs/http-api.md states them. */
 const MIB = 1024 * 1024;
 
+/** Roughly the memory of a decoded record and of a header, besides their bytes. */
+export const RECORD_BYTES = 100;
+export const HEADER_BYTES = 150;
+
 export const GATEWAY_LIMITS = {
   /** Pooled producers and admin clients. */
   clientsCount: 256,
@@ -15,13 +19,25 @@ export const GATEWAY_LIMITS = {
   pageBytes: 4 * MIB,
   /** Records that one read holds while it merges partitions. */
   readMemoryBytes: 32 * MIB,
+  /** Headers of a record that is read. */
+  headersCount: 100_000,
+  /** Records that all readers hold. Above this, a reader waits before it opens another batch. */
+  readersBytes: 128 * MIB,
+  /** Above this, a reader that receives more is refused. */
+  readersMostBytes: 320 * MIB,
+  /** A reader that holds no more than this never waits, and is never refused. */
+  smallReaderBytes: MIB / 2,
+  memoryWaitMs: 30_000,
+  /** A client is stalled once it is this far behind the least speed. */
+  stalledMs: 2_000,
+  leastBytesPerSecond: MIB / 4,
   /** How long a read waits for a leader that delivers nothing. */
   leaderWaitMs: 10_000,
   /** The scan budget of one page. */
   scanCount: 100_000,
   scanBytes: 64 * MIB,
   scanMs: 3_000,
-  /** How long a filter may take for one chunk of records. */
+  /** The CPU time that a filter may take for one chunk of records. */
   filterMs: 2_000,
   filterHeapMb: 256,
 } as const;

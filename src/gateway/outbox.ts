@@ -1,5 +1,6 @@
 /** The records that a subscription has fetched and that its client has not acknowledged yet. */
 import type { RawRecord, TopicPartition } from "../client/index.ts";
+import { totalBytesOf } from "./batch-source.ts";
 
 interface PartitionRecords {
   /** The offsets that were sent, in ascending order. */
@@ -14,10 +15,15 @@ export class Outbox {
   /** The partitions that have records to send, in the order of their arrival. */
   readonly #ready = new Set<PartitionRecords>();
   #sentCount = 0;
+  #unsentBytes = 0;
 
   /** Records that were sent and not acknowledged. */
   get sentCount(): number {
     return this.#sentCount;
+  }
+
+  get unsentBytes(): number {
+    return this.#unsentBytes;
   }
 
   get hasUnsent(): boolean {
@@ -29,6 +35,7 @@ export class Outbox {
     const held = this.#partitions.get(key) ?? { sent: new Set(), unsent: [], withheld: false };
     this.#partitions.set(key, held);
     held.unsent.push(...records);
+    this.#unsentBytes += totalBytesOf(records);
     if (!held.withheld) this.#ready.add(held);
   }
 
@@ -37,6 +44,7 @@ export class Outbox {
     const [held] = this.#ready;
     if (held === undefined) return [];
     const records = held.unsent.splice(0, mostCount);
+    this.#unsentBytes -= totalBytesOf(records);
     if (held.unsent.length === 0) this.#ready.delete(held);
     // An offset can repeat if the log was truncated and the consumer has reset its position.
     this.#sentCount -= held.sent.size;
@@ -73,7 +81,9 @@ export class Outbox {
 
   forget(partition: TopicPartition): void {
     this.withhold(partition);
-    this.#sentCount -= this.#partitions.get(keyOf(partition))?.sent.size ?? 0;
+    const held = this.#partitions.get(keyOf(partition));
+    this.#sentCount -= held?.sent.size ?? 0;
+    this.#unsentBytes -= totalBytesOf(held?.unsent ?? []);
     this.#partitions.delete(keyOf(partition));
   }
 }

@@ -4,6 +4,7 @@ import type { Bytes, RecordMetadata } from "../client/index.ts";
 import { partitionOfKey } from "../client/producer/core/murmur2.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
 import type { Acks, Gateway } from "./gateway.ts";
+import { paceOf } from "./pace.ts";
 
 export interface PlainRecord {
   readonly key: Bytes;
@@ -22,9 +23,6 @@ export interface ProduceRequest {
   readonly onQueued?: () => void;
 }
 
-/** The event loop also sends heartbeats, so it is released after this many records. */
-const SLICE_COUNT = 2_000;
-
 /**
  * Returns each record's place or error, in the order of the request. Records of one partition are
  * written in that order. If it rejects, as for an unknown topic or partition, nothing was written.
@@ -36,15 +34,15 @@ export async function produceRecords(
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
+  const pace = paceOf(gateway.ports);
   return await gateway.withProducer(caller, acks, async (producer) => {
     const sends: Promise<RecordMetadata | OttlaError>[] = [];
     for (const { headers, key, partition: given, timestamp, value } of records) {
       // The shared producer may not know yet of partitions that were just added.
       const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
       const sent = producer.send({ topic, key, value, headers, timestamp, partition });
-      if (sends.push(sent.catch(toOttlaError)) % SLICE_COUNT === 0) {
-        await gateway.ports.timers.yield();
-      }
+      sends.push(sent.catch(toOttlaError));
+      if (pace.due) await pace.pause();
     }
     onQueued?.();
     return await Promise.all(sends);

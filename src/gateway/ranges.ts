@@ -63,7 +63,8 @@ export async function readRanges(
   ranges: readonly Range[],
   { clock, patienceMs }: { readonly clock: Clock; readonly patienceMs: number },
 ): Promise<readonly RangeRead[]> {
-  const { consumer } = source;
+  const { consumer, pace, share } = source;
+  const earlierBytes = share.held("records");
   const reads = ranges.map((range) => new RangeRead(range));
   const open = new Map(reads.map((read) => [keyOf(read.range), read]));
   const finish = (read: RangeRead): void => {
@@ -78,6 +79,7 @@ export async function readRanges(
   while (open.size > 0 && clock.monotonicMs() - progressMs < patienceMs) {
     const batch = await source.next(CHECK_MS);
     if (batch === undefined) {
+      if (share.isBusy) progressMs = clock.monotonicMs();
       // A range can end in offsets without records: compacted ones, markers, aborted transactions.
       for (const read of open.values()) {
         const { partition, to, topic } = read.range;
@@ -87,10 +89,12 @@ export async function readRanges(
     }
     const read = open.get(keyOf(batch));
     if (read === undefined) continue;
+    if (pace.due) await pace.pause();
     progressMs = clock.monotonicMs();
     heldBytes -= read.bytes;
     read.add(batch.messages);
     heldBytes += read.bytes;
+    share.set("records", earlierBytes + heldBytes);
     if (heldBytes > GATEWAY_LIMITS.readMemoryBytes) throw tooLarge(ranges.length);
     if (read.done) finish(read);
   }

@@ -28,7 +28,7 @@ export interface Page {
 }
 
 /** What the partitions of one read load ahead, together. */
-const WINDOWS = { bytes: 8 * 1024 * 1024, count: 10_000 };
+const WINDOWS = { bytes: 4 * 1024 * 1024, count: 10_000 };
 const WINDOW_COUNT = 5_000;
 /** A backward window is read whole, so the first one is small until record sizes are known. */
 const FIRST_BACKWARD_COUNT = 128;
@@ -36,14 +36,16 @@ const WINDOW_GROWTH = 4;
 
 export async function readPage(gateway: Gateway, request: PageRequest): Promise<Page> {
   const topic = await gateway.topic(request.caller, request.topic);
-  if (request.filter !== undefined) await gateway.filters.match(request.filter, []);
-  return await gateway.boundedRead(async () => {
+  await gateway.filters.match(request, []);
+  request.share.delivered();
+  return await gateway.boundedRead(async (aside) => {
     const source = new BatchSource(gateway, request);
+    const match: Match = (records) => aside(gateway.filters.match(request, records));
     const read = async (each: PageRequest) => {
       const { available, cursor } = await resolveStart(source.consumer, topic, each, each.order);
       return {
         first: cursor,
-        page: await new Merge(gateway, source, each, available).read(cursor),
+        page: await new Merge(gateway, { source, match }, each, available).read(cursor),
       };
     };
     try {
@@ -61,6 +63,8 @@ export async function readPage(gateway: Gateway, request: PageRequest): Promise<
     }
   });
 }
+
+type Match = (records: readonly RawRecord[]) => Promise<readonly boolean[] | undefined>;
 
 interface Entry {
   readonly record: RawRecord;
@@ -126,20 +130,23 @@ class PartitionWindow {
 class Merge {
   readonly #gateway: Gateway;
   readonly #source: BatchSource;
+  readonly #match: Match;
   readonly #request: PageRequest;
   readonly #windows: readonly PartitionWindow[];
   /** The windows that have entries, by their next one. */
   readonly #ready: Heap<PartitionWindow>;
   #readBytes = 0;
+  #windowBytes = 0;
 
   constructor(
     gateway: Gateway,
-    source: BatchSource,
+    { match, source }: { readonly source: BatchSource; readonly match: Match },
     request: PageRequest,
     available: readonly PartitionStart[],
   ) {
     this.#gateway = gateway;
     this.#source = source;
+    this.#match = match;
     this.#request = request;
     const { filter, limit, order } = request;
     const wanted = filter === undefined ? 2 * limit : WINDOWS.count;
@@ -156,6 +163,7 @@ class Merge {
 
   async read(first: Cursor): Promise<Page> {
     const { clock } = this.#gateway.ports;
+    const { share } = this.#request;
     const { pageBytes, scanBytes, scanCount, scanMs } = GATEWAY_LIMITS;
     const deadlineMs = clock.monotonicMs() + scanMs;
     const records: RawRecord[] = [];
@@ -167,6 +175,7 @@ class Merge {
       if (starved.length > 0) {
         const spent = this.#readBytes >= scanBytes || clock.monotonicMs() >= deadlineMs;
         if (spent && (scanned > 0 || starved.some((window) => window.hasMoved))) break;
+        share.set("records", bytes + this.#windowBytes);
         await this.#load(starved);
         starved = starved.filter((window) => window.needsLoad);
         continue;
@@ -177,10 +186,13 @@ class Merge {
       if (window.entries.length > 0) this.#ready.push(window);
       else if (window.needsLoad) starved.push(window);
       scanned++;
+      const sizeBytes = bytesOf(entry.record);
+      this.#windowBytes -= sizeBytes;
       if (!entry.matches) continue;
       records.push(entry.record);
-      bytes += bytesOf(entry.record);
+      bytes += sizeBytes;
     }
+    share.set("records", bytes);
     const positions = new Map(first.positions);
     const unavailable = new Set(positions.keys());
     for (const { partition, position } of this.#windows) {
@@ -193,8 +205,8 @@ class Merge {
   }
 
   async #load(windows: readonly PartitionWindow[]): Promise<void> {
-    const { filters, ports } = this.#gateway;
-    const { decoder, filter, topic } = this.#request;
+    const { ports } = this.#gateway;
+    const { topic } = this.#request;
     const bytes = WINDOWS.bytes / this.#windows.length;
     const ranges = windows.map((window) => window.nextRange(topic, bytes));
     const patienceMs = GATEWAY_LIMITS.leaderWaitMs;
@@ -204,17 +216,14 @@ class Merge {
       const message = `the leader of ${topic}-${late.range.partition} delivered nothing for ${patienceMs} ms`;
       throw new OttlaError("REQUEST_TIMED_OUT", message);
     }
-    const loaded = reads.flatMap(({ records }) => records);
-    const matches =
-      filter === undefined
-        ? undefined
-        : await filters.match(filter, (await decoder?.forFilter(filter, loaded)) ?? loaded);
+    const matches = await this.#match(reads.flatMap(({ records }) => records));
     let at = 0;
     for (const [index, read] of reads.entries()) {
       const window = windows[index] as PartitionWindow;
       window.fill(read, matches?.slice(at, at + read.records.length));
       at += read.records.length;
       this.#readBytes += read.readBytes;
+      this.#windowBytes += read.bytes;
       if (window.entries.length > 0) this.#ready.push(window);
     }
   }

@@ -5,11 +5,13 @@
 import { ChangeSignal } from "../client/change-signal.ts";
 import type { Consumer, RawRecord, TopicPartition } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
-import { BATCH_LIMITS, FETCH_SIZES, type SourceOptions } from "./batch-source.ts";
+import { BATCH_LIMITS, FETCH_SIZES, type SourceOptions, totalBytesOf } from "./batch-source.ts";
+import type { ClientSpeed } from "./client-speed.ts";
 import type { Gateway } from "./gateway.ts";
 import { keyOf, Outbox } from "./outbox.ts";
 
 export interface SubscriptionOptions extends SourceOptions {
+  readonly client: ClientSpeed;
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly autoOffsetReset: "earliest" | "latest";
@@ -52,11 +54,11 @@ export class Subscription {
 
   /** Throws for an invalid group id or session timeout. Otherwise `run` must be called. */
   constructor(gateway: Gateway, options: SubscriptionOptions) {
-    const { autoOffsetReset, caller, groupId, isolation, sessionTimeoutMs } = options;
+    const { autoOffsetReset, groupId, isolation, sessionTimeoutMs } = options;
     this.#gateway = gateway;
     this.#options = options;
     this.#credit = options.credit;
-    this.#consumer = gateway.newConsumer(caller, {
+    this.#consumer = gateway.newConsumer(options, {
       ...FETCH_SIZES,
       groupId,
       autoOffsetReset,
@@ -69,9 +71,12 @@ export class Subscription {
 
   /** Settles when the member has left the group. After `endInput` it rejects if the last commit fails. */
   async run(): Promise<void> {
-    const { caller, signal, topics } = this.#options;
+    const { caller, share, signal, topics } = this.#options;
     const stop = (): void => this.#stop();
     signal.addEventListener("abort", stop);
+    share.signal.addEventListener("abort", () =>
+      this.#stop(signal.aborted ? undefined : { error: share.signal.reason }),
+    );
     const ticks = this.#gateway.ports.timers.every(COMMIT_INTERVAL_MS, () => this.#tick());
     try {
       for (const topic of topics) await this.#gateway.topic(caller, topic);
@@ -136,12 +141,14 @@ export class Subscription {
       this.#change.notify();
       await this.#waitWhile(() => this.#outbox.hasUnsent, PAUSE_AFTER_MS);
       this.#paused ||= this.#outbox.hasUnsent;
-      if (this.#outbox.hasUnsent) consumer.pause(consumer.assignment());
+      if (!this.#outbox.hasUnsent) continue;
+      consumer.pause(consumer.assignment());
+      this.#options.share.dropBuffers();
     }
   }
 
   async #send(): Promise<void> {
-    const { autoAcknowledge, maxUnacknowledged, send } = this.#options;
+    const { autoAcknowledge, client, maxUnacknowledged, send, share } = this.#options;
     const outbox = this.#outbox;
     while (!this.#isStopped) {
       if (this.#inputEnded && (!autoAcknowledge || this.#credit === 0)) return this.#stop();
@@ -152,12 +159,14 @@ export class Subscription {
       if (outbox.sentCount === 0) this.#progressMs = this.#gateway.ports.clock.monotonicMs();
       const records = outbox.take(Math.min(this.#credit, maxUnacknowledged - outbox.sentCount));
       if (records.length === 0) {
-        await this.#change.next;
+        await (outbox.hasUnsent ? client.waitFor(this.#change.next) : this.#change.next);
         continue;
       }
       this.#credit -= records.length;
       this.#change.notify();
-      await send(records);
+      await client.waitFor(send(records));
+      client.advance(totalBytesOf(records));
+      share.delivered(outbox.unsentBytes);
       if (autoAcknowledge) for (const record of records) this.acknowledge(record, record.offset);
     }
   }

@@ -29,7 +29,7 @@ export async function* tailRecords(
   gateway: Gateway,
   request: ReadRequest,
 ): AsyncGenerator<TailChunk, never> {
-  const { caller, decoder, filter, start } = request;
+  const { caller, share, start } = request;
   if (start.type === "cursor" && start.cursor.order === "newest") {
     const message =
       "the cursor is of a read with the newest records first, which a tail cannot continue";
@@ -37,12 +37,11 @@ export async function* tailRecords(
   }
   const startedMs = gateway.ports.clock.wallMs();
   let topic = await gateway.topic(caller, request.topic);
-  if (filter !== undefined) await gateway.filters.match(filter, []);
+  await gateway.filters.match(request, []);
   const source = new BatchSource(gateway, request);
   try {
-    const first = await firstChunk(gateway, source, topic, request);
-    yield first;
-    const positions = new Map(first.cursor.positions);
+    const from = yield* firstChunk(gateway, source, topic, request);
+    const positions = new Map(from.positions);
     // A partition that has no leader yet starts at the nearest position that needs no lookup.
     const timestampMs = start.type === "time" ? start.timestampMs : startedMs;
     const fallback =
@@ -57,7 +56,7 @@ export async function* tailRecords(
     for (;;) {
       const scanned = await nextRecords(gateway, source);
       topic = await gateway.topic(caller, topic.name);
-      if (topic.id !== first.cursor.topicId) {
+      if (topic.id !== from.topicId) {
         throw new OttlaError(
           "UNKNOWN_TOPIC_ID",
           `topic ${topic.name} was deleted and created again`,
@@ -65,19 +64,14 @@ export async function* tailRecords(
       }
       if (scanned.length > 0) {
         for (const { offset, partition } of scanned) positions.set(partition, offset + 1);
-        const matches =
-          filter === undefined
-            ? undefined
-            : await gateway.filters.match(
-                filter,
-                (await decoder?.forFilter(filter, scanned)) ?? scanned,
-              );
+        const matches = await gateway.filters.match(request, scanned);
         const records =
           matches === undefined ? scanned : scanned.filter((_, index) => matches[index]);
-        const cursor = { ...first.cursor, positions: new Map(positions) };
+        const cursor = { ...from, positions: new Map(positions) };
         yield { records, scanned: scanned.length, cursor };
+        share.delivered();
       }
-      if (first.cursor.wholeTopic && topic.partitions.length > positions.size) {
+      if (from.wholeTopic && topic.partitions.length > positions.size) {
         for (const partition of checkedPartitions(topic, topic.partitions.keys())) {
           if (!positions.has(partition)) positions.set(partition, 0);
         }
@@ -89,18 +83,23 @@ export async function* tailRecords(
   }
 }
 
-async function firstChunk(
+/** Returns the cursor behind the chunk. */
+async function* firstChunk(
   gateway: Gateway,
   source: BatchSource,
   topic: TopicImage,
   request: ReadRequest,
-): Promise<TailChunk> {
-  const { start } = request;
+): AsyncGenerator<TailChunk, Cursor> {
+  const { share, start } = request;
   if (start.type === "last") {
-    return await readPage(gateway, { ...request, order: "oldest", limit: start.count });
+    const page = await readPage(gateway, { ...request, order: "oldest", limit: start.count });
+    yield page;
+    share.delivered();
+    return page.cursor;
   }
   const { cursor } = await resolveStart(source.consumer, topic, request, "oldest");
-  return { records: [], scanned: 0, cursor };
+  yield { records: [], scanned: 0, cursor };
+  return cursor;
 }
 
 async function nextRecords({ ports }: Gateway, source: BatchSource): Promise<readonly RawRecord[]> {

@@ -15,7 +15,12 @@ export const SCHEMA_LIMITS = {
   emptyItems: 100_000,
   /** The differences that one comparison reports. */
   differences: 100,
+  /** The JSON or the encoded bytes of one value. */
+  valueBytes: 16 * MIB,
+  /** A job that decodes or encodes ends with the value that takes its answer to this size. */
+  answerBytes: MIB,
   workerHeapMb: 256,
+  /** CPU time. */
   workerJobMs: 5_000,
   workerQueuedJobs: 1_000,
   workerIdleMs: 60_000,

@@ -1,5 +1,5 @@
 /** The entry point of the schema thread. */
-import { serveJobs } from "../adapters/job-thread.ts";
+import { serveJobs } from "../adapters/job-worker.ts";
 import { canRead } from "./formats.ts";
 import type { Outcome, SchemaJob } from "./jobs.ts";
 import { SCHEMA_LIMITS } from "./limits.ts";
@@ -18,13 +18,36 @@ function run(job: SchemaJob): unknown {
     case "canRead":
       return canRead(schema, cache.parse(job.writer), job.options);
     case "decode":
-      return job.payloads.map((payload) => outcomeOf(() => schema.decodeJson(payload)));
+      return firstOutcomes(job.payloads, (payload) => schema.decodeJson(payload));
     case "encode":
       // The copy keeps Buffer's shared pool out of the message.
-      return job.texts.map((text) =>
-        outcomeOf(() => new Uint8Array(schema.encodeJson(text, job.options))),
+      return firstOutcomes(
+        job.texts,
+        (text) => new Uint8Array(schema.encodeJson(text, job.options)),
       );
   }
+}
+
+/** A value can be far larger than its input, so the answer may cover only the first inputs. */
+function firstOutcomes<Input, Value extends { readonly length: number }>(
+  inputs: readonly Input[],
+  work: (input: Input) => Value,
+): Outcome<Value>[] {
+  const outcomes: Outcome<Value>[] = [];
+  let bytes = 0;
+  for (const input of inputs) {
+    const outcome = outcomeOf(() => withinLimit(work(input)));
+    outcomes.push(outcome);
+    bytes += "value" in outcome ? outcome.value.length : outcome.error.message.length;
+    if (bytes >= SCHEMA_LIMITS.answerBytes) break;
+  }
+  return outcomes;
+}
+
+function withinLimit<Value extends { readonly length: number }>(value: Value): Value {
+  const { valueBytes } = SCHEMA_LIMITS;
+  if (value.length <= valueBytes) return value;
+  throw new SchemaError("TOO_LARGE", `the value would have more than ${valueBytes} bytes`);
 }
 
 function outcomeOf<Value>(work: () => Value): Outcome<Value> {

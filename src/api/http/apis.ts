@@ -9,9 +9,11 @@ import { type OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
 import { HttpError, type Refusal, refusalOf, shown } from "./errors.ts";
-import { type ApiContext, Exchange, type Usage } from "./exchange.ts";
+import { type ApiContext, Exchange } from "./exchange.ts";
 import { registryRefusal } from "./registry/errors.ts";
+import { discardBody } from "./request-body.ts";
 import { restRefusal } from "./rest-proxy/errors.ts";
+import { Allowance, newUsage, type Usage } from "./usage.ts";
 
 interface Mount {
   /** It is served if the listener has one of these. */
@@ -72,6 +74,7 @@ export class Apis {
   readonly #loaded = new Map<Mount, ReturnType<Mount["load"]>>();
   readonly #hosts: readonly string[];
   readonly #exchanges = new Set<Exchange>();
+  readonly #requests: Allowance;
   readonly #usage: Usage;
 
   constructor(context: ApiContext) {
@@ -80,12 +83,13 @@ export class Apis {
     this.#mounts = MOUNTS.filter(({ apis }) => apis.some((api) => names.includes(api)));
     const listeners = [...config.listeners, ...config.advertisedListeners];
     this.#hosts = [...httpAllowedHosts(config), ...listeners.map(({ host }) => host.toLowerCase())];
+    this.#requests = new Allowance(context.limits.requestsCount);
     const usage = USAGES.get(context.ports);
-    this.#usage = usage ?? { streamsCount: 0, bodiesBytes: 0, responsesBytes: 0 };
+    this.#usage = usage ?? newUsage(context.limits);
     if (usage !== undefined) return;
     USAGES.set(context.ports, this.#usage);
     context.ports.meter.onCollect((set) =>
-      set("ottla_http_event_streams", {}, this.#usage.streamsCount),
+      set("ottla_http_event_streams", {}, this.#usage.streams.total),
     );
   }
 
@@ -109,6 +113,7 @@ export class Apis {
       await exchange.flushed();
       socket.off("close", abort);
       this.#exchanges.delete(exchange);
+      this.#requests.release(exchange.client);
       exchange.release();
       const { route } = exchange;
       const status = response.headersSent ? response.statusCode : CLIENT_CLOSED;
@@ -133,10 +138,9 @@ export class Apis {
 
   async #dispatch(exchange: Exchange): Promise<void> {
     const { broker, method, path, request, response } = exchange;
-    const { requestsCount } = this.#context.limits;
-    if (this.#exchanges.size > requestsCount) {
+    if (!this.#requests.take(exchange.client, 1)) {
       response.setHeader("connection", "close");
-      const message = `the listener is serving ${requestsCount} requests, which is its limit; try again`;
+      const message = `the listener is serving ${this.#requests.limit} requests, which is its limit; try again`;
       throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     // A listener on every interface is advertised under a host that only the metadata has.
@@ -179,7 +183,7 @@ export class Apis {
     if (!request.complete) {
       // Closing at once would reset the connection, and the client could lose the response.
       const late = timers.after(DISCARD_MS, () => request.complete || request.socket.destroy());
-      request.resume().once("close", () => late.cancel());
+      discardBody(request.once("close", () => late.cancel()));
     }
     const mount = this.#mountOf(exchange);
     const { body, mediaType, status } = (mount?.refusal ?? refusalOf)(error);

@@ -1,6 +1,7 @@
 /** Bounds a listener's connections so that idle ones cannot keep a health check out. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { PIPELINED_COUNT } from "./limits.ts";
 
 /** At the limit, a new connection replaces the one that has been without a request longest. */
 export function boundConnections(server: Server, most: number): void {
@@ -20,8 +21,10 @@ export function boundConnections(server: Server, most: number): void {
     open.delete(idle);
     idle.destroy();
   });
-  server.on("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
+  server.prependListener("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
     change(socket, 1);
+    // Node parses every request that has arrived, and starts them all at once.
+    if ((open.get(socket) ?? 0) > PIPELINED_COUNT) socket.destroy();
     response.once("close", () => change(socket, -1));
   });
 }

@@ -6,8 +6,8 @@ export interface ServerEvent {
   readonly event: string;
   /** A browser sends the last id as `Last-Event-ID` when it reconnects. */
   readonly id?: string;
-  /** JSON in one line. */
-  readonly data: string;
+  /** JSON in one line, or its pieces. */
+  readonly data: string | Iterable<string>;
 }
 
 /** Keeps proxies from closing an idle stream, and reveals a client that has vanished. */
@@ -37,13 +37,15 @@ export async function sendEvents(
         if (exchange.method === "HEAD") break;
         response.write(`retry: ${RECONNECT_MS}\n\n`);
       }
-      await exchange.write(Buffer.from(encode(event)));
+      await exchange.writePieces(encode(event));
       isIdle = true;
     }
     response.end();
   } catch (thrown) {
-    if (response.headersSent && !exchange.signal.aborted) {
-      response.end(encode({ event: "failure", data: JSON.stringify(errorBody(thrown)) }));
+    // No event can follow half of another.
+    if (isIdle && !exchange.signal.aborted) {
+      const data = JSON.stringify(errorBody(thrown));
+      response.end([...encode({ event: "failure", data })].join(""));
     }
     throw thrown;
   } finally {
@@ -51,6 +53,8 @@ export async function sendEvents(
   }
 }
 
-function encode({ data, event, id }: ServerEvent): string {
-  return `event: ${event}\n${id === undefined ? "" : `id: ${id}\n`}data: ${data}\n\n`;
+function* encode({ data, event, id }: ServerEvent): Generator<string> {
+  yield `event: ${event}\n${id === undefined ? "" : `id: ${id}\n`}data: `;
+  yield* typeof data === "string" ? [data] : data;
+  yield "\n\n";
 }

@@ -1,10 +1,14 @@
 /** One API request and its response, with the limits on bodies, streams and slow readers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
+import type { JobOwner } from "../../adapters/job-queue.ts";
 import { anonymousCaller, type Caller } from "../../broker/caller.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { HttpApi } from "../../config/http-config.ts";
+import { ClientSpeed } from "../../gateway/client-speed.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
+import { type Pace, paceOf } from "../../gateway/pace.ts";
+import { ownerOf } from "../../gateway/reader.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -12,6 +16,8 @@ import type { Registry } from "../../registry-host/registry.ts";
 import { HttpError } from "./errors.ts";
 import type { HttpLimits } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
+import { receiveBody } from "./request-body.ts";
+import type { Usage } from "./usage.ts";
 
 /** What the APIs of one listener work with. */
 export interface ApiContext {
@@ -32,15 +38,12 @@ export interface ApiContext {
   readonly registry: () => Promise<Registry>;
 }
 
-/** What a broker's requests in progress hold. */
-export interface Usage {
-  streamsCount: number;
-  bodiesBytes: number;
-  responsesBytes: number;
-}
+export const JSON_HEADERS = { "content-type": "application/json; charset=utf-8" } as const;
 
 /** A reader counts as slow if it takes less than this within `LIMITS.slowReaderMs`. */
 const WRITE_BYTES = 64 * 1024;
+/** A body or a list of records within this share of its limit is admitted when the limit is used up. */
+const SMALL_SHARE = 1 / 1024;
 
 export class Exchange {
   readonly request: IncomingMessage;
@@ -54,10 +57,14 @@ export class Exchange {
   /** The label of the metrics. Clients must not be able to choose it. */
   route = "other";
   isStream = false;
+  readonly client: ClientSpeed;
+  readonly pace: Pace;
   readonly #usage: Usage;
   readonly #ended = new AbortController();
+  readonly #receiving = new AbortController();
+  #isReceiving = false;
   #bodyBytes = 0;
-  #responseBytes = 0;
+  #elementsCount = 0;
 
   constructor(
     request: IncomingMessage,
@@ -69,6 +76,11 @@ export class Exchange {
     this.response = response;
     this.context = context;
     this.#usage = usage;
+    this.pace = paceOf(context.ports);
+    this.client = new ClientSpeed(context.ports.clock, (reason) => {
+      if (this.#isReceiving) this.#receiving.abort(reason);
+      else request.socket.destroy();
+    });
     const url = request.url ?? "";
     const mark = url.indexOf("?");
     this.path = mark < 0 ? url : url.slice(0, mark);
@@ -90,6 +102,11 @@ export class Exchange {
     return this.#ended.signal;
   }
 
+  /** For the jobs that this request gives to worker threads. */
+  get owner(): JobOwner {
+    return ownerOf(this.caller, this.signal, this.request.socket);
+  }
+
   /** `Content-Type` without its parameters. */
   get mediaType(): string {
     return (this.request.headers["content-type"] ?? "").replace(/;.*/, "").trim().toLowerCase();
@@ -101,6 +118,7 @@ export class Exchange {
 
   abort(): void {
     this.#ended.abort(ENDED);
+    this.#receiving.abort(ENDED);
   }
 
   /** Resolves when the client has taken the whole response, or has been disconnected. */
@@ -110,39 +128,54 @@ export class Exchange {
 
   /** Called once, at the end. */
   release(): void {
-    this.#usage.responsesBytes -= this.#responseBytes;
-    this.#usage.bodiesBytes -= this.#bodyBytes;
-    if (this.isStream) this.#usage.streamsCount--;
+    for (const allowance of Object.values(this.#usage)) allowance.release(this.client);
   }
 
   /** Rejects as soon as the declared or the received size shows an excess. */
   async body(): Promise<Buffer> {
-    const { request, response } = this;
-    this.#checkBody(Number(request.headers["content-length"] ?? 0));
+    const { client, pace, request, response } = this;
+    const declaredBytes = Number(request.headers["content-length"] ?? 0);
+    this.#checkSize(declaredBytes);
+    this.#checkRoom(declaredBytes);
     if (request.headers.expect !== undefined) response.writeContinue();
-    const chunks: Buffer[] = [];
+    const admit = (bytes: number): void => {
+      this.#checkSize(this.#bodyBytes + bytes);
+      this.holdBytes(bytes);
+    };
+    this.#isReceiving = true;
     try {
-      for await (const chunk of request.iterator({ destroyOnReturn: false })) {
-        const { length } = chunk as Buffer;
-        this.#checkBody(length);
-        this.#bodyBytes += length;
-        this.#usage.bodiesBytes += length;
-        chunks.push(chunk as Buffer);
-      }
-    } catch (thrown) {
-      throw thrown instanceof HttpError ? thrown : ENDED;
+      return await receiveBody(request, { admit, client, pace, signal: this.#receiving.signal });
+    } finally {
+      this.#isReceiving = false;
     }
-    return Buffer.concat(chunks);
+  }
+
+  /** Counts bytes of the body, or of what it is encoded to. Throws THROTTLING_QUOTA_EXCEEDED. */
+  holdBytes(bytes: number): void {
+    this.#checkRoom(bytes);
+    this.#bodyBytes += bytes;
+    this.#usage.bodies.add(this.client, bytes);
+  }
+
+  /** Counts objects that the body is decoded to. Throws THROTTLING_QUOTA_EXCEEDED. */
+  holdElements(count: number): void {
+    const { elements } = this.#usage;
+    this.#elementsCount += count;
+    const isSmall = this.#elementsCount <= elements.limit * SMALL_SHARE;
+    if (!isSmall && !elements.makeRoom(this.client, count)) {
+      const message = `the requests in progress would exceed ${elements.limit} records, headers and other objects; try again`;
+      throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
+    }
+    elements.add(this.client, count);
   }
 
   /** Counts this request as an event stream. Throws THROTTLING_QUOTA_EXCEEDED. */
   reserveStream(): void {
-    const { streamsCount } = this.context.limits;
-    if (this.#usage.streamsCount >= streamsCount) {
-      const message = `the broker has ${streamsCount} open event streams, which is its limit; close one or use another broker`;
+    const { streams } = this.#usage;
+    if (!streams.take(this.client, 1)) {
+      const message = `the broker has ${streams.limit} open event streams, which is its limit; close one or use another broker`;
       throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
-    this.#usage.streamsCount++;
     this.isStream = true;
   }
 
@@ -154,9 +187,21 @@ export class Exchange {
     this.response.end(bytes.length > WRITE_BYTES ? undefined : bytes);
   }
 
+  /** Sends a body that is printed only as fast as the client reads it. */
+  async sendPieces(headers: OutgoingHttpHeaders, pieces: Iterable<string>): Promise<void> {
+    const { response } = this;
+    const rest = await this.#writeFull(pieces, () => response.writeHead(200, headers));
+    if (response.headersSent) response.end(rest);
+    else await this.send(200, headers, rest);
+  }
+
+  async writePieces(pieces: Iterable<string>): Promise<void> {
+    await this.write(Buffer.from(await this.#writeFull(pieces, () => {})));
+  }
+
   /** `json` is already encoded. */
   sendJson(status: number, json: string): Promise<void> {
-    return this.send(status, { "content-type": "application/json; charset=utf-8" }, `${json}\n`);
+    return this.send(status, JSON_HEADERS, `${json}\n`);
   }
 
   /**
@@ -166,13 +211,30 @@ export class Exchange {
   async write(bytes: Buffer): Promise<void> {
     for (let at = 0; at < bytes.length; at += WRITE_BYTES) {
       this.signal.throwIfAborted();
-      if (!this.response.write(bytes.subarray(at, at + WRITE_BYTES))) await this.#until("drain");
+      const part = bytes.subarray(at, at + WRITE_BYTES);
+      if (!this.response.write(part)) await this.#until("drain");
+      this.client.advance(part.length);
     }
+  }
+
+  /** Returns the end of the text, which is less than one write. */
+  async #writeFull(pieces: Iterable<string>, writeHead: () => void): Promise<string> {
+    let text = "";
+    for (const piece of pieces) {
+      text += piece;
+      if (text.length >= WRITE_BYTES) {
+        if (!this.response.headersSent) writeHead();
+        await this.write(Buffer.from(text));
+        text = "";
+      }
+      if (this.pace.due) await this.pace.pause();
+    }
+    return text;
   }
 
   #until(event: "drain" | "finish"): Promise<void> {
     const { request, response, signal } = this;
-    return new Promise((resolve) => {
+    const waiting = new Promise<void>((resolve) => {
       const slow = this.context.ports.timers.after(LIMITS.slowReaderMs, () =>
         request.socket.destroy(),
       );
@@ -185,26 +247,31 @@ export class Exchange {
       response.on(event, settle);
       signal.addEventListener("abort", settle);
     });
+    return this.client.waitFor(waiting);
   }
 
   /** The result of a write is never refused, because the write has already happened. */
   #holdResponse(bytes: number): void {
-    const { responsesBytes } = this.context.limits;
-    if (this.method === "GET" && this.#usage.responsesBytes >= responsesBytes) {
-      const message = `clients have not read ${responsesBytes} bytes of responses; try again`;
+    const { responses } = this.#usage;
+    if (this.method === "GET" && !responses.makeRoom(this.client, 1)) {
+      const message = `clients have not read ${responses.limit} bytes of responses; try again`;
       throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
-    this.#responseBytes += bytes;
-    this.#usage.responsesBytes += bytes;
+    responses.add(this.client, bytes);
   }
 
-  #checkBody(moreBytes: number): void {
-    const { bodiesBytes, bodyBytes } = this.context.limits;
-    if (this.#bodyBytes + moreBytes > bodyBytes) {
+  #checkSize(bytes: number): void {
+    const { bodyBytes } = this.context.limits;
+    if (bytes > bodyBytes) {
       const message = `the body has more than ${bodyBytes} bytes, which is the limit; split the request`;
       throw new HttpError(413, "LIMIT_EXCEEDED", message, "body");
     }
-    if (this.#usage.bodiesBytes + moreBytes > bodiesBytes) {
+  }
+
+  #checkRoom(moreBytes: number): void {
+    const { bodiesBytes } = this.context.limits;
+    const isSmall = this.#bodyBytes + moreBytes <= bodiesBytes * SMALL_SHARE;
+    if (!isSmall && !this.#usage.bodies.makeRoom(this.client, moreBytes)) {
       const message = `the bodies of the requests in progress would exceed ${bodiesBytes} bytes; try again`;
       throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }

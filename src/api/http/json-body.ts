@@ -4,8 +4,16 @@ import type { z } from "zod";
 import { OttlaError } from "../../model/errors.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
+import { type JsonShape, scanJson } from "./json-scan.ts";
+import { JSON_LIMITS } from "./limits.ts";
 
 export const JSON_TYPE = "application/json";
+/** Text of this length is within every limit, and parses in a millisecond. */
+export const SHORT_CHARACTERS = 16 * 1024;
+/** This many parsed elements take about the memory of a record in progress. */
+const ELEMENTS_PER_OBJECT = 4;
+/** The context of zod's own `validate`: a list or object stops at its first invalid element. */
+const FIRST_ERROR_ONLY = { abortEarly: true } as z.core.ParseContext<z.core.$ZodIssue>;
 const UTF16_MARKS: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
 
 /** Returns the body without a byte order mark. A form in a browser cannot send a JSON media type. */
@@ -21,6 +29,20 @@ export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]
     throw new HttpError(415, "INVALID_REQUEST", message, "Content-Encoding");
   }
   return textOf(await exchange.body());
+}
+
+/** Parses a body that is not a list of records. */
+export async function parseBody(exchange: Exchange, text: string): Promise<unknown> {
+  const { pace } = exchange;
+  if (text.length > SHORT_CHARACTERS) {
+    const shape = await pace.run(checkJson(text));
+    checkShape(shape, "body", JSON_LIMITS.bodyElementsCount);
+    exchange.holdElements(Math.ceil(shape.elementsCount / ELEMENTS_PER_OBJECT));
+    await pace.pause();
+  }
+  const json = parseJson(text);
+  if (pace.due) await pace.pause();
+  return json;
 }
 
 /** Reads UTF-8, or UTF-16 with a byte order mark, which is what Windows PowerShell saves. */
@@ -40,7 +62,32 @@ export function textOf(bytes: Buffer): string {
   return text.startsWith("\ufeff") ? text.slice(1) : text;
 }
 
-/** `place` names the text in the error. */
+/** Throws INVALID_REQUEST unless the text is JSON. `place` names it in the error. */
+export function* checkJson(text: string, place = "body"): Generator<undefined, JsonShape> {
+  const shape = yield* scanJson(text);
+  const { errorAt } = shape;
+  if (errorAt === undefined) return shape;
+  // The parser has the better messages.
+  if (text.length <= SHORT_CHARACTERS) parseJson(text, place);
+  const found = errorAt < text.length ? shown(text.slice(errorAt, errorAt + 20)) : "end";
+  const message = `${place} is not valid JSON: unexpected ${found} at position ${errorAt}`;
+  throw new OttlaError("INVALID_REQUEST", message, { field: place });
+}
+
+/** Throws LIMIT_EXCEEDED. */
+export function checkShape(shape: JsonShape, place: string, elementsCount: number): void {
+  const { membersCount } = JSON_LIMITS;
+  const excess =
+    shape.elementsCount > elementsCount
+      ? `${shape.elementsCount} JSON values and names, and the limit is ${elementsCount}`
+      : shape.membersCount > membersCount
+        ? `an object with ${shape.membersCount} members, and the limit is ${membersCount}`
+        : undefined;
+  if (excess !== undefined)
+    throw new HttpError(413, "LIMIT_EXCEEDED", `${place} has ${excess}`, place);
+}
+
+/** For text that is short, or whose shape was checked. */
 export function parseJson(text: string, place = "body"): unknown {
   try {
     return JSON.parse(text);
@@ -56,7 +103,7 @@ export function validated<Schema extends z.ZodType>(
   input: unknown,
   place = "",
 ): z.output<Schema> {
-  const { data, error } = schema.safeParse(input);
+  const { data, error } = schema.safeParse(input, FIRST_ERROR_ONLY);
   const [issue] = error?.issues ?? [];
   if (issue === undefined) return data as z.output<Schema>;
   const unknown = issue.code === "unrecognized_keys" ? issue.keys.slice(0, 1) : [];
@@ -74,4 +121,11 @@ export function validated<Schema extends z.ZodType>(
     issue.path.length === 0 && "shape" in schema ? Object.keys(schema.shape as object) : undefined;
   const hint = known === undefined ? "" : `; expected ${known.join(", ") || "none"}`;
   throw new OttlaError("INVALID_REQUEST", `${field} is not known${hint}`, { field });
+}
+
+/** The JSON of a list, one item at a time. */
+export function* listPieces(items: readonly unknown[]): Generator<string> {
+  yield "[";
+  for (const [index, item] of items.entries()) yield (index > 0 ? "," : "") + JSON.stringify(item);
+  yield "]";
 }

@@ -15,6 +15,10 @@ export interface HttpLimits {
   readonly responsesBytes: number;
   /** Records in one produce request. */
   readonly recordsCount: number;
+  /** Record headers in one produce request. */
+  readonly headersCount: number;
+  /** Records, headers and other objects that the bodies in progress were decoded to. */
+  readonly elementsCount: number;
 }
 
 export const HTTP_LIMITS: HttpLimits = {
@@ -25,4 +29,18 @@ export const HTTP_LIMITS: HttpLimits = {
   bodiesBytes: 64 * MIB,
   responsesBytes: 64 * MIB,
   recordsCount: 50_000,
+  headersCount: 200_000,
+  elementsCount: 400_000,
 };
+
+/** Requests that one connection may send ahead of their responses. */
+export const PIPELINED_COUNT = 128;
+
+/** Of JSON that the broker parses, which the keys and values of records are not. */
+export const JSON_LIMITS = {
+  /** Values and names in a body. A reassignment of 40,000 partitions fits. */
+  bodyElementsCount: 500_000,
+  recordElementsCount: 50_000,
+  /** Members of one object. */
+  membersCount: 10_000,
+} as const;

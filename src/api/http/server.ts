@@ -15,6 +15,7 @@ import { boundConnections } from "./connections.ts";
 import type { ApiContext } from "./exchange.ts";
 import { HTTP_LIMITS } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
+import { discardBody } from "./request-body.ts";
 
 const HEADERS_TIMEOUT_MS = 5_000;
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
@@ -75,6 +76,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       connectionsCheckingInterval: LATE_CHECK_MS,
     },
     (request, response) => {
+      if (request.socket.destroyed) return;
       serve(request, response).catch((error: unknown) => {
         ports.logger.error("an HTTP request failed", { url: request.url, error });
         if (response.headersSent) response.destroy();
@@ -125,7 +127,7 @@ async function answer(
   { broker, login, ports }: Pick<HttpServerOptions, "broker" | "login" | "ports">,
 ): Promise<void> {
   // No probe takes a body, so it is discarded.
-  request.resume();
+  discardBody(request);
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.setHeader("allow", "GET, HEAD");
     send(response, 405, "GET or HEAD\n");

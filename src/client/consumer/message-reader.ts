@@ -2,6 +2,7 @@
  * Turns fetched batches into messages: checks, decompresses and decodes them, and delivers them in
  * order.
  */
+import type { Compression } from "../../model/compression.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { Offset } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
@@ -35,6 +36,7 @@ import {
 } from "./cursor.ts";
 import { type Deserializers, decodeMessages, deserialize } from "./decoding.ts";
 import type { ConsumerDriver } from "./driver.ts";
+import type { BatchSlicer } from "./slices.ts";
 
 /** Consecutive messages of one partition. */
 export interface MessageBatch<Key, Value> {
@@ -63,6 +65,8 @@ export class MessageReader<Key, Value> {
   readonly #driver: ConsumerDriver;
   /** Batches that were decompressed ahead of their turn. */
   readonly #prepared = new WeakMap<ReadyBatch, Promise<Uint8Array>>();
+  /** Batches of which only some slices are decoded. */
+  readonly #sliced = new WeakMap<ReadyBatch, ReturnType<BatchSlicer>>();
   #shared = new Cursor<Key, Value>();
   /**
    * Keyed by name, not by state, because a handler may still be working on a partition that was
@@ -276,7 +280,7 @@ export class MessageReader<Key, Value> {
         this.#claim(cursor, ready.state);
       }
       if (isStale(ready)) continue;
-      const decoded = this.#decode(ready);
+      const decoded = this.#decode(cursor, ready);
       this.#append(cursor, ready, decoded instanceof Promise ? await decoded : decoded);
       this.#prepareNext(cursor);
     }
@@ -291,7 +295,7 @@ export class MessageReader<Key, Value> {
       }
       const ready = cursor.undecoded.shift();
       if (ready === undefined) return;
-      const decoded = this.#decode(ready);
+      const decoded = this.#decode(cursor, ready);
       this.#prepareNext(cursor);
       const spans = decoded instanceof Promise ? await decoded : decoded;
       this.#append(cursor, ready, spans);
@@ -308,11 +312,16 @@ export class MessageReader<Key, Value> {
    * Returns a promise only if decompression or a deserializer is asynchronous. It never throws: a
    * failure is a span, so that the messages before it are delivered first.
    */
-  #decode(ready: ReadyBatch): Span<Key, Value>[] | Promise<Span<Key, Value>[]> {
+  #decode(
+    cursor: Cursor<Key, Value>,
+    ready: ReadyBatch,
+  ): Span<Key, Value>[] | Promise<Span<Key, Value>[]> {
     if (isControl(ready.batch.header)) return [emptySpan(ready)];
     const failed = (thrown: unknown): Span<Key, Value>[] => [
       emptySpan(ready, withPosition(ready, toOttlaError(thrown))),
     ];
+    const { slicer } = this.#options.cluster.environment;
+    if (slicer !== undefined) return this.#decodeSlice(cursor, ready, slicer).catch(failed);
     try {
       const prepared = this.#prepared.get(ready) ?? this.#prepare(ready.batch);
       const spans =
@@ -325,13 +334,32 @@ export class MessageReader<Key, Value> {
     }
   }
 
+  /** Decodes the batch's next slice. The batch stays first in line until its last one. */
+  async #decodeSlice(
+    cursor: Cursor<Key, Value>,
+    ready: ReadyBatch,
+    slicer: BatchSlicer,
+  ): Promise<Span<Key, Value>[]> {
+    let slices = this.#sliced.get(ready);
+    if (slices === undefined) {
+      const { batch, state } = ready;
+      const { partition, position: fromOffset = 0, topic } = state;
+      this.#check(batch);
+      slices = slicer({ topic, partition, batch, fromOffset, signal: this.#closing.signal });
+      this.#sliced.set(ready, slices);
+    }
+    const { header, isLast, section } = (await slices.next()).value;
+    if (!isLast && !isStale(ready)) cursor.undecoded.unshift(ready);
+    return await this.#decodeSection(ready, section, header);
+  }
+
   #decodeSection(
     ready: ReadyBatch,
     section: Uint8Array,
+    header = ready.batch.header,
   ): Span<Key, Value>[] | Promise<Span<Key, Value>[]> {
     if (isStale(ready)) return [];
     const { partition, position: fromOffset = 0, topic } = ready.state;
-    const { header } = ready.batch;
     const source = { topic, partition, fromOffset, header, section: bufferOf(section) };
     const decoded = decodeMessages(source, this.#deserializers());
     if (decoded.pending.length === 0) return spansOf(ready, source, decoded);
@@ -344,7 +372,7 @@ export class MessageReader<Key, Value> {
   #prepareNext(cursor: Cursor<Key, Value>): void {
     const ready = cursor.undecoded[0] ?? this.#driver.core.peek();
     if (ready === undefined || compressionOf(ready.batch.header) === "none") return;
-    if (this.#prepared.has(ready)) return;
+    if (this.#prepared.has(ready) || this.#options.cluster.environment.slicer) return;
     try {
       const prepared = this.#prepare(ready.batch);
       if (prepared instanceof Uint8Array) return;
@@ -357,6 +385,15 @@ export class MessageReader<Key, Value> {
 
   /** The batch's records, uncompressed; a promise only if they have to be decompressed. */
   #prepare(batch: Batch): Uint8Array | Promise<Uint8Array> {
+    const compression = this.#check(batch);
+    const section = recordsSection(batch);
+    if (compression === "none") return section;
+    const { codecs } = this.#options.cluster.environment;
+    return codecs.decompress(compression, section, LIMITS.decompressedBatchBytes);
+  }
+
+  /** Returns the codec of a batch that can be read. */
+  #check(batch: Batch): Compression {
     const { checkCrcs, cluster } = this.#options;
     const { codecs } = cluster.environment;
     if (checkCrcs && !hasValidCrc(batch, codecs.crc32c)) {
@@ -369,9 +406,7 @@ export class MessageReader<Key, Value> {
         "the batch uses an unknown compression codec",
       );
     }
-    const section = recordsSection(batch);
-    if (compression === "none") return section;
-    return codecs.decompress(compression, section, LIMITS.decompressedBatchBytes);
+    return compression;
   }
 }
 

@@ -12,6 +12,7 @@ import { sendEvents } from "../../../src/api/http/event-stream.ts";
 import { type ApiContext, Exchange } from "../../../src/api/http/exchange.ts";
 import { HTTP_LIMITS, type HttpLimits } from "../../../src/api/http/limits.ts";
 import { startHttpServer } from "../../../src/api/http/server.ts";
+import { newUsage } from "../../../src/api/http/usage.ts";
 import { HTTP_APIS, type HttpApi } from "../../../src/config/http-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import type { Gateway } from "../../../src/gateway/gateway.ts";
@@ -214,7 +215,7 @@ describe("limits", () => {
 
   test("an event stream pauses for a slow reader, is cut if it stalls, and counts to the limit", async () => {
     const context = contextOf(HTTP_APIS, { streamsCount: 1 });
-    const usage = { streamsCount: 0, bodiesBytes: 0, responsesBytes: 0 };
+    const usage = newUsage(context.limits);
     const ends: unknown[] = [];
     let sentCount = 0;
     async function* events() {

@@ -29,10 +29,10 @@ test("a record that was read, or that the command printed, is written with the s
   const property = fc.property(stored, (data) => {
     const record = { topic: "t", partition: 1, offset: 2, timestamp: 3, ...data };
     const printed = (["auto", "text", "base64"] as const).map((each) =>
-      recordsJson([record], each),
+      [...recordsJson([record], each)].join(""),
     );
     for (const text of [...printed, JSON.stringify(recordToJson(record))]) {
-      const [sent] = recordsOfJson(text, 1);
+      const [sent] = [...recordsOfJson(text, 1)].filter(Boolean);
       expect({
         key: bytes(sent?.key),
         value: bytes(sent?.value),
@@ -45,7 +45,7 @@ test("a record that was read, or that the command printed, is written with the s
 
 test("an embedded value with line breaks stays in one line", () => {
   const record = { topic: "t", partition: 0, offset: 0, timestamp: 0, key: null, headers: [] };
-  const text = recordsJson([{ ...record, value: bytes('{\r\n"n": 1}') }], "auto");
+  const text = [...recordsJson([{ ...record, value: bytes('{\r\n"n": 1}') }], "auto")].join("");
   expect(text).toContain('"value":{  "n": 1},');
 });
 
@@ -84,7 +84,7 @@ test.each([
   ["UTF-16LE", utf16()],
   ["UTF-16BE", utf16().swap16()],
 ])("NDJSON may be saved with %s", (_name, saved) => {
-  expect([...recordsOfLines(textOf(saved), 2)].map(({ value }) => value)).toEqual(["é", "😀"]);
+  expect([...recordsOfLines(textOf(saved), 2)].map((each) => each?.value)).toEqual(["é", "😀"]);
 });
 
 test("a body in another encoding or media type is refused with the remedy", () => {

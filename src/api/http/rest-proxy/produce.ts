@@ -3,12 +3,13 @@ import { z } from "zod";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
 import { OttlaError } from "../../../model/errors.ts";
-import { errorBody, HttpError } from "../errors.ts";
+import { errorBody } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
-import { bodyText, parseJson, validated } from "../json-body.ts";
+import { bodyText, checkJson, validated } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
-import { compact, memberOf, partsOf } from "../v1/json-spans.ts";
-import { bytesOf } from "../v1/record-input.ts";
+import { compact, partsOf } from "../v1/json-spans.ts";
+import { parseEnvelope } from "../v1/record-envelope.ts";
+import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";
 import { BINARY_FORMAT, JSON_FORMAT } from "./formats.ts";
 
@@ -29,9 +30,6 @@ const NewRecord = z.strictObject({
   partition: z.int().min(0).nullish(),
 });
 
-/** The event loop also sends heartbeats, so it is released after this many records. */
-const SLICE_COUNT = 2_000;
-
 /** `partition` overrides those of the records. As in Confluent's proxy, a failed record has status 200. */
 export async function produce(
   exchange: Exchange,
@@ -41,8 +39,9 @@ export async function produce(
 ): Promise<unknown> {
   requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
-  const body = parseJson(text);
-  const records = await recordsOf(exchange, text, body, partition).catch((thrown: unknown) => {
+  await exchange.pace.run(checkJson(text));
+  const steps = recordsOf(exchange, text, partition);
+  const records = await collectRecords(exchange, steps).catch((thrown: unknown) => {
     const isInvalid = thrown instanceof OttlaError && thrown.code === "INVALID_REQUEST";
     throw isInvalid ? new RestError(REST_CODES.invalidBody, thrown.message) : thrown;
   });
@@ -58,32 +57,29 @@ export async function produce(
   return { offsets, key_schema_id: null, value_schema_id: null };
 }
 
-async function recordsOf(
-  { context: { limits, ports }, mediaType }: Exchange,
+function* recordsOf(
+  { context: { limits }, mediaType }: Exchange,
   text: string,
-  body: unknown,
   partition: number | undefined,
-): Promise<readonly PlainRecord[]> {
-  const { records: list } = validated(Body, body);
-  if (list.length > limits.recordsCount) {
-    const message = `the body has ${list.length} records, and the limit is ${limits.recordsCount}; split the request`;
-    throw new HttpError(413, "LIMIT_EXCEEDED", message);
-  }
-  const isJson = mediaType === JSON_FORMAT;
-  const sources = isJson ? partsOf(memberOf(partsOf(text), "records") ?? "") : [];
-  const records: PlainRecord[] = [];
-  for (const [index, input] of list.entries()) {
-    const given = validated(NewRecord, input, `records[${index}]`);
-    const members = partsOf(sources[index] ?? "");
-    const bytes = (name: "key" | "value"): PlainRecord["key"] => {
+): RecordSteps<PlainRecord> {
+  const body = yield* parseEnvelope(text, "body");
+  validated(Body, body.json);
+  const list = body.member("records");
+  const { ownCount } = yield* checkJson(list);
+  if (ownCount > limits.recordsCount) throw tooMany(limits.recordsCount, "records");
+  const sources = partsOf(list);
+  yield;
+  for (const [index, source] of sources.entries()) {
+    const place = `records[${index}]`;
+    const { json, member } = yield* parseEnvelope(source, place);
+    const given = validated(NewRecord, json, place);
+    function* bytes(name: "key" | "value"): Generator<undefined, PlainRecord["key"]> {
       if (given[name] === undefined || given[name] === null) return null;
       // White space in a key must not change its partition.
-      if (isJson) return compact(memberOf(members, name) ?? "");
-      return bytesOf(`records[${index}].${name}`, given[name], "base64");
-    };
-    const place = partition ?? given.partition ?? undefined;
-    records.push({ key: bytes("key"), value: bytes("value"), partition: place });
-    if (records.length % SLICE_COUNT === 0) await ports.timers.yield();
+      if (mediaType === JSON_FORMAT) return yield* compact(Buffer.from(member(name)));
+      return bytesOf(`${place}.${name}`, given[name], "base64");
+    }
+    const [key, value] = [yield* bytes("key"), yield* bytes("value")];
+    yield { key, value, partition: partition ?? given.partition ?? undefined };
   }
-  return records;
 }

@@ -1,5 +1,5 @@
 /** Redpanda's stateless read: `GET /topics/{topic}/partitions/{partition}/records`. */
-import type { RawRecord } from "../../../client/index.ts";
+import type { RawRecord, TopicPartition } from "../../../client/index.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { readPage } from "../../../gateway/read.ts";
 import type { ReadRequest } from "../../../gateway/read-start.ts";
@@ -14,13 +14,23 @@ const PAGE_COUNT = 10_000;
 /** A longer `timeout` is shortened to this. */
 const LONGEST_WAIT_MS = 30_000;
 
-export async function read(
+export function read(
   exchange: Exchange,
   gateway: Gateway,
   topic: string,
   partition: number,
 ): Promise<void> {
-  const { caller, query, signal } = exchange;
+  return gateway.memory.use(exchange.client, (share) =>
+    sendRecords(exchange, gateway, { topic, partition, share }),
+  );
+}
+
+async function sendRecords(
+  exchange: Exchange,
+  gateway: Gateway,
+  { partition, share, topic }: TopicPartition & Pick<ReadRequest, "share">,
+): Promise<void> {
+  const { caller, owner, query, signal } = exchange;
   const format = formatOf(exchange);
   const offset = integer("offset", query.get("offset") ?? undefined);
   const waitMs = Math.min(integer("timeout", query.get("timeout") ?? "0"), LONGEST_WAIT_MS);
@@ -29,6 +39,8 @@ export async function read(
     givenBytes === null ? Number.POSITIVE_INFINITY : integer("max_bytes", givenBytes);
   const request: ReadRequest = {
     caller,
+    owner,
+    share,
     signal,
     topic,
     partitions: [partition],
@@ -50,7 +62,7 @@ export async function read(
     const start = { type: "cursor", cursor: page.cursor } as const;
     records = await nextRecords(gateway, { ...request, start }, waitMs);
   }
-  await exchange.send(200, { "content-type": format }, recordsJson(records, format, maxBytes));
+  await exchange.sendPieces({ "content-type": format }, recordsJson(records, format, maxBytes));
 }
 
 /** Returns none if none arrives in time. */
@@ -75,24 +87,30 @@ async function nextRecords(
 }
 
 /** The first record is sent whatever its size. The list ends before a record of another format. */
-function recordsJson(records: readonly RawRecord[], format: Format, maxBytes: number): string {
-  const texts: string[] = [];
+function* recordsJson(
+  records: readonly RawRecord[],
+  format: Format,
+  maxBytes: number,
+): Generator<string> {
   let bytes = 0;
-  for (const { key, offset, partition, topic, value } of records) {
+  yield "[";
+  for (const [index, { key, offset, partition, topic, value }] of records.entries()) {
     bytes += (key?.length ?? 0) + (value?.length ?? 0);
-    const [keyJson, valueJson] = [embedded(key, format), embedded(value, format)];
-    const isPrintable = keyJson !== undefined && valueJson !== undefined;
-    if (texts.length > 0 && (bytes > maxBytes || !isPrintable)) break;
-    if (!isPrintable) {
+    if (index > 0 && bytes > maxBytes) break;
+    const [keyJson, valueJson] = [yield* embedded(key, format), yield* embedded(value, format)];
+    if (keyJson === undefined || valueJson === undefined) {
+      if (index > 0) break;
       const part = keyJson === undefined ? "key" : "value";
       const message = `the ${part} at offset ${offset} is not JSON; read it with Accept: ${BINARY_FORMAT}`;
       throw new RestError(REST_CODES.wrongFormat, message);
     }
-    texts.push(
-      `{"topic":${JSON.stringify(topic)},"key":${keyJson},"value":${valueJson},"partition":${partition},"offset":${offset}}`,
-    );
+    yield `${index > 0 ? "," : ""}{"topic":${JSON.stringify(topic)},"key":`;
+    yield* keyJson;
+    yield ',"value":';
+    yield* valueJson;
+    yield `,"partition":${partition},"offset":${offset}}`;
   }
-  return `[${texts.join()}]\n`;
+  yield "]\n";
 }
 
 function formatOf(exchange: Exchange): Format {

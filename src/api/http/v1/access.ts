@@ -3,7 +3,7 @@ import type { z } from "zod";
 import type { Admin } from "../../../client/index.ts";
 import { ruleOf } from "../../../inspect/acl-rule.ts";
 import { OttlaError } from "../../../model/errors.ts";
-import { bodyText, JSON_TYPE, parseJson, validated } from "../json-body.ts";
+import { bodyText, JSON_TYPE, parseBody, validated } from "../json-body.ts";
 import {
   Acl,
   AclExplanation,
@@ -37,9 +37,10 @@ async function secretBody<Schema extends z.ZodObject>(
 ): Promise<z.output<Schema>> {
   const text = await bodyText(exchange, [JSON_TYPE]);
   try {
-    return validated(schema, parseJson(text));
+    return validated(schema, await parseBody(exchange, text));
   } catch (thrown) {
-    const { field = "body" } = thrown as OttlaError;
+    const { code, field = "body" } = thrown as OttlaError;
+    if (code !== "INVALID_REQUEST") throw thrown;
     const message = `${field} is invalid; expected a JSON object with the strings ${Object.keys(schema.shape).join(" and ")}`;
     throw new OttlaError("INVALID_REQUEST", message, { field });
   }

@@ -3,7 +3,7 @@
 import { z } from "zod";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
-import { bodyText, JSON_TYPE, parseJson, validated } from "../json-body.ts";
+import { bodyText, JSON_TYPE, parseBody, validated } from "../json-body.ts";
 import { ACCESS_ROUTES } from "./access.ts";
 import { CLUSTER_ROUTES } from "./cluster.ts";
 import { ApiInfo } from "./contract.ts";
@@ -68,7 +68,8 @@ export async function serve(exchange: Exchange): Promise<void> {
   }
   const query = validated(found.query ?? NO_QUERY, queryOf(exchange));
   const body =
-    found.body && validated(found.body, parseJson(await bodyText(exchange, [JSON_TYPE])));
+    found.body &&
+    validated(found.body, await parseBody(exchange, await bodyText(exchange, [JSON_TYPE])));
   const gateway = await exchange.context.gateway();
   const result = await found.handle({ exchange, gateway, params, query, body });
   if (result === SENT) return;

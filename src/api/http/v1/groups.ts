@@ -178,7 +178,7 @@ function totalLag(partitions: readonly GroupPartition[]): number | null {
 
 /** The timestamp of each partition's next record, as far as the leaders deliver it in time. */
 async function oldestUnread(
-  { exchange: { caller, signal }, gateway }: Call<never>,
+  { exchange: { caller, client, owner, signal }, gateway }: Call<never>,
   partitions: readonly GroupPartition[],
   isShared: boolean,
 ): Promise<ReadonlyMap<string, number>> {
@@ -194,13 +194,16 @@ async function oldestUnread(
     },
   );
   if (ranges.length === 0) return new Map();
-  const source = new BatchSource(gateway, { caller, signal, isolation: "read_uncommitted" });
   const patience = { clock: gateway.ports.clock, patienceMs: PATIENCE_MS };
-  // The group is worth showing without these times, as when the caller may not read its topics.
-  const reads = await gateway
-    .boundedRead(() => readRanges(source, ranges, patience))
-    .catch(() => []);
-  await source.close();
+  const reads = await gateway.memory.use(client, async (share) => {
+    const options = { caller, owner, share, signal, isolation: "read_uncommitted" } as const;
+    const source = new BatchSource(gateway, options);
+    // The group is worth showing without these times, as when the caller may not read its topics.
+    return await gateway
+      .boundedRead(() => readRanges(source, ranges, patience))
+      .catch(() => [])
+      .finally(() => source.close());
+  });
   const firsts = reads.flatMap(({ records }) => records).filter(({ timestamp }) => timestamp >= 0);
   return new Map(firsts.map((record) => [keyOf(record), record.timestamp]));
 }

@@ -6,6 +6,7 @@
 
 const [SPACE, QUOTE, COMMA, COLON, BACKSLASH] = [0x20, 0x22, 0x2c, 0x3a, 0x5c];
 const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
+const STEP_BYTES = 256 * 1024;
 
 /** The elements of a list, or the names and values of an object in turn, as they are written. */
 export function partsOf(json: string): readonly string[] {
@@ -31,26 +32,37 @@ export function partsOf(json: string): readonly string[] {
 /** The value of a member, given the parts of its object. As in `JSON.parse`, the last one counts. */
 export function memberOf(parts: readonly string[], name: string): string | undefined {
   for (let at = parts.length - 2; at >= 0; at -= 2) {
-    const written = parts[at] as string;
-    const found: unknown = written.includes("\\") ? JSON.parse(written) : written.slice(1, -1);
-    if (found === name) return parts[at + 1];
+    if (nameOf(parts[at] as string) === name) return parts[at + 1];
   }
   return undefined;
 }
 
-/** Removes the white space outside strings. */
-export function compact(json: string): string {
-  let text = "";
-  let start = 0;
-  for (let at = 0; at < json.length; at++) {
-    const code = json.charCodeAt(at);
-    if (code === QUOTE) at = closingQuote(json, at);
-    else if (code <= SPACE) {
-      text += json.slice(start, at);
-      start = at + 1;
-    }
+export function nameOf(written: string): string {
+  return written.includes("\\") ? (JSON.parse(written) as string) : written.slice(1, -1);
+}
+
+/** Removes the white space outside strings. Yields after each part of the text. */
+export function* compact(json: Buffer): Generator<undefined, Buffer> {
+  const kept = Buffer.allocUnsafe(json.length);
+  const state = { length: 0, isQuoted: false, isEscaped: false };
+  for (let at = 0; at < json.length; at += STEP_BYTES) {
+    if (at > 0) yield;
+    copyTokens(json.subarray(at, at + STEP_BYTES), kept, state);
   }
-  return text + json.slice(start);
+  return kept.subarray(0, state.length);
+}
+
+function copyTokens(
+  json: Buffer,
+  kept: Buffer,
+  state: { length: number; isQuoted: boolean; isEscaped: boolean },
+): void {
+  for (let at = 0; at < json.length; at++) {
+    const code = json[at] as number;
+    if (state.isQuoted || code > SPACE) kept[state.length++] = code;
+    if (code === QUOTE && !state.isEscaped) state.isQuoted = !state.isQuoted;
+    state.isEscaped = code === BACKSLASH && !state.isEscaped;
+  }
 }
 
 function closingQuote(json: string, opening: number): number {

@@ -1,5 +1,7 @@
 /** Decodes the keys and values that name a schema, for one request. */
+import type { JobOwner } from "../../../adapters/job-queue.ts";
 import type { RawRecord } from "../../../client/index.ts";
+import type { ReadShare } from "../../../gateway/read-memory.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { usesOfId } from "../../../registry/queries.ts";
@@ -15,7 +17,7 @@ export type Part = "key" | "value";
 export interface DecodedPart {
   readonly schema: RecordSchema;
   /** JSON text, unless `schema.error` says why there is none. */
-  readonly json?: string;
+  readonly json?: Buffer;
   /** Another attempt may succeed. */
   readonly isTransient?: boolean;
 }
@@ -32,6 +34,7 @@ interface Item {
   readonly into: DecodedRecord;
 }
 
+const QUOTE = 0x22;
 const PARTS = ["key", "value"] as const;
 /** A read must not stall because the registry's partition has no leader. */
 const CATCH_UP_MS = 2_000;
@@ -40,24 +43,25 @@ const MISS_MS = 5_000;
 /** One job of the worker, which other requests share. */
 const JOB = { count: 1_000, bytes: 256 * 1024 };
 /** The JSON of one list of records. It can be far larger than their bytes. */
-const DECODED_CHARACTERS = 64 * 1024 * 1024;
+const DECODED_BYTES = 64 * 1024 * 1024;
+
+export interface DecoderOptions {
+  readonly topic: string;
+  readonly ports: Pick<Ports, "clock" | "timers">;
+  readonly owner: JobOwner;
+  /** Counts the JSON of the last list of records. */
+  readonly share: Pick<ReadShare, "set" | "signal">;
+  /** Called at the first record that names a schema. */
+  readonly open: () => Promise<SchemaAccess>;
+}
 
 export class RecordDecoder {
-  readonly #topic: string;
-  readonly #ports: Pick<Ports, "clock" | "timers">;
-  readonly #open: () => Promise<SchemaAccess>;
+  readonly #options: DecoderOptions;
   #access: Promise<SchemaAccess> | undefined;
   #misses = { names: new Set<number | string>(), untilMs: 0, outage: "" };
 
-  /** `open` is called at the first record that names a schema. */
-  constructor(
-    topic: string,
-    ports: Pick<Ports, "clock" | "timers">,
-    open: () => Promise<SchemaAccess>,
-  ) {
-    this.#topic = topic;
-    this.#ports = ports;
-    this.#open = open;
+  constructor(options: DecoderOptions) {
+    this.#options = options;
   }
 
   /** A part that cannot be decoded gets the reason, and fails alone. */
@@ -78,12 +82,12 @@ export class RecordDecoder {
       return into;
     });
     if (groups.size === 0) return decoded;
-    this.#access ??= this.#open();
+    this.#access ??= this.#options.open();
     const access = await this.#access;
     const samples = [...groups.values()].map((items) => items[0] as Item);
     await this.#catchUp(access, samples);
-    const budget = { characters: DECODED_CHARACTERS };
-    for (const items of groups.values()) await this.#decodeGroup(access, items, budget);
+    const spent = { bytes: 0 };
+    for (const items of groups.values()) await this.#decodeGroup(access, items, spent);
     return decoded;
   }
 
@@ -103,12 +107,9 @@ export class RecordDecoder {
       }
       if (key?.json === undefined && value?.json === undefined) return record;
       // A filter compares a key as text, so a string loses its quotes.
-      const keyText = key?.json?.startsWith('"') ? (JSON.parse(key.json) as string) : key?.json;
-      return {
-        ...record,
-        key: keyText === undefined ? record.key : Buffer.from(keyText),
-        value: value?.json === undefined ? record.value : Buffer.from(value.json),
-      };
+      const isQuoted = key?.json?.[0] === QUOTE;
+      const keyText = isQuoted ? Buffer.from(JSON.parse(String(key?.json)) as string) : key?.json;
+      return { ...record, key: keyText ?? record.key, value: value?.json ?? record.value };
     });
   }
 
@@ -117,7 +118,7 @@ export class RecordDecoder {
    * that only other subjects have counts too, since the topic's own may have just registered it.
    */
   async #catchUp({ session }: SchemaAccess, samples: readonly Item[]): Promise<void> {
-    const { clock, timers } = this.#ports;
+    const { clock, timers } = this.#options.ports;
     const unknown = samples
       .filter((item) => this.#find(session, item)?.subject !== this.#ownSubject(item.part))
       .map(({ framed }) => nameOf(framed));
@@ -138,7 +139,7 @@ export class RecordDecoder {
   }
 
   #ownSubject(part: Part): string {
-    return `${this.#topic}-${part}`;
+    return `${this.#options.topic}-${part}`;
   }
 
   /** Of the subjects that share a schema, the topic's own is preferred. */
@@ -156,8 +157,9 @@ export class RecordDecoder {
   async #decodeGroup(
     { session, worker }: SchemaAccess,
     items: readonly Item[],
-    budget: { characters: number },
+    spent: { bytes: number },
   ): Promise<void> {
+    const { owner, share } = this.#options;
     const sample = items[0] as Item;
     const found = this.#find(session, sample);
     const schema = schemaOf(sample.framed, found);
@@ -173,25 +175,25 @@ export class RecordDecoder {
     }
     try {
       const source = session.source(found);
-      for (const job of jobsOf(items)) {
-        if (budget.characters <= 0) {
-          const reason = `the decoded records exceed ${DECODED_CHARACTERS} characters; read fewer at a time`;
+      for (let at = 0; at < items.length && !share.signal.aborted; ) {
+        if (spent.bytes >= DECODED_BYTES) {
+          const reason = `the decoded records exceed ${DECODED_BYTES} bytes; read fewer at a time`;
           return failRest(reason, true);
         }
-        const payloads = job.map(({ framed }) => framed.payload);
-        for (const [index, outcome] of (await worker.decode(source, payloads)).entries()) {
-          const { into, part } = job[index] as Item;
-          if ("value" in outcome) budget.characters -= outcome.value.length;
-          into[part] =
-            "value" in outcome
-              ? { schema, json: outcome.value }
-              : { schema: { ...schema, error: outcome.error.message } };
+        for (const outcome of await worker.decode(source, payloadsOf(items, at), owner)) {
+          const { into, part } = items[at++] as Item;
+          const json = "value" in outcome ? Buffer.from(outcome.value) : undefined;
+          const error = "error" in outcome ? outcome.error.message : null;
+          spent.bytes += json?.length ?? error?.length ?? 0;
+          into[part] = json === undefined ? { schema: { ...schema, error } } : { schema, json };
         }
+        share.set("decoded", spent.bytes);
       }
     } catch (thrown) {
       if (!(thrown instanceof SchemaError || thrown instanceof OttlaError)) throw thrown;
       failRest(thrown.message, thrown instanceof SchemaError && thrown.kind === "BUSY");
     }
+    share.signal.throwIfAborted();
   }
 }
 
@@ -219,13 +221,14 @@ function schemaOf(framed: Framed, found: Version | undefined): RecordSchema {
   };
 }
 
-function* jobsOf(items: readonly Item[]): Generator<readonly Item[]> {
-  let [start, bytes] = [0, 0];
-  for (const [index, { framed }] of items.entries()) {
+/** One job's payloads, from the item at `start`. */
+function payloadsOf(items: readonly Item[], start: number): readonly Uint8Array[] {
+  const payloads: Uint8Array[] = [];
+  let bytes = 0;
+  for (const { framed } of items.slice(start, start + JOB.count)) {
+    payloads.push(framed.payload);
     bytes += framed.payload.length;
-    const end = index + 1;
-    if (bytes < JOB.bytes && end - start < JOB.count && end < items.length) continue;
-    yield items.slice(start, end);
-    [start, bytes] = [end, 0];
+    if (bytes >= JOB.bytes) break;
   }
+  return payloads;
 }

@@ -3,7 +3,7 @@ import type { z } from "zod";
 import { OttlaError } from "../../../model/errors.ts";
 import { frame, SCHEMA_ID_HEADERS } from "../../../schema/framing.ts";
 import { SchemaError } from "../../../schema/types.ts";
-import { invalid } from "../errors.ts";
+import { HttpError, invalid } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import type { ProduceQuery } from "./contract.ts";
 import type { Part } from "./record-decoder.ts";
@@ -11,7 +11,9 @@ import type { InputRecord } from "./record-input.ts";
 import { asApiError, openRegistry } from "./subjects.ts";
 
 /** One job of the worker, which other requests share. */
-const JOB_COUNT = 1_000;
+const JOB = { count: 1_000, characters: 256 * 1024 };
+/** The defaults of a schema can make records far larger than their JSON. */
+const ENCODED_BYTES = 32 * 1024 * 1024;
 
 /** Rejects at the first record that does not fit, so that nothing is written. */
 export async function encodeRecords(
@@ -39,16 +41,21 @@ export async function encodeRecords(
     const version = await session.version(subject, query[`${part}Version`] ?? "latest");
     const source = session.source(version);
     const options = { messageName: query[`${part}Message`] };
-    for (let start = 0; start < given.length; start += JOB_COUNT) {
+    for (let at = 0, bytes = 0; at < given.length; ) {
       exchange.signal.throwIfAborted();
-      const job = given.slice(start, start + JOB_COUNT);
-      const texts = job.map((record) => record[part] as string);
-      for (const [index, outcome] of (await worker.encode(source, texts, options)).entries()) {
-        const record = job[index] as InputRecord;
+      const texts = textsOf(given.slice(at, at + JOB.count), part);
+      for (const outcome of await worker.encode(source, texts, options, exchange.owner)) {
+        const record = given[at++] as InputRecord;
         if ("error" in outcome) {
           const message = `${fieldOf(record)} does not fit version ${version.version} of subject ${version.subject}: ${outcome.error.message}`;
           throw new OttlaError("INVALID_REQUEST", message, { field: fieldOf(record) });
         }
+        bytes += outcome.value.length;
+        if (bytes > ENCODED_BYTES) {
+          const message = `the encoded ${part}s have more than ${ENCODED_BYTES} bytes, which is the limit; split the request`;
+          throw new HttpError(413, "LIMIT_EXCEEDED", message, "body");
+        }
+        exchange.holdBytes(outcome.value.length);
         encoded.set(record, frame(version.id, outcome.value));
       }
     }
@@ -64,4 +71,16 @@ export async function encodeRecords(
     const headers = record.headers?.filter(({ key }) => key !== SCHEMA_ID_HEADERS[part]);
     return { ...record, [part]: bytes, headers };
   });
+}
+
+function textsOf(records: readonly InputRecord[], part: Part): readonly string[] {
+  const texts: string[] = [];
+  let characters = 0;
+  for (const record of records) {
+    const text = record[part] as string;
+    texts.push(text);
+    characters += text.length;
+    if (characters >= JOB.characters) break;
+  }
+  return texts;
 }

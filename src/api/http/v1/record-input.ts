@@ -2,9 +2,11 @@
 import type { PlainRecord } from "../../../gateway/produce.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { HttpError, invalid } from "../errors.ts";
-import { parseJson, validated } from "../json-body.ts";
+import type { Exchange } from "../exchange.ts";
+import { checkJson, validated } from "../json-body.ts";
 import { type Encoding, NewRecord } from "./contract.ts";
-import { memberOf, partsOf } from "./json-spans.ts";
+import { partsOf } from "./json-spans.ts";
+import { type Envelope, parseEnvelope } from "./record-envelope.ts";
 
 export interface InputRecord extends PlainRecord {
   /** Names the record in an error. Empty if it is the whole body. */
@@ -14,32 +16,59 @@ export interface InputRecord extends PlainRecord {
 /** The parts that a schema will encode. A string there is a JSON string by default. */
 export type JsonParts = readonly ("key" | "value")[];
 
+/** How far the body is searched for the end of a first line. */
+const FIRST_LINE_CHARACTERS = 1024 * 1024;
+const BLANK_LINES_COUNT = 10_000;
+
+/** Each record in turn. Undefined marks a point at which the event loop may be released. */
+export type RecordSteps<Record = InputRecord> = Generator<Record | undefined, void>;
+
+/** Validates every record before the first is sent, and stops at the first error. */
+export async function collectRecords<Record extends PlainRecord>(
+  exchange: Exchange,
+  steps: RecordSteps<Record>,
+): Promise<readonly Record[]> {
+  const { context, pace, signal } = exchange;
+  const records: Record[] = [];
+  let headersCount = 0;
+  if (pace.due) await pace.pause();
+  for (const record of steps) {
+    if (record !== undefined) {
+      const { length = 0 } = record.headers ?? {};
+      headersCount += length;
+      if (headersCount > context.limits.headersCount) {
+        throw tooMany(context.limits.headersCount, "headers");
+      }
+      exchange.holdElements(1 + length);
+      records.push(record);
+    }
+    if (pace.due) await pace.pause();
+    signal.throwIfAborted();
+  }
+  return records;
+}
+
 /** Yields the records of one object or a list. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
-export function* recordsOfJson(
-  text: string,
-  most: number,
-  jsonParts: JsonParts = [],
-): Generator<InputRecord> {
-  const json = parseBody(text);
-  if (!Array.isArray(json)) {
-    yield recordOf(json, "", jsonParts, () => text);
+export function* recordsOfJson(text: string, most: number, jsonParts: JsonParts = []): RecordSteps {
+  const { ownCount } = yield* checkBody(text);
+  if (!/^\s*\[/.test(text)) {
+    yield recordOf(yield* parseEnvelope(text, "body"), "", jsonParts);
     return;
   }
-  if (json.length > most) throw tooMany(most);
-  let sources: readonly string[] | undefined;
-  for (const [index, each] of json.entries()) {
-    yield recordOf(each, `[${index}]`, jsonParts, () => {
-      sources ??= partsOf(text);
-      return sources[index] as string;
-    });
+  if (ownCount > most) throw tooMany(most, "records");
+  const sources = partsOf(text);
+  yield;
+  for (const [index, source] of sources.entries()) {
+    const place = `[${index}]`;
+    yield recordOf(yield* parseEnvelope(source, place), place, jsonParts);
   }
 }
 
-function parseBody(text: string): unknown {
+function* checkBody(text: string): ReturnType<typeof checkJson> {
   try {
-    return parseJson(text);
+    return yield* checkJson(text);
   } catch (thrown) {
-    if (!/^\s*\{.*\}[ \t]*[\r\n]\s*\{/.test(text)) throw thrown;
+    if (!/^\s*\{.*\}[ \t]*[\r\n]\s*\{/.test(text.slice(0, FIRST_LINE_CHARACTERS))) throw thrown;
     const message = `${(thrown as Error).message}. For one record per line, send Content-Type: application/x-ndjson`;
     throw new OttlaError("INVALID_REQUEST", message, { field: "body" });
   }
@@ -50,7 +79,7 @@ export function* recordsOfLines(
   text: string,
   most: number,
   jsonParts: JsonParts = [],
-): Generator<InputRecord> {
+): RecordSteps {
   const lineEnd = text.includes("\n") ? "\n" : "\r";
   let count = 0;
   for (let start = 0, number = 1; start < text.length; number++) {
@@ -58,30 +87,27 @@ export function* recordsOfLines(
     // Trimming also removes the byte order marks of files that were concatenated.
     const line = text.slice(start, end < 0 ? undefined : end).trim();
     start = end < 0 ? text.length : end + 1;
-    if (line === "") continue;
-    if (++count > most) throw tooMany(most);
+    if (line === "") {
+      if (number % BLANK_LINES_COUNT === 0) yield;
+      continue;
+    }
+    if (++count > most) throw tooMany(most, "records");
     const place = `line ${number}`;
-    yield recordOf(parseJson(line, place), place, jsonParts, () => line);
+    yield recordOf(yield* parseEnvelope(line, place), place, jsonParts);
   }
 }
 
-function tooMany(most: number): HttpError {
-  const message = `the request has more than ${most} records, which is the limit; split it`;
+export function tooMany(most: number, what: "records" | "headers"): HttpError {
+  const message = `the request has more than ${most} ${what}, which is the limit; split it`;
   return new HttpError(413, "LIMIT_EXCEEDED", message, "body");
 }
 
-function recordOf(
-  json: unknown,
-  place: string,
-  jsonParts: JsonParts,
-  source: () => string,
-): InputRecord {
+function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonParts): InputRecord {
   const record = validated(NewRecord, json, place);
   const { partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
   // Only a line of `ottla consume --output json` has these fields. It wraps bytes in an object.
   const isDump = record.topic !== undefined && record.offset !== undefined;
-  let parts: readonly string[] | undefined;
   const payload = (name: "key" | "value", given: Encoding | undefined) => {
     const value = record[name] ?? null;
     if (value === null) return null;
@@ -91,8 +117,7 @@ function recordOf(
     const isText = typeof value === "string" && (isDump || !jsonParts.includes(name));
     const encoding = given ?? (isText ? "text" : "json");
     if (encoding !== "json") return bytesOf(prefix + name, value, encoding);
-    parts ??= partsOf(source());
-    return memberOf(parts, name) as string;
+    return member(name);
   };
   return {
     place,

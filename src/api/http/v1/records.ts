@@ -7,12 +7,13 @@ import { decodeCursor, encodeCursor } from "../../../gateway/cursor.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { produceRecords } from "../../../gateway/produce.ts";
 import { readPage } from "../../../gateway/read.ts";
+import type { ReadShare } from "../../../gateway/read-memory.ts";
 import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
 import { tailRecords } from "../../../gateway/tail.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { errorBody, invalid } from "../errors.ts";
 import { type ServerEvent, sendEvents } from "../event-stream.ts";
-import type { Exchange } from "../exchange.ts";
+import { type Exchange, JSON_HEADERS } from "../exchange.ts";
 import { bodyText, JSON_TYPE } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
 import {
@@ -25,19 +26,24 @@ import {
 } from "./contract.ts";
 import { RecordDecoder } from "./record-decoder.ts";
 import { encodeRecords } from "./record-encoder.ts";
-import { type InputRecord, type JsonParts, recordsOfJson, recordsOfLines } from "./record-input.ts";
+import {
+  collectRecords,
+  type InputRecord,
+  type JsonParts,
+  recordsOfJson,
+  recordsOfLines,
+} from "./record-input.ts";
 import { recordsJson } from "./record-output.ts";
-import { type Route, route, SENT } from "./route.ts";
+import { type Call, type Route, route, SENT } from "./route.ts";
 import { openRegistry } from "./subjects.ts";
 
 type Query = z.output<typeof RecordsQuery>;
+type Print = (records: readonly RawRecord[], rest: string) => Promise<Iterable<string>>;
 
 const NDJSON_TYPE = "application/x-ndjson";
 const ACKS = { all: "all", 1: 1, 0: 0 } as const;
 const PARTS = ["key", "value"] as const;
 const DEFAULT_LIMIT = 100;
-/** The event loop also sends heartbeats, so it is released after this many records. */
-const SLICE_COUNT = 2_000;
 
 export const RECORD_ROUTES: readonly Route[] = [
   route({
@@ -76,62 +82,65 @@ export const RECORD_ROUTES: readonly Route[] = [
     query: RecordsQuery,
     response: RecordPage,
     events: TailEvent,
-    handle: async ({ exchange, gateway, params: { topic }, query }) => {
-      requireQuota(exchange, "consumer_byte_rate");
-      const { caller, signal } = exchange;
-      const { encoding, isolation } = query;
-      const partitions = query.partition?.split(",").map(Number);
-      const filter = query.filter?.trim() || undefined;
-      const { names, ports } = exchange.context;
-      const decoder =
-        query.decode && names.includes("registry")
-          ? new RecordDecoder(topic, ports, () => openRegistry(exchange))
-          : undefined;
-      const print = async (records: readonly RawRecord[]): Promise<string> =>
-        recordsJson(records, encoding, await decoder?.decode(records));
-      const request = { caller, signal, topic, partitions, filter, isolation, decoder };
-      if (exchange.accepts("text/event-stream")) {
-        const start = tailStart(query, exchange.request.headers["last-event-id"]);
-        await sendEvents(exchange, tailEvents(gateway, { ...request, start }, print));
-        return SENT;
-      }
-      const { last, limit = last ?? DEFAULT_LIMIT, order = "oldest" } = query;
-      const start = startOf(query) ?? { type: order === "oldest" ? "beginning" : "end" };
-      const { cursor, records, ...page } = await readPage(gateway, {
-        ...request,
-        start,
-        order,
-        limit,
-      });
-      const rest = JSON.stringify({ cursor: encodeCursor(cursor), ...page }).slice(1);
-      await exchange.sendJson(200, `{"records":${await print(records)},${rest}`);
+    handle: async (call) => {
+      requireQuota(call.exchange, "consumer_byte_rate");
+      await call.gateway.memory.use(call.exchange.client, (share) => sendRecords(call, share));
       return SENT;
     },
   }),
 ];
 
-/** Every record is validated before the first is sent. */
+async function sendRecords(
+  { exchange, gateway, params: { topic }, query }: Call<"topic", Query>,
+  share: ReadShare,
+): Promise<void> {
+  const { caller, owner, signal } = exchange;
+  const { encoding, isolation } = query;
+  const partitions = query.partition?.split(",").map(Number);
+  const filter = query.filter?.trim() || undefined;
+  const { names, ports } = exchange.context;
+  const decoder =
+    query.decode && names.includes("registry")
+      ? new RecordDecoder({ topic, ports, owner, share, open: () => openRegistry(exchange) })
+      : undefined;
+  const print: Print = async (records, rest) =>
+    objectJson(recordsJson(records, encoding, await decoder?.decode(records)), rest);
+  const request = { caller, owner, share, signal, topic, partitions, filter, isolation, decoder };
+  if (exchange.accepts("text/event-stream")) {
+    const start = tailStart(query, exchange.request.headers["last-event-id"]);
+    return await sendEvents(exchange, tailEvents(gateway, { ...request, start }, print));
+  }
+  const { last, limit = last ?? DEFAULT_LIMIT, order = "oldest" } = query;
+  const start = startOf(query) ?? { type: order === "oldest" ? "beginning" : "end" };
+  const { cursor, records, ...page } = await readPage(gateway, { ...request, start, order, limit });
+  const rest = `${JSON.stringify({ cursor: encodeCursor(cursor), ...page })}\n`;
+  await exchange.sendPieces(JSON_HEADERS, await print(records, rest));
+}
+
+/** `rest` is the JSON of an object with the other members. */
+function* objectJson(records: Iterable<string>, rest: string): Generator<string> {
+  yield '{"records":';
+  yield* records;
+  yield `,${rest.slice(1)}`;
+}
+
 async function recordsIn(
   exchange: Exchange,
   jsonParts: JsonParts,
 ): Promise<readonly InputRecord[]> {
-  const { limits, ports } = exchange.context;
   const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE, "application/jsonl"]);
   const parse = exchange.mediaType === JSON_TYPE ? recordsOfJson : recordsOfLines;
-  const records: InputRecord[] = [];
-  for (const record of parse(text, limits.recordsCount, jsonParts)) {
-    if (records.push(record) % SLICE_COUNT === 0) await ports.timers.yield();
-  }
-  return records;
+  const { recordsCount } = exchange.context.limits;
+  return await collectRecords(exchange, parse(text, recordsCount, jsonParts));
 }
 
 async function* tailEvents(
   gateway: Gateway,
   request: ReadRequest,
-  print: (records: readonly RawRecord[]) => Promise<string>,
+  print: Print,
 ): AsyncGenerator<ServerEvent> {
   for await (const { cursor, records, scanned } of tailRecords(gateway, request)) {
-    const data = `{"records":${await print(records)},"scanned":${scanned}}`;
+    const data = await print(records, JSON.stringify({ scanned }));
     yield { event: "records", id: encodeCursor(cursor), data };
   }
 }

@@ -1,4 +1,5 @@
 /** The broker's access to the schema formats. All work runs in a thread that starts on first use. */
+import type { JobOwner } from "../adapters/job-queue.ts";
 import { JobThread } from "../adapters/job-thread.ts";
 import type { Timers } from "../ports/clock.ts";
 import type { Outcome, SchemaJob } from "./jobs.ts";
@@ -36,6 +37,7 @@ export class SchemaWorker {
           "TOO_COSTLY",
           `the schema needed more than ${limit}; simplify it or its patterns`,
         ),
+      busy: (reason) => new SchemaError("BUSY", `${reason}; try again`),
     });
   }
 
@@ -58,23 +60,25 @@ export class SchemaWorker {
     return this.#run({ kind: "canRead", source: reader, writer, options });
   }
 
-  /** Decodes each payload to JSON text. One that does not fit fails alone. */
+  /** Decodes each payload to JSON text, or only the first ones. One that does not fit fails alone. */
   decode(
     source: SchemaSource,
     payloads: readonly Uint8Array[],
+    owner?: JobOwner,
   ): Promise<readonly Outcome<string>[]> {
     // Posting a view would copy the whole buffer behind it.
     const copies = payloads.map((payload) => new Uint8Array(payload));
-    return this.#run({ kind: "decode", source, payloads: copies });
+    return this.#run({ kind: "decode", source, payloads: copies }, owner);
   }
 
-  /** Encodes each JSON text to a payload. One that does not fit fails alone. */
+  /** Encodes each JSON text to a payload, or only the first ones. One that does not fit fails alone. */
   encode(
     source: SchemaSource,
     texts: readonly string[],
     options: EncodeOptions = {},
+    owner?: JobOwner,
   ): Promise<readonly Outcome<Uint8Array>[]> {
-    return this.#run({ kind: "encode", source, texts, options });
+    return this.#run({ kind: "encode", source, texts, options }, owner);
   }
 
   /** Refuses new jobs, and ends the thread after the queued ones. */
@@ -83,14 +87,14 @@ export class SchemaWorker {
     if (this.#queued === 0) this.#thread.close();
   }
 
-  async #run<Value>(job: SchemaJob): Promise<Value> {
+  async #run<Value>(job: SchemaJob, owner?: JobOwner): Promise<Value> {
     if (this.#closed) throw new SchemaError("BUSY", "the broker is shutting down");
     if (this.#queued >= this.#maxQueued) {
       throw new SchemaError("BUSY", `${this.#maxQueued} schema jobs are already queued; try again`);
     }
     this.#queued++;
     try {
-      const outcome = await this.#thread.run(job);
+      const outcome = await this.#thread.run(job, owner);
       if ("value" in outcome) return outcome.value as Value;
       throw new SchemaError(outcome.error.kind, outcome.error.message, outcome.error.path);
     } finally {

@@ -3,6 +3,7 @@ import { type Cursor, decodeCursor, encodeCursor } from "../../../gateway/cursor
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { type Page, readPage } from "../../../gateway/read.ts";
 import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
+import { readerOf } from "../../../gateway/reader.ts";
 import { tailRecords } from "../../../gateway/tail.ts";
 import { ottla } from "../../../gen/ottla.js";
 import { encodeMessage } from "../../../grpc/messages.ts";
@@ -19,9 +20,11 @@ const PAGE_COUNT = 10_000;
 
 export function serveRead(call: RecordsCall): CallHandlers {
   const { caller, gateway, signal, stream } = call;
+  const reader = readerOf(gateway, caller, signal, (reason) => stream.fail(reason));
   return oneRequest(call, async (bytes) => {
     const given = decoded<Request>(ottla.v1.ReadRequest, bytes);
     const request: ReadRequest = {
+      ...reader,
       caller,
       signal,
       topic: given.topic ?? "",
@@ -32,10 +35,13 @@ export function serveRead(call: RecordsCall): CallHandlers {
     };
     for await (const chunk of (given.follow ? tailRecords : pagesToEnd)(gateway, request)) {
       for (const response of responsesOf(chunk)) {
-        stream.write(
-          encodeMessage<ottla.v1.ReadResponse.$Properties>(ottla.v1.ReadResponse, response),
+        const encoded = encodeMessage<ottla.v1.ReadResponse.$Properties>(
+          ottla.v1.ReadResponse,
+          response,
         );
-        await stream.drained();
+        stream.write(encoded);
+        await reader.client.waitFor(stream.drained());
+        reader.client.advance(encoded.length);
       }
     }
   });

@@ -1,4 +1,5 @@
 /** The method Subscribe. */
+import { readerOf } from "../../../gateway/reader.ts";
 import { Subscription, type SubscriptionOptions } from "../../../gateway/subscription.ts";
 import { ottla } from "../../../gen/ottla.js";
 import { encodeMessage } from "../../../grpc/messages.ts";
@@ -26,6 +27,7 @@ export function serveSubscribe(
   const start = (given: ottla.v1.SubscribeStart.$Properties): Subscription => {
     const started = new Subscription(gateway, {
       ...settingsOf(given),
+      ...readerOf(gateway, caller, signal, (reason) => stream.fail(reason)),
       caller,
       signal,
       onAssigned: (partitions) => write({ assigned: [...partitions] }),

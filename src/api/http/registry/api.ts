@@ -3,7 +3,7 @@ import { DEFAULT_CONTEXT, qualify } from "../../../registry/subjects.ts";
 import { asRegistryError } from "../../../registry-host/schema-checks.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
-import { JSON_TYPE } from "../json-body.ts";
+import { JSON_TYPE, listPieces } from "../json-body.ts";
 import { REGISTRY_TYPE } from "./errors.ts";
 import { ROUTES } from "./routes.ts";
 
@@ -59,6 +59,7 @@ export async function serve(exchange: Exchange): Promise<void> {
   }
   const wantsPlain = exchange.accepts(JSON_TYPE) && !exchange.accepts(REGISTRY_TYPE);
   const headers = { "content-type": wantsPlain ? JSON_TYPE : REGISTRY_TYPE };
+  if (Array.isArray(result)) return await exchange.sendPieces(headers, listPieces(result));
   await exchange.send(200, headers, typeof result === "string" ? result : JSON.stringify(result));
 }
 

@@ -16,7 +16,7 @@ import { SCHEMA_LIMITS } from "../../../schema/limits.ts";
 import { SCHEMA_TYPES } from "../../../schema/types.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
-import { bodyText, JSON_TYPE, parseJson, validated } from "../json-body.ts";
+import { bodyText, JSON_TYPE, parseBody, validated } from "../json-body.ts";
 import { REGISTRY_TYPE } from "./errors.ts";
 
 const MEDIA_TYPES = [
@@ -123,7 +123,10 @@ async function readBody<Type extends z.ZodType>(
     throw thrown instanceof HttpError && thrown.status === 413 ? tooLarge() : thrown;
   });
   if (Buffer.byteLength(text) > recordBytes) throw tooLarge();
-  const body = parseJson(text);
+  const body = await parseBody(exchange, text).catch((thrown: unknown) => {
+    const isLimit = thrown instanceof HttpError && thrown.status === 413;
+    throw isLimit ? new RegistryError("tooLarge", thrown.message) : thrown;
+  });
   try {
     return validated(type, body);
   } catch (thrown) {

@@ -11,6 +11,7 @@ import { OttlaError, toOttlaError } from "../model/errors.ts";
 import { type BrokerId, type ClusterId, type LogIndex, NONE, type Term } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { HistogramName } from "../model/metrics.ts";
+import { isMuchFaster, STUCK_MS } from "../model/slow-disk.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Ports } from "../ports/ports.ts";
 import { decodeVoters, includesNode } from "../raft/membership.ts";
@@ -67,8 +68,6 @@ const STALL_MS = 250;
  * link, because an interrupted message is resent from its start.
  */
 const SILENCE_MS = 10_000;
-/** A leader resigns if a disk write takes longer than this. */
-const STORAGE_HANG_MS = 2_000;
 /** Spreads the campaigns of followers that lost their leader at the same moment. */
 const CAMPAIGN_JITTER_MS = 60;
 /** A voter that has been unreachable for this long is not merely restarting or rebooting. */
@@ -103,7 +102,8 @@ export class RaftDriver implements MetadataLog {
   #appliedVoters: readonly RaftNode[];
   #bytesSinceSnapshot = 0;
   #savingSnapshot: boolean;
-  #writing: { sinceMs: number; readonly done: Promise<void> } | undefined;
+  /** `othersMs`: how long the other voters took to commit the write's first entry without this one. */
+  #writing: { sinceMs: number; othersMs?: number; readonly done: Promise<void> } | undefined;
 
   readonly #openedMs: number;
   #loggedNoLeader = false;
@@ -443,10 +443,10 @@ export class RaftDriver implements MetadataLog {
   #afterTick(nowMs: number): void {
     const { role } = this.#raft;
     if (role === "leader") {
-      const pendingMs = this.pendingWriteMs();
-      if (pendingMs > STORAGE_HANG_MS) {
+      if (this.#isOutpaced()) {
         this.#ports.logger.warn("Resigning leadership because a metadata log write is stuck", {
-          pendingMs,
+          pendingMs: this.pendingWriteMs(),
+          otherVotersMs: this.#writing?.othersMs,
         });
         this.#raft.resign();
       } else if (this.#isConfiguredVoter || !this.#handOver()) this.#maybeReplaceVoter();
@@ -454,6 +454,18 @@ export class RaftDriver implements MetadataLog {
     this.#endSilentStreams(nowMs - SILENCE_MS);
     this.#sender.forgetIdle(nowMs);
     this.#scheduleIfNeeded();
+  }
+
+  /**
+   * Whether the leader's write is stuck while a majority of the voters has stored the same entry
+   * much sooner. Only then can a successor do better.
+   */
+  #isOutpaced(): boolean {
+    const writing = this.#writing;
+    if (writing === undefined || this.#raft.commitIndex <= this.#raft.durableIndex) return false;
+    const pendingMs = this.pendingWriteMs();
+    writing.othersMs ??= pendingMs;
+    return pendingMs > STUCK_MS && isMuchFaster(writing.othersMs, pendingMs);
   }
 
   /**
@@ -476,6 +488,7 @@ export class RaftDriver implements MetadataLog {
   #resignAfterStall(): void {
     const silentMs = this.#ports.clock.monotonicMs() - this.#lastTickMs;
     if (silentMs < this.#options.electionTimeoutMs || this.#raft.role !== "leader") return;
+    if (this.#raft.isSoleVoter) return;
     this.#raft.resign();
     this.#turns.schedule();
   }

@@ -250,7 +250,11 @@ export function isActive(state: RaftState, progress: Progress): boolean {
 
 /** A follower's or candidate's tick. */
 export function tickElection(state: RaftState): void {
-  state.electionElapsed++;
+  // With slow disks, an election would time out before its first message is sent. The timeout
+  // therefore waits for this node's vote, and allows the other voters twice as long for theirs.
+  const isWritingVote = state.term > state.durableTerm && state.votedFor !== undefined;
+  if (!isWritingVote) state.electionElapsed++;
+  else if (state.role.name === "candidate") state.electionTimeout += 2;
   if (state.electionElapsed >= state.electionTimeout) {
     if (state.mayCampaign) startPreVote(state);
     else {

@@ -153,6 +153,11 @@ export class Raft {
     return this.#state.voters.current;
   }
 
+  /** No other node can be elected in place of a sole voter. */
+  get isSoleVoter(): boolean {
+    return this.#state.isVoter && this.voters.length === 1;
+  }
+
   /** The nodes that the leader replicates to. Empty on any other node. */
   get followers(): readonly FollowerStatus[] {
     const { role, tickCount } = this.#state;
@@ -278,12 +283,13 @@ export class Raft {
   /**
    * Reports that the host stalled for `ticks`, which were not passed to `tick`. A leader that
    * stalled for an election timeout may have been replaced, so it steps down before it sends
-   * anything. Other nodes wait at least two more heartbeats before they time out, because messages
-   * from the leader may be waiting to be read.
+   * anything, unless it is the sole voter. Other nodes wait at least two more heartbeats before they
+   * time out, because messages from the leader may be waiting to be read.
    */
   stalled(ticks: number): void {
     const state = this.#state;
     if (state.role.name === "leader") {
+      if (this.isSoleVoter) return;
       if (ticks >= state.electionTicks) becomeFollower(state, state.term, undefined);
       return;
     }

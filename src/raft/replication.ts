@@ -4,6 +4,7 @@
  * proposals since the last call share an append.
  */
 import { assert } from "../base/assert.ts";
+import type { LogIndex } from "../model/ids.ts";
 import { becomeFollower, heardFromLeader, isActive } from "./election.ts";
 import { entryBytes } from "./log-view.ts";
 import { includesNode } from "./membership.ts";
@@ -162,7 +163,7 @@ export function onAppendRequest(state: RaftState, message: AppendRequest): void 
   heardFromLeader(state, message.from);
   if (message.previousIndex < state.commitIndex) {
     // Committed entries are also in the leader's log, so the logs match up to the commit index.
-    respond(state, message, { success: true, matchIndex: state.commitIndex, conflictTerm: 0 });
+    confirm(state, message, state.commitIndex);
     return;
   }
   if (!state.log.matches({ index: message.previousIndex, term: message.previousTerm })) {
@@ -178,6 +179,17 @@ export function onAppendRequest(state: RaftState, message: AppendRequest): void 
   if (fresh >= 0) state.replaceFrom(message.entries.slice(fresh).map(ownCopy));
   const matchIndex = message.previousIndex + message.entries.length;
   state.commitUpTo(Math.min(message.commitIndex, matchIndex));
+  confirm(state, message, matchIndex);
+}
+
+/**
+ * The confirmation waits until the log is durable up to `matchIndex`. A heartbeat is also answered
+ * at once with the durable index, or check-quorum would take a slow disk for a dead node.
+ */
+function confirm(state: RaftState, message: AppendRequest, matchIndex: LogIndex): void {
+  if (message.entries.length === 0 && matchIndex > state.durableIndex) {
+    respond(state, message, { success: true, matchIndex: state.durableIndex, conflictTerm: 0 });
+  }
   respond(state, message, { success: true, matchIndex, conflictTerm: 0 });
 }
 

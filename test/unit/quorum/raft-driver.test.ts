@@ -353,14 +353,26 @@ test("a stalled event loop is no reason to campaign", async () => {
 });
 
 test("a leader that stood still for longer than an election resigns before it speaks", async () => {
-  const cluster = new RaftCluster([1]);
-  await cluster.start(1);
+  const cluster = new RaftCluster([1, 2, 3]);
+  await cluster.startAll();
   const { driver, machine } = await cluster.untilLeader();
   const term = machine.activeTerm as number;
   cluster.time.stall(5_000);
   await expect(driver.propose(term, utf8("late"))).rejects.toMatchObject({
     code: "NOT_CONTROLLER",
   });
+});
+
+test("a sole voter that stood still goes on leading", async () => {
+  const cluster = new RaftCluster([1]);
+  await cluster.start(1);
+  const { driver, machine } = await cluster.untilLeader();
+  const term = machine.activeTerm as number;
+  cluster.time.stall(5_000);
+  const proposed = driver.propose(term, utf8("late"));
+  await cluster.time.pass(1_000);
+  await expect(proposed).resolves.toBeGreaterThan(1);
+  expect(machine.activeTerm).toBe(term);
 });
 
 test("a disk that hangs costs the leader its place", async () => {

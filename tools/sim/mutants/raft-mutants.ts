@@ -253,8 +253,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: "hung-metadata-disk-keeps-leading",
     file: "src/quorum/raft-driver.ts",
-    find: "pendingMs > STORAGE_HANG_MS",
-    replace: "pendingMs > 100 * STORAGE_HANG_MS",
+    find: "pendingMs > STUCK_MS",
+    replace: "pendingMs > 100 * STUCK_MS",
     scenario: "hung-controller",
     seeds: "quorum",
   },

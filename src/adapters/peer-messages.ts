@@ -8,7 +8,12 @@ import { text, utf8 } from "../base/bytes.ts";
 import { ottla } from "../gen/internal.js";
 import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
 import type { ControllerRequestName, ItemError } from "../metadata/commands.ts";
-import type { ControllerDown, ControllerUp } from "../metadata/session-messages.ts";
+import type {
+  ControllerDown,
+  ControllerUp,
+  DiskReport,
+  LogEnd,
+} from "../metadata/session-messages.ts";
 import { isErrorCode, OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { GatewayDown, GatewayUp } from "../ports/gateway-messages.ts";
@@ -140,7 +145,13 @@ function decodeReplicationUp(bytes: Buffer): ReplicationUp {
 
 function encodeControllerUp(message: ControllerUp): Buffer {
   if (message.type === "heartbeat") {
-    return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ heartbeat: message }));
+    const { disk, logEnds = [], ...rest } = message;
+    const heartbeat = {
+      disk: disk === undefined ? null : { ...disk, slowestMs: disk.slowestMs ?? null },
+      logEnds: [...logEnds],
+      ...rest,
+    };
+    return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ heartbeat }));
   }
   const { id, name, timeoutMs } = message;
   const request = { id, name, timeoutMs, body: json(message.body) };
@@ -158,6 +169,8 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
       appliedIndex: heartbeat.appliedIndex ?? 0,
       wantFence: heartbeat.wantFence ?? false,
       wantShutdown: heartbeat.wantShutdown ?? false,
+      ...(heartbeat.disk ? { disk: decodeDiskReport(heartbeat.disk) } : {}),
+      ...(heartbeat.logEnds?.length ? { logEnds: heartbeat.logEnds.map(decodeLogEnd) } : {}),
     };
   }
   if (request) {
@@ -171,6 +184,24 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
     };
   }
   throw malformed("kind");
+}
+
+function decodeDiskReport({
+  pendingMs,
+  stuck,
+  slowestMs,
+}: ottla.internal.v1.IDiskReport): DiskReport {
+  return { pendingMs: pendingMs ?? 0, stuck: stuck ?? "", slowestMs: slowestMs ?? undefined };
+}
+
+function decodeLogEnd(end: ottla.internal.v1.ILogEnd): LogEnd {
+  return {
+    topicId: end.topicId ?? "",
+    partition: end.partition ?? 0,
+    leaderEpoch: end.leaderEpoch ?? 0,
+    lastEpoch: end.lastEpoch ?? 0,
+    endOffset: end.endOffset ?? 0,
+  };
 }
 
 function encodeControllerDown(message: ControllerDown): Buffer {
@@ -203,6 +234,7 @@ function decodeControllerDown(bytes: Buffer): ControllerDown {
       registered: status.registered ?? false,
       mayShutDown: status.mayShutDown ?? false,
       wallMs: status.wallMs ?? 0,
+      ...(status.probeDisk ? { probeDisk: true } : {}),
     };
   }
   if (reply) {

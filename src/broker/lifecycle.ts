@@ -22,10 +22,11 @@ import {
 } from "../model/metadata-version.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
-import { ControllerSession } from "../quorum/controller-session.ts";
+import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
 import { MetadataLoader } from "../quorum/metadata-loader.ts";
 import { RaftDriver } from "../quorum/raft-driver.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
+import { logEndsOf } from "../replication/log-ends.ts";
 import { ReplicaManager } from "../replication/replica-manager.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
 import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
@@ -33,6 +34,7 @@ import { LevelLogs } from "../storage/log/level-logs.ts";
 import { openRaftDirectory } from "../storage/raft/directory.ts";
 import { Configs } from "./admin/configs.ts";
 import { ReplicaMoves } from "./admin/replica-moves.ts";
+import { DiskWatch } from "./disk-watch.ts";
 import {
   advertisedEndpoints,
   internalListener,
@@ -41,8 +43,6 @@ import {
 } from "./endpoints.ts";
 import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
 
-/** The broker asks to be fenced when a storage operation takes this long. */
-const STORAGE_HANGS_MS = 2_000;
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
 const TRANSFER_POLL_MS = 20;
@@ -76,6 +76,7 @@ export class Lifecycle {
   onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
   readonly #ports: Ports;
   readonly #discovery: VoterDiscovery;
+  readonly #diskWatch: DiskWatch;
   #listener: PeerListener | undefined;
 
   /** The logs are recovered, and the session has not started yet. */
@@ -98,6 +99,15 @@ export class Lifecycle {
     this.metadataLog = opened.metadataLog;
     this.controller = opened.controller;
     this.configs = new Configs(config, () => loader.image, ports.logger);
+    this.#diskWatch = new DiskWatch(ports, {
+      directories: () => logs.paths.filter((path) => !logs.offlineDirectories.includes(path)),
+      pendingMs: () => ({
+        "the partition logs": logs.oldestPendingMs(),
+        // An idle broker notices a hung disk only here, and could never learn that it became a
+        // leader.
+        "the metadata log": this.metadataLog.pendingWriteMs(),
+      }),
+    });
     this.session = new ControllerSession(ports, {
       brokerId: config.nodeId,
       incarnationId,
@@ -107,17 +117,8 @@ export class Lifecycle {
       requestTimeoutMs: config.requestTimeoutMs,
       clockOffsetMaxMs: config.clockOffsetMaxMs,
       registration: () => this.#registration(),
-      condition: () => ({
-        appliedIndex: loader.image.index,
-        wantFence:
-          !this.#replicasStarted ||
-          this.#waitsForItsVote() ||
-          this.#hasUnreportedFailures() ||
-          logs.oldestPendingMs() > STORAGE_HANGS_MS ||
-          // An idle broker notices a hung disk only here, and could never learn that it became a
-          // leader.
-          this.metadataLog.pendingWriteMs() > STORAGE_HANGS_MS,
-      }),
+      condition: () => this.#condition(),
+      onProbeWanted: () => this.#diskWatch.probe(),
       onRegistered: (brokerEpoch, index) => {
         this.#registeredBefore = true;
         ports.logger.info("registered with the controller", { brokerEpoch, index });
@@ -239,6 +240,18 @@ export class Lifecycle {
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
     return own.fenced ? "the controller keeps the broker fenced" : "";
+  }
+
+  #condition(): ReturnType<ControllerSessionOptions["condition"]> {
+    const appliedIndex = this.loader.image.index;
+    const disk = this.#diskWatch.report();
+    const isUnready =
+      !this.#replicasStarted || this.#waitsForItsVote() || this.#hasUnreportedFailures();
+    if (isUnready) return { appliedIndex, wantFence: true, disk: { ...disk, stuck: "" } };
+    // After a clean shutdown the durable marks are exact, so a log that reaches its mark is complete.
+    const isInDoubt = !this.#hasServed && this.logs.cleanShutdownEpoch === NONE;
+    const logEnds = isInDoubt ? logEndsOf(this.replicas) : undefined;
+    return { appliedIndex, wantFence: disk.stuck !== "", disk, logEnds };
   }
 
   /** An older controller would place replicas on a controller-only node, so it must not register. */
@@ -383,6 +396,7 @@ export class Lifecycle {
     }
     const { brokerEpoch } = session;
     await this.replicas.close();
+    await this.#diskWatch.close();
     await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
     if (controlled && metadataLog.status().role === "leader") {
       metadataLog.transferLeadership();

@@ -58,6 +58,19 @@ export class BrokerLiveness {
     return nowMs - incarnation.lastHeardMs > this.#sessionTimeoutMs ? "silent" : "alive";
   }
 
+  isHeardSince(brokerId: BrokerId, incarnationId: IncarnationId, sinceMs: number): boolean {
+    const incarnation = this.#incarnations.get(`${brokerId}/${incarnationId}`);
+    return incarnation !== undefined && incarnation.lastHeardMs >= sinceMs;
+  }
+
+  /** Whether any incarnation of the broker, registered or not, has an open session. */
+  isConnected(brokerId: BrokerId): boolean {
+    for (const incarnation of this.#incarnations.values()) {
+      if (incarnation.brokerId === brokerId && incarnation.streams.size > 0) return true;
+    }
+    return false;
+  }
+
   /** Forgets incarnations that ended long ago, unless they are still registered. */
   forget(nowMs: number, isRegistered: (id: BrokerId, incarnation: IncarnationId) => boolean): void {
     for (const [key, incarnation] of this.#incarnations) {

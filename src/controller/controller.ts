@@ -12,14 +12,11 @@ import {
 } from "../metadata/decide/controlled-shutdown.ts";
 import type { DecideContext, Decision } from "../metadata/decide/decision.ts";
 import { decideBalance } from "../metadata/decide/elect-leaders.ts";
-import { decideFenceBrokers } from "../metadata/decide/fence-brokers.ts";
 import { decideFoundCluster } from "../metadata/decide/found-cluster.ts";
 import { decideReassignmentStep } from "../metadata/decide/reassignment-step.ts";
-import { decideReconcile } from "../metadata/decide/reconcile.ts";
 import { decideRegisterBroker } from "../metadata/decide/register-broker.ts";
 import { decideAssignDirectories } from "../metadata/decide/replica-reports.ts";
-import { decideUnfenceBroker } from "../metadata/decide/unfence-broker.ts";
-import type { MetadataImage, TopicImage } from "../metadata/image.ts";
+import type { MetadataImage } from "../metadata/image.ts";
 import { isActive } from "../metadata/reassignment-job.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import type { ControllerDown, ControllerUp, Heartbeat } from "../metadata/session-messages.ts";
@@ -30,7 +27,6 @@ import {
   type LogIndex,
   NONE,
   type Term,
-  type TopicId,
   uuidFrom,
 } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
@@ -40,10 +36,12 @@ import type { Ports } from "../ports/ports.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import { ActiveTerm } from "./active-term.ts";
+import { BrokerFencing, type ChangeOutcomes, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
 import { BrokerLiveness } from "./broker-liveness.ts";
 import { countNoElections, reportChanges } from "./committed-changes.ts";
 import { showCluster } from "./controller-metrics.ts";
 import { DECISIONS, type DecidedRequestName } from "./decisions.ts";
+import { PROBE_FROM_MS } from "./disk-comparison.ts";
 import { describeQuorum } from "./quorum.ts";
 import { HEARTBEAT, isRequestName, REQUEST_ENVELOPE, REQUEST_SHAPES } from "./request-shapes.ts";
 
@@ -69,11 +67,6 @@ const TICK_MS = 100;
 const STALL_MS = 200;
 /** Partitions whose leaders are moved in one step of a controlled shutdown or of balancing. */
 const STEP_PARTITIONS = 500;
-/**
- * Partitions per step when brokers die or return. A controller that blocks for a second appears
- * dead.
- */
-const PARTITIONS_PER_DECISION = 20_000;
 const SESSIONS_MAX = 4_096;
 
 export class Controller implements LeadershipListener {
@@ -85,12 +78,11 @@ export class Controller implements LeadershipListener {
   readonly #sessions = new Set<Session>();
   /** Brokers whose leaders are being moved away. */
   readonly #moving = new Set<BrokerId>();
-  /** The metadata index that a fenced broker must have applied before it is unfenced. */
-  readonly #unfenceFrom = new Map<BrokerId, LogIndex>();
-  /** Topics that may have a leaderless partition for which an election is possible. */
-  #unsettled = new Set<TopicId>();
   readonly #timers: readonly Timer[];
   #active: ActiveTerm | undefined;
+  #fencing: BrokerFencing | undefined;
+  /** Brokers are asked for test writes until this time. */
+  #probeUntilMs = Number.NEGATIVE_INFINITY;
   /** The last image in which the reassignment job had to wait. */
   #jobWaitsIn: MetadataImage | undefined;
   #leaderId: BrokerId = NONE;
@@ -166,15 +158,22 @@ export class Controller implements LeadershipListener {
     this.#active = active;
     this.#term = term;
     this.#leaderId = this.#config.nodeId;
-    this.#unfenceFrom.clear();
     logger.info("became the active controller", { term });
     const { clusterId, properties } = this.#config;
     if (active.image.metadataVersion === 0) {
       const records = decideFoundCluster(clusterId ?? uuidFrom(random.bytes(16)), properties);
       this.#change(active, "found the cluster", records);
     }
-    this.#unsettled = new Set(active.image.topics.keys());
-    this.#settle(active);
+    this.#fencing = new BrokerFencing(this.#ports, {
+      config: this.#config,
+      active,
+      liveness: this.#liveness,
+      log: this.#log(),
+      committedImage: () => this.#loader.image,
+      heartbeats: () => [...this.#sessions].flatMap(({ heartbeat }) => heartbeat ?? []),
+      change: (purpose, records, outcomes) => this.#change(active, purpose, records, outcomes),
+    });
+    this.#fencing.settle();
     this.#fenceDeadBrokers();
     for (const session of this.#sessions) this.#sendStatus(session);
   }
@@ -183,6 +182,7 @@ export class Controller implements LeadershipListener {
     if (this.#active === undefined) return;
     this.#active.end();
     this.#active = undefined;
+    this.#fencing = undefined;
     this.#ports.logger.info("this node is no longer the active controller", { term: this.#term });
     if (this.#closed) return;
     for (const session of this.#sessions) this.#sendStatus(session);
@@ -241,11 +241,17 @@ export class Controller implements LeadershipListener {
       });
     }
     session.heartbeat = heartbeat;
-    this.#liveness.heard(session, brokerId, incarnationId, this.#ports.clock.monotonicMs());
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#liveness.heard(session, brokerId, incarnationId, nowMs);
+    if ((heartbeat.disk?.pendingMs ?? 0) > PROBE_FROM_MS && this.#sessions.size > 1) {
+      this.#probeUntilMs = nowMs + 2 * this.#config.heartbeatIntervalMs;
+    }
     if (earlier === undefined) this.#endOlder(incarnationId);
     if (!this.#sessions.has(session)) return;
     const active = this.#active;
-    if (active?.accepting === true) this.#applyHeartbeat(active, heartbeat);
+    if (active?.accepting === true && this.#fencing?.onHeartbeat(heartbeat) === true) {
+      this.#shutDown(active, brokerId);
+    }
     this.#sendStatus(session);
   }
 
@@ -265,31 +271,11 @@ export class Controller implements LeadershipListener {
     }
   }
 
-  /** Fences, unfences or shuts down the broker as its heartbeat requests. */
-  #applyHeartbeat(active: ActiveTerm, heartbeat: Heartbeat): void {
-    const { brokerId, incarnationId, brokerEpoch, appliedIndex } = heartbeat;
-    const broker = active.image.brokers.get(brokerId);
-    if (broker?.incarnationId !== incarnationId || broker.epoch !== brokerEpoch) return;
-    if (broker.fenced) {
-      // Wait until the fencing is committed, because the broker cannot know of it earlier.
-      if (this.#loader.image.brokers.get(brokerId)?.fenced !== true) return;
-      const from = this.#unfenceFrom.get(brokerId) ?? active.startIndex;
-      if (heartbeat.wantFence || heartbeat.wantShutdown || appliedIndex < from) return;
-      this.#ports.logger.info("unfencing a broker", { broker: brokerId, brokerEpoch });
-      this.#unsettled = new Set(active.image.topics.keys());
-      this.#settle(active, brokerId);
-    } else if (heartbeat.wantFence) {
-      this.#fence(active, new Map([[brokerId, "the broker requested it"]]));
-    } else if (broker.inControlledShutdown && !heartbeat.wantShutdown) {
-      // A fencing in several steps was interrupted, so it is completed. Partitions that only this
-      // broker can lead are leaderless until it is unfenced again.
-      this.#fence(active, new Map([[brokerId, "an earlier fencing was incomplete"]]));
-    } else if (heartbeat.wantShutdown && !this.#moving.has(brokerId)) {
-      if (broker.inControlledShutdown && !hasLeadersToMove(active.image, brokerId)) return;
-      this.#moveLeaders(active, brokerId).catch((error: unknown) =>
-        this.#failed("shutdown", error),
-      );
-    }
+  #shutDown(active: ActiveTerm, brokerId: BrokerId): void {
+    if (this.#moving.has(brokerId)) return;
+    const isMarked = active.image.brokers.get(brokerId)?.inControlledShutdown === true;
+    if (isMarked && !hasLeadersToMove(active.image, brokerId)) return;
+    this.#moveLeaders(active, brokerId).catch((error: unknown) => this.#failed("shutdown", error));
   }
 
   async #moveLeaders(active: ActiveTerm, brokerId: BrokerId): Promise<void> {
@@ -318,7 +304,7 @@ export class Controller implements LeadershipListener {
     this.#noticeStall(nowMs);
     this.#lastTickMs = nowMs;
     this.#fenceDeadBrokers();
-    if (this.#active?.accepting === true) this.#settle(this.#active);
+    if (this.#active?.accepting === true) this.#fencing?.settle();
     if (this.#active?.accepting === true) this.#advanceJob(this.#active);
     if (this.#isBalancing) this.#balance();
     const { brokers } = this.#loader.image;
@@ -348,66 +334,12 @@ export class Controller implements LeadershipListener {
     this.#graceUntilMs = clock.monotonicMs() + this.#config.heartbeatIntervalMs;
   }
 
-  /** Fences all dead brokers in one proposal. */
   #fenceDeadBrokers(): void {
-    const active = this.#active;
-    if (active?.accepting !== true || this.#closed) return;
+    if (this.#active?.accepting !== true || this.#closed) return;
     const nowMs = this.#ports.clock.monotonicMs();
     this.#noticeStall(nowMs);
     if (nowMs < this.#graceUntilMs) return;
-    const dead = new Map<BrokerId, string>();
-    for (const { id, incarnationId, fenced } of active.image.brokers.values()) {
-      if (fenced) continue;
-      const verdict = this.#liveness.verdict(id, incarnationId, nowMs);
-      if (verdict === "broken") dead.set(id, "its session disconnected and did not reconnect");
-      else if (verdict === "silent") dead.set(id, "no heartbeat within the session timeout");
-      else if (verdict === "unheard" && nowMs - active.sinceMs > this.#config.sessionTimeoutMs) {
-        dead.set(id, "it has not connected to this controller");
-      }
-    }
-    if (dead.size > 0) this.#fence(active, dead);
-  }
-
-  /** Changes up to `PARTITIONS_PER_DECISION` partitions. The next tick or heartbeat continues. */
-  #fence(active: ActiveTerm, reasons: ReadonlyMap<BrokerId, string>): void {
-    const ids = [...reasons.keys()];
-    const { properties } = this.#config;
-    const records = decideFenceBrokers(active.image, ids, properties, PARTITIONS_PER_DECISION);
-    const isLast = records.at(-1)?.type === "broker-change";
-    for (const [broker, reason] of isLast ? reasons : []) {
-      this.#ports.logger.warn("fencing a broker", { broker, reason });
-    }
-    this.#change(active, "fence", records, (index) => {
-      for (const id of ids) this.#unfenceFrom.set(id, index);
-    });
-  }
-
-  /**
-   * Elects leaders for the unsettled topics, and unfences the broker `unfenced` if one is given. It
-   * handles up to `PARTITIONS_PER_DECISION` partitions, and later ticks handle the remaining
-   * topics.
-   */
-  #settle(active: ActiveTerm, unfenced?: BrokerId): void {
-    const { image } = active;
-    const { properties } = this.#config;
-    const topics: TopicImage[] = [];
-    let partitionsCount = 0;
-    for (const id of this.#unsettled) {
-      const topic = image.topics.get(id);
-      partitionsCount += topic?.partitions.length ?? 0;
-      if (partitionsCount > PARTITIONS_PER_DECISION) break;
-      this.#unsettled.delete(id);
-      if (topic !== undefined) topics.push(topic);
-    }
-    const records =
-      unfenced === undefined
-        ? decideReconcile(image, properties, topics)
-        : decideUnfenceBroker(image, unfenced, properties, topics);
-    if (records.length === 0) return;
-    this.#commit(active, records).catch((error: unknown) => {
-      for (const { id } of topics) this.#unsettled.add(id);
-      this.#failed(unfenced === undefined ? "elect leaders" : "unfence", error);
-    });
+    this.#fencing?.fenceDead();
   }
 
   #advanceJob(active: ActiveTerm): void {
@@ -415,7 +347,7 @@ export class Controller implements LeadershipListener {
     if (!isActive(image.reassignmentJob) || image === this.#jobWaitsIn) return;
     const records = decideReassignmentStep(image, Math.floor(this.#ports.clock.wallMs()));
     this.#jobWaitsIn = records.length === 0 ? image : undefined;
-    this.#change(active, "advance the reassignment job", records, () => {
+    const committed = (): void => {
       const last = records.at(-1);
       if (last?.type !== "reassignment-job-change" || last.state === undefined) return;
       const { id, kind } = image.reassignmentJob ?? {};
@@ -424,7 +356,8 @@ export class Controller implements LeadershipListener {
         kind,
         state: last.state,
       });
-    });
+    };
+    this.#change(active, "advance the reassignment job", records, { committed });
   }
 
   #balance(): void {
@@ -433,8 +366,10 @@ export class Controller implements LeadershipListener {
     if (active?.accepting !== true) return;
     const { properties } = this.#config;
     const records = decideBalance(active.image, { limit: STEP_PARTITIONS, properties });
-    this.#change(active, "balance", records, () => {
-      this.#isBalancing = records.length >= STEP_PARTITIONS;
+    this.#change(active, "balance", records, {
+      committed: () => {
+        this.#isBalancing = records.length >= STEP_PARTITIONS;
+      },
     });
   }
 
@@ -443,12 +378,15 @@ export class Controller implements LeadershipListener {
     active: ActiveTerm,
     purpose: string,
     records: readonly MetadataRecord[],
-    onCommitted?: (index: LogIndex) => void,
+    { committed, failed }: ChangeOutcomes = {},
   ): void {
     if (records.length === 0) return;
     this.#commit(active, records)
-      .then(onCommitted)
-      .catch((error: unknown) => this.#failed(purpose, error));
+      .then(committed)
+      .catch((error: unknown) => {
+        failed?.();
+        this.#failed(purpose, error);
+      });
   }
 
   async #commit(active: ActiveTerm, records: readonly MetadataRecord[]): Promise<LogIndex> {
@@ -531,6 +469,11 @@ export class Controller implements LeadershipListener {
     request: ControllerRequests["register-broker"]["request"],
   ): Promise<ControllerRequests["register-broker"]["reply"]> {
     const { brokerId } = request;
+    this.#fenceDeadBrokers();
+    if (this.#fencing?.isAboutToFence(brokerId) === true) {
+      const message = "the controller is still finding out which brokers have restarted";
+      throw new OttlaError("BROKER_NOT_AVAILABLE", message);
+    }
     const { reply, index } = await this.#decided(active, (image) => {
       const known = image.brokers.get(brokerId)?.incarnationId;
       const nowMs = this.#ports.clock.monotonicMs();
@@ -541,7 +484,7 @@ export class Controller implements LeadershipListener {
         liveIncarnation: alive ? known : undefined,
       });
     });
-    if (active === this.#active) this.#unfenceFrom.set(brokerId, index);
+    if (active === this.#active) this.#fencing?.onRegistered(brokerId, index);
     return { ...reply, index };
   }
 
@@ -627,8 +570,14 @@ export class Controller implements LeadershipListener {
   #sendStatus({ stream, heartbeat }: Session): void {
     if (heartbeat === undefined) return;
     const active = this.#active;
-    const wallMs = this.#ports.clock.wallMs();
-    const status = { type: "status", leaderId: this.#leaderId, term: this.#term, wallMs } as const;
+    const { clock } = this.#ports;
+    const status = {
+      type: "status",
+      leaderId: this.#leaderId,
+      term: this.#term,
+      wallMs: clock.wallMs(),
+      ...(clock.monotonicMs() < this.#probeUntilMs ? { probeDisk: true } : {}),
+    } as const;
     if (active === undefined) {
       const nothing = { fenced: false, registered: false, mayShutDown: false };
       stream.send({ active: false, ...nothing, ...status });

@@ -40,6 +40,18 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
   appliedIndex: integer(0),
   wantFence: boolean,
   wantShutdown: boolean,
+  disk: optional(object({ pendingMs: integer(0), stuck: name, slowestMs: optional(integer(0)) })),
+  logEnds: optional(
+    partitions(
+      object({
+        topicId: identifier,
+        partition,
+        leaderEpoch: epoch,
+        lastEpoch: epoch,
+        endOffset: integer(0),
+      }),
+    ),
+  ),
 });
 
 /** The fields around a request's body. */

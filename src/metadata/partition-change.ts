@@ -43,6 +43,8 @@ export interface PartitionGoal {
   /** Allows an unclean election to choose a replica that is still being added. */
   readonly evenAdded?: boolean;
   readonly directories?: PartitionState["directories"];
+  /** The replicas in the order in which an election outside the ISR tries them. Default: as assigned. */
+  readonly ranked?: readonly BrokerId[];
 }
 
 /**
@@ -201,13 +203,14 @@ function elect(
   const fromIsr = pick(inIsr);
   if (fromIsr !== NONE) return { leader: fromIsr, isr, eligible, unclean: false };
 
-  const fromElr = pick(state.replicas.filter((id) => eligible.includes(id)));
+  const ranked = goal.ranked ?? state.replicas;
+  const fromElr = pick(ranked.filter((id) => eligible.includes(id)));
   if (fromElr !== NONE) return { leader: fromElr, isr: [fromElr], eligible, unclean: false };
 
   // A replica without a directory has failed storage or has not reported a log yet. It could not
   // lead, and electing it would block the replicas that can.
   const directories = goal.directories ?? state.directories;
-  const open = state.replicas.filter((_, place) => directories[place] !== "");
+  const open = ranked.filter((id) => directories[state.replicas.indexOf(id)] !== "");
   const last = open.filter((id) => id === state.lastKnownLeader);
   const incomplete = [...lost, ...(state.lastKnownLeaderLost === true ? last : [])];
   const returning = pick(last.filter(not(incomplete)));

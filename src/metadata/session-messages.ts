@@ -4,7 +4,16 @@
  * it becomes active.
  */
 
-import type { BrokerEpoch, BrokerId, IncarnationId, LogIndex, Term } from "../model/ids.ts";
+import type {
+  BrokerEpoch,
+  BrokerId,
+  IncarnationId,
+  LeaderEpoch,
+  LogIndex,
+  Offset,
+  Term,
+  TopicPartition,
+} from "../model/ids.ts";
 import type { ControllerRequestName, ItemError } from "./commands.ts";
 
 /** Sent every `broker.heartbeat.interval.ms` (250 ms), and at once when something changed. */
@@ -20,11 +29,36 @@ export interface Heartbeat {
    */
   readonly appliedIndex: LogIndex;
   /**
-   * True while the broker is starting or its storage hangs. It must not be treated as alive then.
+   * True while the broker is starting or its storage is stuck. The controller follows the request
+   * for stuck storage only if that helps.
    */
   readonly wantFence: boolean;
   /** True after SIGTERM. The controller moves the leaderships away and then sets `mayShutDown`. */
   readonly wantShutdown: boolean;
+  /** Absent from brokers of 0.2.0 and earlier. */
+  readonly disk?: DiskReport | undefined;
+  /**
+   * Sent between an unclean start and the first unfencing, for the partitions in which this broker
+   * may be elected although it is not in the ISR.
+   */
+  readonly logEnds?: readonly LogEnd[] | undefined;
+}
+
+export interface DiskReport {
+  /** The age of the oldest storage operation in progress. */
+  readonly pendingMs: number;
+  /** Names the stuck storage if that is the only reason for `wantFence`. Otherwise empty. */
+  readonly stuck: string;
+  /** The slowest recent operation. Absent unless a test write has just succeeded. */
+  readonly slowestMs?: number | undefined;
+}
+
+export interface LogEnd extends TopicPartition {
+  /** The partition's leader epoch when the log ended here. */
+  readonly leaderEpoch: LeaderEpoch;
+  /** The leader epoch of the last batch. */
+  readonly lastEpoch: LeaderEpoch;
+  readonly endOffset: Offset;
 }
 
 export type ControllerUp =
@@ -53,6 +87,8 @@ export type ControllerDown =
       readonly mayShutDown: boolean;
       /** The voter's wall clock at the time of sending, or 0 if it sent none. */
       readonly wallMs: number;
+      /** Some broker's disk is slow, so each broker should time a test write for comparison. */
+      readonly probeDisk?: boolean;
     }
   | {
       readonly type: "reply";

@@ -36,7 +36,9 @@ export interface ControllerSessionOptions {
   /** Returns the registration request. Called for each attempt. */
   readonly registration: () => RegisterBroker;
   /** Returns the broker state to report. Called for each heartbeat. */
-  readonly condition: () => { readonly appliedIndex: LogIndex; readonly wantFence: boolean };
+  readonly condition: () => Pick<Heartbeat, "appliedIndex" | "wantFence" | "disk" | "logEnds">;
+  /** Called for each status in which a voter asks for a test write. */
+  readonly onProbeWanted?: () => void;
   /** Called after each registration. `index` is its entry in the metadata log. */
   readonly onRegistered: (brokerEpoch: BrokerEpoch, index: LogIndex) => void;
 }
@@ -240,15 +242,13 @@ export class ControllerSession {
 
   #heartbeat(): Heartbeat {
     const { brokerId, incarnationId, condition } = this.#options;
-    const { appliedIndex, wantFence } = condition();
     return {
       type: "heartbeat",
       brokerId,
       incarnationId,
       brokerEpoch: this.#brokerEpoch,
-      appliedIndex,
-      wantFence,
       wantShutdown: this.#wantShutdown,
+      ...condition(),
     };
   }
 
@@ -302,6 +302,7 @@ export class ControllerSession {
   #onStatus(link: VoterLink): void {
     if (this.#closed) return;
     this.#compareClocks();
+    if (link.status?.probeDisk === true) this.#options.onProbeWanted?.();
     const active = this.#active();
     if (active === undefined) return;
     this.#wakeWaiters();

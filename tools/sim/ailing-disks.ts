@@ -18,6 +18,7 @@ const FENCED_MS = 15_000;
 /** A mark is a second late at most, and takes a sync. */
 const MARK_MS = 3_000;
 const LOST_MAX = 3;
+const RESTART_GAP_MS = 1_000;
 const EVER = Number.POSITIVE_INFINITY;
 
 export const AILMENTS = [stallIdleDisk, stallLogs, startWithoutLogs] as const;
@@ -104,11 +105,37 @@ export async function loseVouchedTail(step: LateStep): Promise<void> {
   const { key } = partition;
   await partition.write(await partition.newProducer());
   const broker = cluster.broker(prng.pick(partition.state.replicas));
-  const { disk, name } = broker.node;
+  const { name } = broker.node;
   const end = logEnd(cluster, name, key);
   const isVouched = (): boolean => (cluster.states.marks(name).get(key)?.end ?? 0) >= end;
   await come("S3 the mark follows the log", isVouched, MARK_MS);
   cluster.kill(broker, "crash");
+  loseLastBatches(step, broker, key);
+  cluster.start(broker);
+  await mend(step, broker);
+}
+
+/**
+ * All brokers die just after a write, and one replica loses its last batches. Its mark is too old to
+ * show that, so only the comparison of the logs keeps it from being elected (P1).
+ */
+export async function loseTailInOutage(step: LateStep): Promise<void> {
+  const { cluster, prng } = step;
+  const partition = new FirstPartition(step);
+  await partition.write(await partition.newProducer());
+  const damaged = cluster.broker(prng.pick(partition.state.replicas));
+  for (const broker of cluster.brokers) cluster.kill(broker, "crash");
+  loseLastBatches(step, damaged, partition.key);
+  for (const broker of prng.shuffle(cluster.brokers)) {
+    await cluster.world.runFor(prng.between(0, RESTART_GAP_MS));
+    cluster.start(broker);
+  }
+  await mend(step, damaged);
+}
+
+function loseLastBatches({ cluster, prng }: LateStep, broker: SimBroker, key: string): void {
+  const { disk, name } = broker.node;
+  const end = logEnd(cluster, name, key);
   cluster.damage(broker);
   const lost = cluster.logs.log(name, key)?.batches.slice(-prng.between(1, LOST_MAX)) ?? [];
   cluster.world.note(`broker ${broker.id} loses the last ${lost.length} batches of ${key}`);
@@ -117,8 +144,6 @@ export async function loseVouchedTail(step: LateStep): Promise<void> {
   for (const { endOffset, store } of stored.reverse()) {
     disk.store(store, false).perform([{ type: "delete", key: batchKey(endOffset - 1) }], true);
   }
-  cluster.start(broker);
-  await mend(step, broker);
 }
 
 async function mend({ cluster, come }: LateStep, broker: SimBroker): Promise<void> {

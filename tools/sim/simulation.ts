@@ -4,7 +4,7 @@
  * and at the end.
  */
 import { Prng } from "../../src/base/prng.ts";
-import { AILMENTS, loseVouchedTail } from "./ailing-disks.ts";
+import { AILMENTS, loseTailInOutage, loseVouchedTail } from "./ailing-disks.ts";
 import { ACL_PROPERTIES } from "./clients/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
 import { FIRST_GROUP_SEED } from "./clients/consumer-group-plan.ts";
@@ -418,6 +418,8 @@ class Run implements Play {
     if (prng.chance(1, 4)) await outliveRecords(step);
     if (prng.chance(1, 4)) await returnLate(step);
     if (prng.chance(1, 4) && this.#nemesis.stage.atlas.isSound) await loseVouchedTail(step);
+    const mayDamage = this.#drawn.mayLoseDisks && this.#nemesis.stage.atlas.isSound;
+    if (prng.chance(1, 3) && mayDamage) await loseTailInOutage(step);
   }
 
   /** Hours pass on every clock while every group lives; O4 sees that its offsets stay. */

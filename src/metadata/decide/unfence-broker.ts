@@ -2,32 +2,47 @@
 import type { BrokerId } from "../../model/ids.ts";
 import { NONE } from "../../model/ids.ts";
 import type { MetadataImage, TopicImage } from "../image.ts";
+import { LogEnds } from "../log-ends.ts";
 import { changePartitions, electableIn } from "../partition-change.ts";
 import type { MetadataRecord } from "../records.ts";
 
-/** `topics` limits the topics that are checked now. It defaults to all topics. */
+/**
+ * `topics` limits the topics that are checked now. It defaults to all topics. The brokers of
+ * `logEnds` are unfenced in the same step, so that each partition can go to its longest log.
+ */
 export function decideUnfenceBroker(
   image: MetadataImage,
   id: BrokerId,
   properties: ReadonlyMap<string, string>,
   topics: Iterable<TopicImage> = image.topics.values(),
+  logEnds: LogEnds = new LogEnds(),
 ): readonly MetadataRecord[] {
-  const broker = image.brokers.get(id);
-  if (broker === undefined || !broker.fenced) return [];
-  // A broker that was fenced in several steps is still marked as shutting down.
-  const state = {
-    fenced: false,
-    ...(broker.inControlledShutdown ? { inControlledShutdown: false } : {}),
-  };
-  const brokers = new Map(image.brokers).set(id, { ...broker, ...state });
+  const ids = [...new Set([id, ...logEnds.brokers])];
+  const brokers = new Map(image.brokers);
+  const records: MetadataRecord[] = [];
+  for (const brokerId of ids) {
+    const broker = brokers.get(brokerId);
+    if (broker === undefined || !(broker.fenced || broker.inControlledShutdown)) continue;
+    // A broker that was fenced in several steps, or whose disk was stuck, is marked as shutting down.
+    const state = {
+      ...(broker.fenced ? { fenced: false } : {}),
+      ...(broker.inControlledShutdown ? { inControlledShutdown: false } : {}),
+    };
+    brokers.set(brokerId, { ...broker, ...state });
+    records.push({ type: "broker-change", brokerId, brokerEpoch: broker.epoch, ...state });
+  }
+  if (records.length === 0) return [];
   const unfenced: MetadataImage = { ...image, brokers };
   return [
-    { type: "broker-change", brokerId: id, brokerEpoch: broker.epoch, ...state },
+    ...records,
     ...changePartitions(unfenced, {
       electable: electableIn(unfenced),
       properties,
       topics,
-      goalOf: (state) => (state.leader === NONE && state.replicas.includes(id) ? {} : undefined),
+      goalOf: (state, topic, partition) =>
+        state.leader === NONE && state.replicas.some((replica) => ids.includes(replica))
+          ? { ranked: logEnds.ranked(topic.id, partition, state) }
+          : undefined,
     }),
   ];
 }

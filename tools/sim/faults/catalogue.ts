@@ -7,6 +7,7 @@ import { FAULT_CLASSES, type FaultKind } from "./fault-kind.ts";
 import { intruderFaults } from "./intruder-faults.ts";
 import { momentFaults } from "./moment-faults.ts";
 import { networkFaults } from "./network-faults.ts";
+import { overloadFaults } from "./overload-faults.ts";
 import { processFaults } from "./process-faults.ts";
 
 export const FAULT_KINDS: readonly FaultKind[] = [
@@ -17,6 +18,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...clockFaults,
   ...intruderFaults,
   ...momentFaults,
+  ...overloadFaults,
   ...beyondFaults,
 ];
 

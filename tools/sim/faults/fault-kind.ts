@@ -16,6 +16,7 @@ export const FAULT_CLASSES = [
   "clock",
   "intruder",
   "moment",
+  "overload",
   "beyond",
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];

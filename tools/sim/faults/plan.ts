@@ -61,6 +61,7 @@ const LATE: ReadonlyMap<FaultKind["class"], number> = new Map([
   ["intruder", 4],
   // Each needs a workload that not every run has.
   ["moment", 2],
+  ["overload", 8],
 ]);
 
 export function drawPlan(options: DrawPlanOptions): FaultPlan {

@@ -41,6 +41,8 @@ import { lostMetadataTail } from "./lost-metadata-tail.ts";
 import { lostTail } from "./lost-tail.ts";
 import { offsetsOfALiveGroup } from "./offsets-of-a-live-group.ts";
 import { oneWayVoter } from "./one-way-voter.ts";
+import { OUTAGE_SCENARIOS } from "./outage.ts";
+import { OVERLOAD_SCENARIOS } from "./overload.ts";
 import { partialPartition } from "./partial-partition.ts";
 import { powerLossEverywhere } from "./power-loss-everywhere.ts";
 import { producerIdBlocks } from "./producer-id-blocks.ts";
@@ -143,6 +145,8 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
+  ...OUTAGE_SCENARIOS,
+  ...OVERLOAD_SCENARIOS,
   ...QUEUE_SCENARIOS,
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,

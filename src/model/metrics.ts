@@ -300,6 +300,10 @@ export const GAUGES = {
     help: "Replicas on this broker that storage errors took offline.",
     labels: [],
   },
+  ottla_replica_diverged_count: {
+    help: "Followers on this broker that hold committed records which their leader lacks, and have stopped fetching.",
+    labels: [],
+  },
   kafka_controller_kafkacontroller_activecontrollercount: {
     help: "1 on the active controller.",
     labels: [],

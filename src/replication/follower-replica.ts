@@ -63,6 +63,7 @@ export class FollowerReplica implements ReadableReplica {
   #leaderHighWatermark: Offset = 0;
   #leaderLogStart: Offset = 0;
   readonly #readers = new Set<LeaderListener>();
+  #isDiverged = false;
   #closed = false;
 
   constructor(ports: Ports, options: FollowerReplicaOptions) {
@@ -84,6 +85,11 @@ export class FollowerReplica implements ReadableReplica {
 
   get closed(): boolean {
     return this.#closed;
+  }
+
+  /** The leader lacks records that this replica knows as committed, so it has stopped fetching. */
+  get isDiverged(): boolean {
+    return this.#isDiverged;
   }
 
   addReader(reader: LeaderListener): void {
@@ -259,10 +265,17 @@ export class FollowerReplica implements ReadableReplica {
       leader: this.leaderId,
       leaderEpoch: this.leaderEpoch,
     };
-    if (unclean)
-      this.#ports.logger.warn("truncating committed records to match the leader", fields);
-    else
-      this.#ports.logger.error("the leader lacks committed records; refusing to truncate", fields);
+    const { logger } = this.#ports;
+    if (unclean) logger.warn("truncating committed records to match the leader", fields);
+    else {
+      const action =
+        "This may be the only copy. Keep the disk, and see OttlaDivergedReplica in docs/runbook.md.";
+      logger.error("the leader lacks committed records; refusing to truncate", {
+        action,
+        ...fields,
+      });
+    }
+    this.#isDiverged = !unclean;
     return unclean;
   }
 

@@ -43,6 +43,14 @@ groups:
           summary: An unclean leader election may have lost acknowledged records
           description: Records that were stored only on the unavailable replicas are lost.
           runbook: docs/runbook.md#ottlauncleanleaderelection
+      - alert: OttlaDivergedReplica
+        expr: ottla_replica_diverged_count > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A follower on {{ $labels.instance }} holds committed records that its leader lacks
+          description: It may have the only copy, and stays out of the ISR until an operator decides.
+          runbook: docs/runbook.md#ottladivergedreplica
 
   - name: ottla-controller
     rules:

@@ -100,6 +100,30 @@ tests:
       - eval_time: 15m
         alertname: OttlaUncleanLeaderElection
         exp_alerts: []
+  - name: "a diverged replica alerts at once, until it is resolved"
+    interval: 15s
+    input_series:
+      - series: 'ottla_replica_diverged_count{instance="broker-2:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 1 1 1 0 0 0 0 0'
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: OttlaDivergedReplica
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: OttlaDivergedReplica
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              cluster: ottla
+              instance: broker-2:9292
+              job: ottla
+            exp_annotations:
+              summary: "A follower on broker-2:9292 holds committed records that its leader lacks"
+              description: "It may have the only copy, and stays out of the ISR until an operator decides."
+              runbook: "docs/runbook.md#ottladivergedreplica"
+      - eval_time: 2m
+        alertname: OttlaDivergedReplica
+        exp_alerts: []
   - name: "no controller: no broker is active, or all brokers are down"
     interval: 15s
     input_series:

@@ -61,6 +61,7 @@ class Shown {
   #partitions = 0;
   #leaders = 0;
   #offline = 0;
+  #diverged = 0;
   #underReplicated = 0;
   #underMinIsr = 0;
   #atMinIsr = 0;
@@ -80,6 +81,7 @@ class Shown {
     this.#partitions++;
     if (host.offline) this.#offline++;
     const { follower, leader, log } = host;
+    if (follower?.isDiverged === true) this.#diverged++;
     if (log !== undefined) {
       this.#queuedBytes += log.queuedBytes;
       if (this.#takes(LOG_SERIES_COUNT)) this.#log(host, log);
@@ -98,6 +100,7 @@ class Shown {
     set("kafka_server_replicamanager_atminisrpartitioncount", {}, this.#atMinIsr);
     set("kafka_server_replicamanager_reassigningpartitions", {}, this.#reassigning);
     set("kafka_server_replicamanager_offlinereplicacount", {}, this.#offline);
+    set("ottla_replica_diverged_count", {}, this.#diverged);
     set("kafka_server_replicafetchermanager_maxlag", { clientId: "Replica" }, this.#maxLag);
     const waiting = "kafka_server_delayedoperationpurgatory_purgatorysize";
     set(waiting, { delayedOperation: "Produce" }, this.#producesWaiting);

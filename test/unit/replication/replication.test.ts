@@ -497,6 +497,8 @@ describe("leader epochs", () => {
     expect(
       cluster.member(3).memory.logs.map(({ level, message }) => `${level} ${message}`),
     ).toContain("error the leader lacks committed records; refusing to truncate");
+    const isDiverged = () => cluster.member(3).manager.get("topic-id", 0)?.follower?.isDiverged;
+    expect(isDiverged()).toBe(true);
     // Once an unclean election is on record the leader's log counts.
     cluster.publish(
       image([partition({ leader: 2, leaderEpoch: 3, partitionEpoch: 3 })], {
@@ -505,6 +507,7 @@ describe("leader epochs", () => {
     );
     await cluster.until(() => cluster.log(3).durableEndOffset === 1);
     expect(texts(3)).toEqual(texts(2));
+    expect(isDiverged()).toBe(false);
   });
 
   test("a replica of which everything was deleted has nothing to keep from such a leader", async () => {

@@ -66,7 +66,7 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     const kind = fenced ? "broker-fenced" : "broker-shutting-down";
     const sentence = fenced
       ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
-      : `Broker ${id} is shutting down and handing its partitions to other brokers.`;
+      : `Broker ${id} is handing its partitions to other brokers: it is shutting down, or its disk is stuck.`;
     problems.push({ kind, severity: "warning", sentence, topics: [] });
   }
   partitions(

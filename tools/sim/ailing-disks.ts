@@ -125,7 +125,8 @@ export async function loseTailInOutage(step: LateStep): Promise<void> {
   await partition.write(await partition.newProducer());
   const damaged = cluster.broker(prng.pick(partition.state.replicas));
   for (const broker of cluster.brokers) cluster.kill(broker, "crash");
-  loseLastBatches(step, damaged, partition.key);
+  const mark = cluster.states.marks(damaged.node.name).get(partition.key)?.end ?? 0;
+  loseLastBatches(step, damaged, partition.key, mark);
   for (const broker of prng.shuffle(cluster.brokers)) {
     await cluster.world.runFor(prng.between(0, RESTART_GAP_MS));
     cluster.start(broker);
@@ -133,11 +134,13 @@ export async function loseTailInOutage(step: LateStep): Promise<void> {
   await mend(step, damaged);
 }
 
-function loseLastBatches({ cluster, prng }: LateStep, broker: SimBroker, key: string): void {
+function loseLastBatches(step: LateStep, broker: SimBroker, key: string, from = 0): void {
+  const { cluster, prng } = step;
   const { disk, name } = broker.node;
   const end = logEnd(cluster, name, key);
   cluster.damage(broker);
-  const lost = cluster.logs.log(name, key)?.batches.slice(-prng.between(1, LOST_MAX)) ?? [];
+  const batches = cluster.logs.log(name, key)?.batches ?? [];
+  const lost = batches.slice(-prng.between(1, LOST_MAX)).filter((one) => one.baseOffset >= from);
   cluster.world.note(`broker ${broker.id} loses the last ${lost.length} batches of ${key}`);
   const stored = lost.filter((batch) => !isInJournalOnly(batch));
   loseJournaled(disk, key, lost[0]?.baseOffset ?? end);

@@ -3,6 +3,7 @@
 import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
+import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
@@ -17,6 +18,7 @@ import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...FENCING_MUTANTS,
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
   ...CLIENT_MUTANTS,

@@ -6,6 +6,6 @@ exports.ajvDraft7 = () => require("ajv");
 exports.ajv2019 = () => require("ajv/dist/2019.js");
 exports.ajv2020 = () => require("ajv/dist/2020.js");
 exports.ajvFormats = () => require("ajv-formats");
-exports.protobufjs = () => require("protobufjs");
 exports.buf = () => require("@bufbuild/protobuf");
+exports.bufWire = () => require("@bufbuild/protobuf/wire");
 exports.bufWellKnown = () => require("@bufbuild/protobuf/wkt");

@@ -9,8 +9,8 @@ interface Libraries {
   ajv2019: typeof import("ajv");
   ajv2020: typeof import("ajv");
   ajvFormats: typeof import("ajv-formats");
-  protobufjs: typeof import("protobufjs");
   buf: typeof import("@bufbuild/protobuf");
+  bufWire: typeof import("@bufbuild/protobuf/wire");
   bufWellKnown: typeof import("@bufbuild/protobuf/wkt");
 }
 

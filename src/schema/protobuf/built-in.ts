@@ -68,7 +68,11 @@ const GOOGLE_TYPES = {
 
 const META = [
   `package confluent; ${imports("descriptor")}`,
-  message("Meta", "string doc, map<string,string> params, repeated string tags"),
+  message(
+    "Meta",
+    "string doc, map<string,string> params, repeated string tags, repeated Rule rules",
+  ),
+  message("Rule", "string name, string doc, string expr, string sql"),
   ...Object.entries({
     File: "file",
     Message: "message",
@@ -78,6 +82,7 @@ const META = [
   }).map(([kind, name]) => `extend google.protobuf.${kind}Options { Meta ${name}_meta = 1088; }`),
 ].join("\n");
 const DECIMAL = `package confluent.type; ${message("Decimal", "bytes value, uint32 precision, int32 scale")}`;
+const VARIANT = `package confluent.type; ${message("Variant", "bytes metadata, bytes value")}`;
 
 const TEXTS = new Map<string, string>([
   ...Object.entries(GOOGLE_TYPES).map(([name, text]): [string, string] => [
@@ -87,6 +92,7 @@ const TEXTS = new Map<string, string>([
   ["confluent/meta.proto", META],
   ["confluent/type/decimal.proto", DECIMAL],
   ["confluent/types/decimal.proto", DECIMAL],
+  ["confluent/type/variant.proto", VARIANT],
 ]);
 
 export function builtInText(name: string): string | undefined {

@@ -1,7 +1,8 @@
 /** Compares two Protobuf schemas by field number. */
 import type { DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
 import type { Report } from "../format.ts";
-import { LABEL, type ProtobufSchema, SCALARS } from "./model.ts";
+import { LABEL, PRESENCE, type ProtobufSchema, SCALARS } from "./model.ts";
+import { isDelimited } from "./wire.ts";
 
 /** The types of one group have the same encoding. */
 const GROUPS = [
@@ -134,7 +135,8 @@ export function compareProtobuf(
   function typeOf(field: DescField): string {
     if (field.message === undefined) return field.enum ? "enum" : SCALARS.get(field.scalar!)!;
     const own = [readerFile, writerFile].map(packageOf).includes(packageOf(field.message.file));
-    return `message ${own ? localName(field.message) : field.message.typeName}`;
+    const kind = isDelimited(field) ? "group" : "message";
+    return `${kind} ${own ? localName(field.message) : field.message.typeName}`;
   }
 
   if (packageOf(readerFile) !== packageOf(writerFile)) {
@@ -163,8 +165,8 @@ function labelOf(field: DescField): string {
   return field.proto.proto3Optional || (isProto2 && !field.oneof) ? "optional" : "singular";
 }
 
-function isRequired({ proto }: DescField): boolean {
-  return proto.label === LABEL.required;
+function isRequired({ presence }: DescField): boolean {
+  return presence === PRESENCE.required;
 }
 
 function numbered({ fields }: DescMessage): Map<number, DescField> {

@@ -6,20 +6,24 @@ import type {
   FileDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
 import { errorAt, type SchemaError } from "../types.ts";
-import { TYPE } from "./model.ts";
-import { scopedNames } from "./options.ts";
+import { join, scopedNames, TYPE } from "./model.ts";
 
 export class Linker {
   readonly spellings = new Map<object, readonly string[]>();
-  readonly #types = new Map<string, number>();
+  readonly #types = new Map<string, { readonly type: number; readonly file: string }>();
+  readonly #publicImports = new Map<string, readonly string[]>();
+  /** The files whose types the file that is being linked can see. */
+  #visible = new Set<string>();
 
   declare(file: FileDescriptorProto): void {
     const own = new Set<string>();
     const add = (name: string, type: number): void => {
       if (own.has(name)) throw invalid(name, "the name is defined twice");
       own.add(name);
-      this.#types.set(name, type);
+      this.#types.set(name, { type, file: file.name });
     };
+    const reexported = file.publicDependency.map((index) => file.dependency[index]!);
+    this.#publicImports.set(file.name, reexported);
     for (const { enums, message, name } of scopesOf(file)) {
       if (message !== undefined) add(name, TYPE.message);
       for (const type of enums) add(join(name, type.name), TYPE.enum);
@@ -27,6 +31,9 @@ export class Linker {
   }
 
   link(file: FileDescriptorProto): void {
+    this.#visible = new Set([file.name, ...file.dependency]);
+    for (const name of this.#visible)
+      for (const other of this.#publicImports.get(name) ?? []) this.#visible.add(other);
     for (const { enums, fields, message, name } of scopesOf(file)) {
       if (message !== undefined) checkFields(message, name);
       for (const field of fields) this.#linkField(field, name);
@@ -48,11 +55,13 @@ export class Linker {
     if (field.typeName === "") return;
     this.spellings.set(field, [field.typeName]);
     field.typeName = this.#resolve(field.typeName, scope, field.name);
-    field.type = this.#types.get(field.typeName.slice(1))!;
+    if (field.type !== TYPE.group) field.type = this.#types.get(field.typeName.slice(1))!.type;
   }
 
   #resolve(name: string, scope: string, user: string): string {
-    const found = scopedNames(name, scope).find((each) => this.#types.has(each));
+    // protoc sees only what the file imports. Other registries accept an indirect import too.
+    const known = scopedNames(name, scope).filter((each) => this.#types.has(each));
+    const found = known.find((each) => this.#visible.has(this.#types.get(each)!.file)) ?? known[0];
     if (found !== undefined) return `.${found}`;
     throw invalid(
       join(scope, user),
@@ -99,10 +108,6 @@ function checkFields(message: DescriptorProto, scope: string): void {
     names.add(name);
     numbers.set(number, name);
   }
-}
-
-function join(scope: string, name: string): string {
-  return scope === "" ? name : `${scope}.${name}`;
 }
 
 function invalid(path: string, problem: string): SchemaError {

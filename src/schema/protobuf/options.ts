@@ -1,21 +1,51 @@
-/** Converts options between their text and their descriptor form, by way of Protobuf's JSON mapping. */
-import type {
-  DescExtension,
-  DescField,
-  DescMessage,
-  JsonValue,
-  Message,
-  Registry,
-} from "@bufbuild/protobuf";
+/** Converts options between their text and their descriptor form. */
+import type { DescMessage, Message, Registry } from "@bufbuild/protobuf";
 import type { FileOptions } from "@bufbuild/protobuf/wkt";
-import { byText, type JsonObject } from "../json-text.ts";
+import { Mismatch } from "../format.ts";
+import { byText } from "../json-text.ts";
 import { library } from "../library.ts";
 import { errorAt } from "../types.ts";
-import { SCALARS } from "./model.ts";
+import { fromValue } from "./from-value.ts";
+import {
+  type Field,
+  isMap,
+  join,
+  keyOfField,
+  SCALARS,
+  type Scalar,
+  scalarOf,
+  scopedNames,
+  TYPE,
+} from "./model.ts";
 import type { OptionHolder, TextOption } from "./parse-text.ts";
-import { type Constant, integerOfWord, printConstant, quoted } from "./tokens.ts";
+import { enumItem, scalarItem } from "./scalars.ts";
+import { bytesOfText, textOfBytes } from "./strings.ts";
+import {
+  type Constant,
+  floatOfWord,
+  integerOfWord,
+  printConstant,
+  quoted,
+  wordOfFloat,
+} from "./tokens.ts";
+import { hasOwnJson, wellKnownKind } from "./well-known.ts";
+import {
+  Fields,
+  type Item,
+  isDelimited,
+  readFields,
+  writeFields,
+  zeroOf,
+  zeroOfScalar,
+} from "./wire.ts";
 
-type Field = DescField | DescExtension;
+type Entries = readonly (readonly [string, Constant])[];
+
+const BOOLEANS = new Map([
+  ...["true", "True", "t", "1"].map((word) => [word, true] as const),
+  ...["false", "False", "f", "0"].map((word) => [word, false] as const),
+]);
+const SOURCE_RETENTION = 2;
 
 function optionsTypeOf({ $typeName }: OptionHolder): DescMessage {
   const kind = $typeName.slice("google.protobuf.".length, -"DescriptorProto".length) || "Message";
@@ -24,25 +54,16 @@ function optionsTypeOf({ $typeName }: OptionHolder): DescMessage {
 }
 
 /** Stores an option in its holder. One that no import defines is kept as text, as Confluent keeps it. */
-export function applyOption(
-  { holder, line, name, value }: TextOption,
-  scope: string,
-  registry: Registry,
-): void {
-  const { create, fromJson, mergeFromBinary, toBinary } = library("buf");
+export function applyOption(option: TextOption, packageName: string, registry: Registry): void {
+  const { holder, line, name, value } = option;
+  const { create, mergeFromBinary } = library("buf");
   const type = optionsTypeOf(holder);
   holder.options ??= create(type);
-  const [first = "", ...rest] = name;
-  const custom = /^\((.*)\)$/.exec(first)?.[1];
-  const field =
-    custom === undefined
-      ? type.fields.find((each) => each.name === first)
-      : scopedNames(custom, scope)
-          .map((each) => registry.getExtension(each))
-          .find((each) => each?.extendee.typeName === type.typeName);
-  if (field === undefined) {
+  const reader = new OptionReader(registry, join(packageName, option.scope));
+  const keys = name.map((part) => part.replace(/^\((.*)\)$/, "[$1]"));
+  if (!reader.isDefined(type, keys)) {
     const parts = name.map((part) => ({
-      namePart: part.replace(/[()]/g, ""),
+      namePart: part.replace(/^\(\.?|\)$/g, ""),
       isExtension: part.startsWith("("),
     }));
     const { UninterpretedOptionSchema } = library("bufWellKnown");
@@ -54,99 +75,133 @@ export function applyOption(
     return;
   }
   try {
-    const nested = rest.reduceRight<Constant>(
-      (inner, part) => ({ entries: [[part, inner]] }),
-      value,
-    );
-    const json = jsonOfMessage(type, [[keyOf(field), nested]], registry) as JsonValue;
-    mergeFromBinary(
-      type,
-      holder.options as Message,
-      toBinary(type, fromJson(type, json, { registry })),
-    );
+    const nested = keys.reduceRight<Constant>((inner, key) => ({ entries: [[key, inner]] }), value);
+    mergeFromBinary(type, holder.options as Message, writeFields(reader.message(type, nested)));
   } catch (thrown) {
+    const reason = thrown instanceof Mismatch ? thrown.problem : (thrown as Error).message;
     throw errorAt(
       "INVALID_SCHEMA",
       `line ${line}`,
-      `the option ${name.join(".")} is not valid: ${(thrown as Error).message}`,
+      `the option ${name.join(".")} is not valid: ${reason}`,
     );
   }
 }
 
-/** The full names that a name can mean, from the innermost scope outward. */
-export function scopedNames(name: string, scope: string): string[] {
-  if (name.startsWith(".")) return [name.slice(1)];
-  const parts = scope.split(".").filter(Boolean);
-  return [
-    ...parts.map((_, index) => [...parts.slice(0, parts.length - index), name].join(".")),
-    name,
-  ];
-}
+/** Reads Protobuf's text format. It also takes quoted numbers, as other registries do. */
+class OptionReader {
+  readonly #registry: Registry;
+  readonly #scope: string;
 
-function keyOf(field: Field): string {
-  return field.kind === "extension" ? `[${field.typeName}]` : field.name;
-}
+  constructor(registry: Registry, scope: string) {
+    this.#registry = registry;
+    this.#scope = scope;
+  }
 
-function fieldOf(type: DescMessage, key: string, registry: Registry): Field {
-  const field =
-    type.fields.find(({ name }) => name === key) ?? registry.getExtension(key.slice(1, -1));
-  if (field === undefined) throw new Error(`${type.typeName} has no field ${key}`);
-  return field;
-}
+  /** A wrong field of a known message is an error, so it counts as defined. */
+  isDefined(options: DescMessage, keys: readonly string[]): boolean {
+    let type: DescMessage | undefined = options;
+    for (const key of keys) {
+      const field: Field | undefined = type && this.#fieldOf(type, key);
+      if (field === undefined) return type !== options && !key.startsWith("[");
+      type = field.message;
+    }
+    return true;
+  }
 
-function jsonOfMessage(
-  type: DescMessage,
-  entries: readonly (readonly [string, Constant])[],
-  registry: Registry,
-): JsonObject {
-  const json: JsonObject = Object.create(null);
-  for (const [key, constant] of entries) {
-    const field = fieldOf(type, key, registry);
-    for (const item of "list" in constant ? constant.list : [constant]) {
-      if (field.fieldKind === "map" && "entries" in item) {
-        const { key: name = { text: "" }, value = { text: "" } } = Object.fromEntries(item.entries);
-        const entry = "text" in name ? name.text : printConstant(name);
-        json[key] = { ...(json[key] as object), [entry]: jsonOfValue(field, value, registry) };
-      } else {
-        const value = jsonOfValue(field, item, registry);
-        json[key] =
-          field.fieldKind === "list" ? [...((json[key] as unknown[]) ?? []), value] : value;
+  #fieldOf(type: DescMessage, key: string): Field | undefined {
+    if (!key.startsWith("[")) {
+      return (
+        type.fields.find(({ name }) => name === key) ??
+        type.fields.find((field) => isDelimited(field) && field.message?.name === key)
+      );
+    }
+    return scopedNames(key.slice(1, -1), this.#scope)
+      .map((name) => this.#registry.getExtension(name))
+      .find((extension) => extension?.extendee.typeName === type.typeName);
+  }
+
+  message(type: DescMessage, constant: Constant): Fields {
+    if (!("entries" in constant)) {
+      // Stored schemas spell a well-known type as the JSON mapping does, such as "30s".
+      if (!hasOwnJson(type) || "list" in constant) throw new Error(`${type.name} takes { fields }`);
+      const isWrapper = wellKnownKind(type) === "wrapper";
+      if (isWrapper) return this.message(type, { entries: [["value", constant]] });
+      return fromValue(type, textOf(constant), this.#registry);
+    }
+    const fields = new Fields();
+    for (const [key, value] of constant.entries) {
+      if (wellKnownKind(type) === "Any" && key.includes("/")) return this.#any(type, key, value);
+      const field = this.#fieldOf(type, key);
+      if (field === undefined && type.proto.reservedName.includes(key)) continue;
+      if (field === undefined) throw new Error(`${type.typeName} has no field ${key}`);
+      for (const each of "list" in value ? value.list : [value]) {
+        if (!isMap(field)) fields.add(field, this.#item(field, each));
+        else if (!("entries" in each)) throw new Error(`${key} takes { key, value }`);
+        else {
+          const entry = Object.fromEntries(each.entries);
+          const keyType = SCALARS.get(field.mapKey)!;
+          fields.put(
+            field,
+            entry["key"] ? scalarOfConstant(keyType, entry["key"]) : zeroOfScalar(keyType),
+            entry["value"] ? this.#item(field, entry["value"]) : zeroOf(field),
+          );
+        }
       }
     }
+    return fields;
   }
-  return json;
+
+  #any(any: DescMessage, key: string, constant: Constant): Fields {
+    const url = key.slice(1, -1);
+    const type = this.#registry.getMessage(url.slice(url.lastIndexOf("/") + 1));
+    if (type === undefined) throw new Error(`the type of ${url} is not defined`);
+    const value = writeFields(this.message(type, constant));
+    return fromValue(any, { type_url: url, value }, this.#registry);
+  }
+
+  #item(field: Field, constant: Constant): Item {
+    if (field.message !== undefined) return this.message(field.message, constant);
+    if (field.enum === undefined) return scalarOfConstant(scalarOf(field), constant);
+    const word = textOf(constant);
+    return enumItem(field.enum, integerOfWord(word) ?? word, field.enum.open);
+  }
 }
 
-function jsonOfValue(field: Field, constant: Constant, registry: Registry): unknown {
-  const scalar = SCALARS.get(field.scalar ?? 0);
-  if ("entries" in constant && field.message)
-    return jsonOfMessage(field.message, constant.entries, registry);
-  if ("text" in constant)
-    return scalar === "bytes"
-      ? Buffer.from(constant.text, "latin1").toString("base64")
-      : constant.text;
-  if (!("word" in constant)) throw new Error(`${field.name} takes a single value`);
-  const { word } = constant;
-  if (scalar === "bool" && (word === "true" || word === "false")) return word === "true";
-  if (scalar === undefined) return word;
-  return String(
-    integerOfWord(word) ?? word.replace(/^(-?)inf$/, "$1Infinity").replace(/^nan$/, "NaN"),
-  );
+function textOf(constant: Constant): string {
+  if ("text" in constant) return constant.text;
+  if ("word" in constant) return constant.word;
+  throw new Error("expected a single value, but got a list or a message");
 }
 
-/** Each option of a holder as `name = value`, sorted by name. */
-export function printOptions(holder: OptionHolder, registry: Registry): string[] {
+function scalarOfConstant(scalar: Scalar, constant: Constant): Item {
+  const text = textOf(constant);
+  if (scalar === "string") return text;
+  if (scalar === "bytes") return bytesOfText(text);
+  if (scalar === "bool") return scalarItem(scalar, BOOLEANS.get(text) ?? text, false);
+  if (scalar !== "float" && scalar !== "double")
+    return scalarItem(scalar, integerOfWord(text) ?? text, false);
+  const number = floatOfWord(text) ?? (scalarItem(scalar, text, false) as number);
+  return scalar === "float" ? Math.fround(number) : number;
+}
+
+/**
+ * Each option of a holder as `name = value`, sorted by name. `asGenerated` leaves out the options
+ * that protoc strips from generated code.
+ */
+export function printOptions(
+  holder: OptionHolder,
+  registry: Registry,
+  asGenerated = false,
+): string[] {
   if (holder.options === undefined) return [];
   const type = optionsTypeOf(holder);
-  const options = library("buf").toJson(type, holder.options as Message, {
-    registry,
-    useProtoFieldName: true,
-  });
-  const { uninterpreted_option: _, ...known } = options as JsonObject;
-  const lines = entriesOf(type, known, registry).map(
-    ([key, value]) => `${key.replace(/^\[(.*)\]$/, "($1)")} = ${printConstant(value)}`,
-  );
-  for (const { aggregateValue, name } of (holder.options as FileOptions).uninterpretedOption) {
+  const { uninterpretedOption } = holder.options as FileOptions;
+  const bytes = library("buf").toBinary(type, holder.options as Message);
+  const lines = entriesOf(readFields(type, bytes, { registry, anyStrings: true }), asGenerated)
+    .filter(([key]) => key !== "uninterpreted_option")
+    .map(([key, value]) => `${key.replace(/^\[(.*)\]$/, "($1)")} = ${printConstant(value)}`)
+    .filter((line) => !(asGenerated && line === "features = {  }"));
+  for (const { aggregateValue, name } of uninterpretedOption) {
     const parts = name.map(({ isExtension, namePart }) =>
       isExtension ? `(${namePart})` : namePart,
     );
@@ -155,34 +210,35 @@ export function printOptions(holder: OptionHolder, registry: Registry): string[]
   return lines.sort((a, b) => byText(a.split(" ", 1)[0]!, b.split(" ", 1)[0]!));
 }
 
-function entriesOf(type: DescMessage, json: JsonObject, registry: Registry): [string, Constant][] {
-  return Object.entries(json).flatMap(([key, value]) => {
-    const field = fieldOf(type, key, registry);
-    if (field.fieldKind !== "map") {
-      return [value]
-        .flat()
-        .map((item): [string, Constant] => [key, constantOf(field, item, registry)]);
-    }
-    const pairs = Object.entries(value as JsonObject).sort(([a], [b]) => byText(a, b));
-    return pairs.map(([name, item]): [string, Constant] => {
-      const mapKey = SCALARS.get(field.mapKey) === "string" ? { text: name } : { word: name };
-      return [
-        key,
-        {
-          entries: [
-            ["key", mapKey],
-            ["value", constantOf(field, item, registry)],
-          ],
-        },
-      ];
+function entriesOf({ values }: Fields, asGenerated: boolean): Entries {
+  const constantOf = (field: Field, item: Item): Constant => {
+    if (item instanceof Fields) return { entries: entriesOf(item, asGenerated) };
+    const name = field.enum?.value[item as number]?.name;
+    return name === undefined ? constantOfScalar(scalarOf(field), item) : { word: name };
+  };
+  return [...values]
+    .filter(([field]) => !(asGenerated && field.proto.options?.retention === SOURCE_RETENTION))
+    .sort(([a], [b]) => a.number - b.number)
+    .flatMap(([field, value]): Entries => {
+      const isGroup = field.kind === "field" && field.proto.type === TYPE.group;
+      const key = isGroup ? field.message!.name : keyOfField(field);
+      if (!isMap(field))
+        return [value as Item].flat().map((item) => [key, constantOf(field, item)]);
+      return [...(value as Map<Item, Item>)]
+        .sort(([a], [b]) => byText(String(a), String(b)))
+        .map(([name, item]) => {
+          const entries: Entries = [
+            ["key", constantOfScalar(SCALARS.get(field.mapKey)!, name)],
+            ["value", constantOf(field, item)],
+          ];
+          return [key, { entries }];
+        });
     });
-  });
 }
 
-function constantOf(field: Field, json: unknown, registry: Registry): Constant {
-  const scalar = SCALARS.get(field.scalar ?? 0);
-  if (field.message && typeof json === "object")
-    return { entries: entriesOf(field.message, json as JsonObject, registry) };
-  if (scalar === "bytes") return { text: Buffer.from(String(json), "base64").toString("latin1") };
-  return scalar === "string" || field.message ? { text: String(json) } : { word: String(json) };
+function constantOfScalar(scalar: Scalar, item: Item): Constant {
+  if (scalar === "string") return { text: item as string };
+  if (scalar === "bytes") return { text: textOfBytes(item as Uint8Array) };
+  const isFloat = scalar === "float" || scalar === "double";
+  return { word: isFloat ? wordOfFloat(item as number, scalar) : String(item) };
 }

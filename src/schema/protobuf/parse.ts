@@ -8,8 +8,9 @@ import { builtInText, wellKnownFile } from "./built-in.ts";
 import { Linker } from "./link.ts";
 import { MAIN_FILE, type ProtobufSchema } from "./model.ts";
 import { applyOption } from "./options.ts";
-import { parseText } from "./parse-text.ts";
+import { parseText, type TextOption } from "./parse-text.ts";
 import { printFile } from "./print.ts";
+import { printConstant } from "./tokens.ts";
 
 export function parseProtobuf(
   text: string,
@@ -47,9 +48,13 @@ class Loader {
     this.linker.declare(proto);
     this.linker.link(proto);
     this.#files.set(name, proto);
-    if (options.length === 0) return;
-    const registry = this.registry();
-    for (const option of options) applyOption(option, proto.package, registry);
+    // The built-in options come first, because they decide how the file's own options are encoded.
+    for (const isCustom of [false, true]) {
+      const chosen = options.filter((option) => usesExtensions(option) === isCustom);
+      if (chosen.length === 0) continue;
+      const registry = isCustom ? this.registry() : library("buf").createRegistry();
+      for (const option of chosen) applyOption(option, proto.package, registry);
+    }
   }
 
   /** A descriptor is printed and then parsed, so that both forms get the same checks and result. */
@@ -64,7 +69,11 @@ class Loader {
   }
 
   #import(proto: FileDescriptorProto): void {
-    for (const name of proto.dependency) {
+    // Generated code lacks the files of `import option`, so serializers do not register them.
+    const optional = proto.optionDependency.filter(
+      (name) => this.#references.has(name) || (wellKnownFile(name) ?? builtInText(name)),
+    );
+    for (const name of [...proto.dependency, ...optional]) {
       if (this.#files.has(name)) continue;
       const refusal = (reason: string) =>
         new SchemaError("INVALID_SCHEMA", `the import "${name}" ${reason}`, name);
@@ -79,6 +88,10 @@ class Loader {
       else throw refusal("is unknown; register that file, and add a reference with this name");
     }
   }
+}
+
+function usesExtensions({ name, value }: TextOption): boolean {
+  return name.some((part) => part.startsWith("(")) || printConstant(value).includes("[");
 }
 
 function descriptorOf(base64: string): FileDescriptorProto {

@@ -52,9 +52,9 @@ const firstBackStaysEligible = scenario(
   "a complete replica registers first, a damaged one second, and the third stays away: the first leads",
   JOURNAL,
   async (story) => {
-    await outage(story, 1);
-    await startInTurn(story, [3, 1], 300);
-    await story.untilLeader(3, 8_000);
+    await outage(story, 3);
+    await startInTurn(story, [1, 3], 300);
+    await story.untilLeader(1, 8_000);
     story.start(2);
     await expectNothingLost(story);
   },

@@ -2,11 +2,12 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { onlyLine, savedText } from "../base/saved-text.ts";
 import { UsageError } from "./output.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;
 
-/** Drops a byte order mark and the final line break. */
+/** Drops a byte order mark, line breaks and blank lines. */
 export async function readSecretFile(path: string, what: string): Promise<string> {
   return await readSecret(createReadStream(path), `the ${what} file`);
 }
@@ -26,7 +27,8 @@ export async function readSecret(input: AsyncIterable<Buffer>, name: string): Pr
   if (bytes.length > MAX_SECRET_BYTES) {
     throw new UsageError(`${name} has more than ${MAX_SECRET_BYTES} bytes`);
   }
-  const text = bytes.toString().replace(/^\uFEFF|\r?\n$/g, "");
+  const text = onlyLine(savedText(bytes));
+  if (text === undefined) throw new UsageError(`${name} has several lines; expected one`);
   if (text === "") throw new UsageError(`${name} is empty`);
   return text;
 }

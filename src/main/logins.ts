@@ -1,6 +1,7 @@
 /** Builds a broker's `Authenticator` from its configuration. */
 import { readFile } from "node:fs/promises";
 import { NODE_HASHES } from "../adapters/node-hashes.ts";
+import { onlyLine, savedText } from "../base/saved-text.ts";
 import { Authenticator, type AuthenticatorOptions } from "../broker/login/authenticator.ts";
 import { LOGIN_OUTCOMES } from "../broker/login/listener-login.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
@@ -51,11 +52,11 @@ async function readAdminPassword(path: string | undefined): Promise<string | und
   const field = "admin.password.file";
   const refusal = (problem: string): OttlaError =>
     new OttlaError("INVALID_CONFIG", `${field}: ${path} ${problem}`, { field });
-  const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+  const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
     throw refusal(`cannot be read (${code})`);
   });
-  const password = text.replace(/^\ufeff/, "").replace(/[\r\n]+$/, "");
-  if (password === "" || /[\0\r\n]/.test(password)) {
+  const password = onlyLine(savedText(bytes));
+  if (!password || password.includes("\0")) {
     throw refusal("must hold one line with the password");
   }
   return password;

@@ -2,6 +2,7 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { parse } from "csv-parse/sync";
+import { savedText } from "../../base/saved-text.ts";
 import type { TopicPartition } from "../../client/index.ts";
 import { LIMITS } from "../../model/limits.ts";
 import { UsageError } from "../output.ts";
@@ -40,14 +41,8 @@ export async function readOffsetsFile(path: string): Promise<readonly FileOffset
   return parseOffsetsFile(path, decode(path, bytes));
 }
 
-/** Without a byte order mark, the zero half of the first ASCII character reveals UTF-16. */
 function decode(path: string, bytes: Buffer): string {
-  const [first, second] = bytes;
-  let text = bytes.toString("utf8");
-  if (bytes.length % 2 === 0) {
-    if (first === 0xff || second === 0) text = bytes.toString("utf16le");
-    else if (first === 0xfe || first === 0) text = bytes.swap16().toString("utf16le");
-  }
+  const text = savedText(bytes);
   if (!text.includes("\0")) return text;
   throw new UsageError(`--from-file: ${path} is not UTF-8 or UTF-16 text; save it as CSV`);
 }

@@ -2,6 +2,7 @@
 import { mkdir, readFile, realpath, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
+import { savedText } from "../../base/saved-text.ts";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 
@@ -35,7 +36,7 @@ export function profilesPath(): string {
 export async function readProfiles(): Promise<Profiles> {
   const path = profilesPath();
   try {
-    return parseProfiles(await readFile(path, "utf8"));
+    return parseProfiles(savedText(await readFile(path)));
   } catch (thrown) {
     const { code, message } = thrown as NodeJS.ErrnoException;
     const isAbsent = code === "ENOENT" || code === "ENOTDIR";
@@ -84,7 +85,7 @@ export async function selectedProfile(
 /** A file with one profile, such as `ottla security init` writes. */
 export async function readProfileFile(path: string): Promise<Profile> {
   try {
-    return profileOf("profile", parseJson(await readFile(path, "utf8")), dirname(path));
+    return profileOf("profile", parseJson(savedText(await readFile(path))), dirname(path));
   } catch (thrown) {
     throw new UsageError(`the profile in ${path} cannot be read: ${(thrown as Error).message}`);
   }

@@ -2,6 +2,7 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { z } from "zod";
+import { savedText } from "../../base/saved-text.ts";
 import type { PartitionAssignment } from "../../client/index.ts";
 import { LIMITS } from "../../model/limits.ts";
 import { UsageError } from "../output.ts";
@@ -53,9 +54,10 @@ export async function readAssignments(path: string): Promise<readonly PartitionA
 }
 
 export function parseAssignments(name: string, bytes: Uint8Array): readonly PartitionAssignment[] {
+  const text = withoutTitle(name, savedText(bytes));
   let json: unknown;
   try {
-    json = JSON.parse(new TextDecoder(encodingOf(bytes)).decode(bytes));
+    json = JSON.parse(text);
   } catch (thrown) {
     throw new UsageError(`${name} is not valid JSON: ${(thrown as Error).message}`);
   }
@@ -74,10 +76,16 @@ export function parseAssignments(name: string, bytes: Uint8Array): readonly Part
   );
 }
 
-/** Windows PowerShell's `>` writes UTF-16. JSON starts with ASCII, so a zero byte reveals it too. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff || second === 0) return "utf-16le";
-  return first === 0xfe || first === 0 ? "utf-16be" : "utf-8";
+/**
+ * `kafka-reassign-partitions` prints a title above each plan. `--generate` prints two plans, and only
+ * the user knows which one is meant.
+ */
+function withoutTitle(name: string, text: string): string {
+  const plan = text.replace(/^\s*(?:Current|Proposed) partition .*[\r\n]/, "");
+  if (/^\s*Proposed partition /m.test(plan)) {
+    throw new UsageError(`${name} has a current and a proposed assignment; keep one of them`);
+  }
+  return plan.replace(/[\r\n]\s*Save this to use as the --reassignment-json-file[\s\S]*/, "");
 }
 
 /** One partition per line, for editing. */

@@ -74,6 +74,22 @@ describe("produce", () => {
     );
   });
 
+  it("checks a replay's partitions before it writes, and warns when it merges topics", async () => {
+    const line = (topic, partition) => `${JSON.stringify({ topic, partition, value: "v" })}\n`;
+    await run("topic create replayed --partitions 2");
+    await writeFile(join(directory, "wide.jsonl"), line("a", 0) + line("a", 2));
+    const refused = await attempt("produce replayed wide.jsonl --input json --keep-partitions");
+    expect(refused.stderr).toContain("wide.jsonl line 2 is for partition 2, but replayed has 2");
+    expect(JSON.parse(refused.stdout)).toMatchObject({ acknowledged: 0 });
+    const piped = await attempt(
+      "produce replayed --input json --keep-partitions",
+      line("a", 0) + line("b", 1) + line("b", 2),
+    );
+    expect(piped.stderr).toContain("several topics (a and b) are merged into replayed");
+    expect(piped.stderr).toContain("line 3 is for partition 2");
+    expect(JSON.parse(piped.stdout)).toMatchObject({ acknowledged: 2, failed: 1 });
+  });
+
   it("writes records up to the topic's limit, and the others in order around a larger one", async () => {
     const sizes = [1, 2_000_000, 2, 4_000_000, 3, 4];
     const input = sizes.map((size) => `${"x".repeat(size)}\n`).join("");

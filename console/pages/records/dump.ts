@@ -1,8 +1,12 @@
 /** The NDJSON of `ottla consume --output json` and `ottla produce --input json`. */
+import { memberOf, partsOf } from "../../../src/base/json-spans.ts";
+import { recordList, withOwnFields } from "../../../src/record/printed-record.ts";
 import type { NewRecord, TopicRecord } from "../../lib/contract.ts";
 import { type Content, headerValue, type Payload, recordKey, recordValue } from "./payload.ts";
 
 const FIELDS = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
+/** The HTTP API also prints these. */
+const API_FIELD = /^(?:(?:key|value)Encoding|sizeBytes|decoded(?:Key|Value))$/;
 
 const dumped = ({ data, base64 }: Payload): unknown =>
   base64 && data !== null ? { base64: data } : data;
@@ -42,7 +46,13 @@ export function parseDump(text: string, options: ImportOptions): ImportedLine[] 
     if (options.input === "lines") return [{ line, record: { value: content } }];
     if (content.trim() === "") return [];
     try {
-      return [{ line, record: parseRecord(JSON.parse(content.trim()), options.keepPartitions) }];
+      JSON.parse(content.trim());
+      const list = recordList(content.trim());
+      const sources = list === undefined ? [content.trim()] : partsOf(list);
+      return sources.map((source) => ({
+        line,
+        record: parseRecord(source, options.keepPartitions),
+      }));
     } catch (error) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : (error as Error).message;
       throw new Error(`Nothing was imported, because line ${line} is not a record: ${reason}.`);
@@ -53,14 +63,26 @@ export function parseDump(text: string, options: ImportOptions): ImportedLine[] 
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-function parseRecord(given: unknown, keepPartitions: boolean): NewRecord {
-  if (!isObject(given)) throw new Error("it is not an object");
-  const unknown = Object.keys(given).find((field) => !FIELDS.includes(field));
+function parseRecord(source: string, keepPartitions: boolean): NewRecord {
+  const json: unknown = JSON.parse(source);
+  if (!isObject(json)) throw new Error("it is not an object");
+  const given = withOwnFields(json);
+  const isOfApi = (field: string): boolean =>
+    API_FIELD.test(field) ||
+    (field.endsWith("Schema") && field.replace("Schema", "Encoding") in given);
+  const unknown = Object.keys(given).find((field) => !FIELDS.includes(field) && !isOfApi(field));
   if (unknown !== undefined) {
     throw new Error(`it has the field "${unknown}", and the fields are ${FIELDS.join(", ")}`);
   }
-  const [key, keyEncoding] = parsePayload(given["key"] ?? null, "key");
-  const [value, valueEncoding] = parsePayload(given["value"], "value");
+  const payload = (field: string, data: unknown): ReturnType<typeof parsePayload> => {
+    const encoding = given[`${field}Encoding`];
+    const isBytes = typeof data === "string" || (isObject(data) && isWrapped(data));
+    const isJson = data !== null && (encoding === undefined ? !isBytes : encoding === "json");
+    const written = isJson ? memberOf(partsOf(source), field) : undefined;
+    return written === undefined ? parsePayload(data, field, encoding) : [written, "text"];
+  };
+  const [key, keyEncoding] = payload("key", given["key"] ?? null);
+  const [value, valueEncoding] = payload("value", given["value"]);
   const headers = parseHeaders(given["headers"] ?? []);
   const timestamp = given["timestamp"] ?? -1;
   return {
@@ -79,9 +101,19 @@ function whole(given: unknown, field: string): number {
   throw new Error(`${field} must be a whole number of at least 0`);
 }
 
-function parsePayload(given: unknown, field: string): [string | null, "text" | "base64"] {
-  if (given === null || typeof given === "string") return [given, "text"];
-  if (isObject(given) && typeof given["base64"] === "string" && Object.keys(given).length === 1) {
+const isWrapped = (given: object): boolean => Object.keys(given).join() === "base64";
+
+function parsePayload(
+  given: unknown,
+  field: string,
+  encoding: unknown = "text",
+): [string | null, "text" | "base64"] {
+  if (given === null) return [null, "text"];
+  if (encoding !== "text" && encoding !== "base64") {
+    throw new Error(`the encoding of ${field} must be text, base64 or json`);
+  }
+  if (typeof given === "string") return [given, encoding];
+  if (isObject(given) && typeof given["base64"] === "string" && isWrapped(given)) {
     return [given["base64"], "base64"];
   }
   throw new Error(`${field} must be a string, null or {"base64": "..."}`);
@@ -95,7 +127,11 @@ function parseHeaders(given: unknown): NewRecord["headers"] {
   return list.map((header: unknown) => {
     if (!isObject(header) || typeof header["key"] !== "string")
       throw new Error("each header needs a key");
-    const [value, encoding] = parsePayload(header["value"] ?? null, "a header's value");
+    const [value, encoding] = parsePayload(
+      header["value"] ?? null,
+      "a header's value",
+      header["encoding"],
+    );
     return { key: header["key"], value, encoding };
   });
 }

@@ -35,7 +35,7 @@ export interface InputOptions {
 }
 
 export type Parsed =
-  | { readonly type: "record"; readonly record: InputRecord }
+  | { readonly type: "record"; readonly record: InputRecord; readonly sourceTopic?: string }
   | { readonly type: "invalid"; readonly reason: string }
   /** `couldBeRecord`: `--keep-blank-lines` would have written the line. */
   | { readonly type: "blank"; readonly couldBeRecord: boolean };
@@ -96,10 +96,14 @@ function lineParser(options: InputOptions): RecordReader["parse"] {
 function parseJson(line: Uint8Array, options: InputOptions): Parsed {
   if (isBlank(line)) return { type: "blank", couldBeRecord: false };
   try {
-    const record = recordFromJson(line);
+    const { sourceTopic = "", ...record } = recordFromJson(line);
     const partition = options.keepPartitions === true ? record.partition : options.partition;
     const headers = [...record.headers, ...(options.header ?? [])];
-    return { type: "record", record: { ...record, headers, partition } };
+    return {
+      type: "record",
+      record: { ...record, headers, partition },
+      ...(sourceTopic && { sourceTopic }),
+    };
   } catch (thrown) {
     if (thrown instanceof JsonRecordError) return { type: "invalid", reason: thrown.message };
     throw thrown;

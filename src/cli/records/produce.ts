@@ -33,6 +33,8 @@ import {
   STANDARD_INPUT,
 } from "./produce-input.ts";
 import { ProduceProgress } from "./produce-progress.ts";
+import { recordLines } from "./record-json.ts";
+import { highestPartition, partitionsCountOf } from "./replay-partitions.ts";
 
 interface Options extends ClusterOptions, OutputOptions, InputOptions, EncodingOptions {
   readonly acks: "0" | "1" | "all";
@@ -68,7 +70,7 @@ export function registerProduce(program: Command): void {
       .addOption(
         new Option(
           "--input <format>",
-          "lines: a record per line; json: the output of `consume --output json`; whole: a record per file",
+          "lines: a record per line; json: the output of `consume --output json`, the HTTP API or `kcat -J`; whole: a record per file",
         )
           .choices(["lines", "json", "whole"])
           .default("lines"),
@@ -168,6 +170,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   }
   const run = new ProduceRun(producer, { topic, options, isTyped });
   onStopSignals({ onStop: () => run.interrupt() });
+  if (options.keepPartitions === true) await run.checkPartitions(files, plain);
   for (const file of files) await run.read(file, reader);
   return await run.finish();
 }
@@ -203,6 +206,9 @@ class ProduceRun {
   #pending = 0;
   #sent = 0;
   #skipped = 0;
+  #partitionsCount = Number.POSITIVE_INFINITY;
+  /** The first two topics that the input names. */
+  readonly #sources = new Set<string>();
   #input: Readable | undefined;
   #stopped = false;
   /** The error that ended the run before the end of the input. */
@@ -235,6 +241,24 @@ class ProduceRun {
     setTimeout(giveUp, STOP_WAIT_MS).unref();
   }
 
+  /** Stops the run before it writes if a file names a partition that the topic does not have. */
+  async checkPartitions(files: readonly string[], reader: RecordReader): Promise<void> {
+    try {
+      this.#partitionsCount = await partitionsCountOf(this.#topic, this.#options);
+      const highest = await highestPartition(files, reader);
+      if (highest.partition >= this.#partitionsCount) {
+        this.#abort(this.#missingPartition(highest.partition, highest.place));
+      }
+    } catch (thrown) {
+      this.#abort(toOttlaError(thrown));
+    }
+  }
+
+  #missingPartition(partition: number, place: string): OttlaError {
+    const message = `${place} is for partition ${partition}, but ${this.#topic} has ${count(this.#partitionsCount, "partition")}; add partitions, or leave out --keep-partitions`;
+    return new OttlaError("INVALID_PARTITIONS", message);
+  }
+
   async read(file: string, reader: RecordReader): Promise<void> {
     let line = 0;
     try {
@@ -242,9 +266,12 @@ class ProduceRun {
       if (this.#stopped || this.#input === undefined) return this.#unsent(file, 1);
       for await (const pieces of reader.split(this.#input)) {
         for (const piece of pieces) {
-          if (this.#mustWait()) await this.#wait();
-          if (this.#stopped) return this.#unsent(file, line + 1);
-          this.#take(reader.parse(piece), file, ++line);
+          for (const one of this.#options.input === "json" ? recordLines(piece) : [piece]) {
+            if (this.#mustWait()) await this.#wait();
+            if (this.#stopped) return this.#unsent(file, line + 1);
+            this.#take(reader.parse(one), file, line + 1);
+          }
+          line++;
         }
       }
       if (line === 0 && file !== STANDARD_INPUT) this.#note(`${printable(file)} is empty`);
@@ -259,7 +286,8 @@ class ProduceRun {
   /** Waits for every outcome and prints the summary. */
   async finish(): Promise<number> {
     while (this.#pending > 0) {
-      await this.#producer.flush();
+      // Each record's own outcome is counted, and the summary is printed in any case.
+      await this.#producer.flush().catch(() => undefined);
       await pause(0);
     }
     this.#progress?.end();
@@ -280,12 +308,29 @@ class ProduceRun {
   }
 
   #take(parsed: Parsed, file: string, line: number): void {
-    if (parsed.type === "record") this.#send(parsed.record, file, line);
-    else if (parsed.type === "invalid") this.#fails(`${this.#place(file, line)}: ${parsed.reason}`);
+    if (parsed.type === "record") {
+      this.#noticeSource(parsed.sourceTopic, file, line);
+      this.#send(parsed.record, file, line);
+    } else if (parsed.type === "invalid")
+      this.#fails(`${this.#place(file, line)}: ${parsed.reason}`);
     else if (parsed.couldBeRecord) this.#skipped++;
   }
 
+  #noticeSource(topic: string | undefined, file: string, line: number): void {
+    if (topic === undefined || this.#sources.size > 1 || this.#sources.has(topic)) return;
+    if (this.#sources.add(topic).size === 1) return;
+    const names = printable([...this.#sources].join(" and "));
+    this.#note(
+      `warning: from ${this.#place(file, line)} on, records of several topics (${names}) are merged into ${this.#topic}`,
+    );
+  }
+
   #send(record: InputRecord, file: string, line: number): void {
+    if ((record.partition ?? 0) >= this.#partitionsCount) {
+      // A pipe cannot be checked in advance.
+      this.#abort(this.#missingPartition(record.partition ?? 0, this.#place(file, line)));
+      return;
+    }
     this.#sent++;
     this.#pending++;
     this.#producer.send({ topic: this.#topic, ...record }).then(

@@ -1,5 +1,7 @@
 /** The JSON form of a record: `consume --output json` prints it and `produce --input json` reads it. */
 import { isUtf8 } from "node:buffer";
+import { memberOf, partsOf } from "../../base/json-spans.ts";
+import { recordList, withOwnFields } from "../../record/printed-record.ts";
 import type { PrintableRecord } from "./record-format.ts";
 
 type JsonBytes = string | null | { readonly base64: string };
@@ -42,6 +44,8 @@ export interface JsonRecord {
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
   readonly timestamp: number | undefined;
   readonly partition: number | undefined;
+  /** The topic from which the record was dumped. */
+  readonly sourceTopic?: string;
 }
 
 /** A line that is not a record. The message names the field and what is allowed. */
@@ -50,47 +54,80 @@ export class JsonRecordError extends Error {
 }
 
 const FIELDS = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
+const HTTP_FIELDS = ["keyEncoding", "valueEncoding", "sizeBytes", "decodedKey", "decodedValue"];
+const LIST_START_BYTES = 32;
 const SHOWN_CHARACTERS = 60;
 const PARTITION_MAX = 2_147_483_647;
+
+/** The records of a line: one, or those of a list or of a page of the HTTP API. */
+export function recordLines(line: Uint8Array): readonly Uint8Array[] {
+  const start = Buffer.from(line.subarray(0, LIST_START_BYTES)).toString();
+  if (!/^\s*(?:\[|\{\s*"records")/.test(start)) return [line];
+  try {
+    const list = recordList(parse(line).text);
+    return list === undefined ? [line] : partsOf(list).map((text) => Buffer.from(text));
+  } catch {
+    // `recordFromJson` reports it.
+    return [line];
+  }
+}
 
 /**
  * Throws JsonRecordError. Unknown fields are refused and `value` is required, because an ordinary
  * JSON Lines file would otherwise be written as tombstones.
  */
 export function recordFromJson(line: Uint8Array): JsonRecord {
-  const object = parse(line);
-  if (!isObject(object)) throw invalid("the line", object, "one JSON object");
-  const unknown = Object.keys(object).find((name) => !FIELDS.includes(name));
-  const [, field, kind] = /^(key|value)(Schema|Error)$/.exec(unknown ?? "") ?? [];
-  if (kind === "Schema") {
-    throw new JsonRecordError(
-      `the ${field} was decoded; give --${field}-subject to encode it again`,
-    );
-  }
-  if (kind === "Error") {
-    throw new JsonRecordError(`the ${field} could not be decoded; copy it without --decode`);
-  }
-  if (unknown !== undefined) {
-    throw new JsonRecordError(
-      `unknown field ${shown(unknown)}; the fields are ${FIELDS.join(", ")}. To write each line as a value, leave out --input json`,
-    );
-  }
-  const { headers, key = null, partition, timestamp, value } = object;
+  const { json, text } = parse(line);
+  if (!isObject(json)) throw invalid("the line", json, "one JSON object");
+  const object = withOwnFields(json);
+  checkFields(object);
+  const payload = (field: "key" | "value", given: unknown): Uint8Array | null => {
+    const encoding = object[`${field}Encoding`];
+    const isJson = encoding === undefined ? isJsonValue(given) : encoding === "json";
+    // The text is cut out of the line, because `JSON.parse` rounds numbers and reorders keys.
+    const written = isJson && given !== null ? memberOf(partsOf(text), field) : undefined;
+    return written === undefined ? bytesOf(field, given, encoding) : Buffer.from(written);
+  };
+  const { headers, key = null, partition, timestamp, topic, value } = object;
   return {
-    key: bytesOf("key", key),
-    value: bytesOf("value", value),
+    key: payload("key", key),
+    value: payload("value", value),
     headers: headersOf(headers ?? []),
     // A record without a timestamp is printed with -1.
     timestamp:
-      timestamp === -1 ? undefined : countOf("timestamp", timestamp, Number.MAX_SAFE_INTEGER),
+      timestamp === -1
+        ? undefined
+        : countOf("timestamp", timestamp, Number.MAX_SAFE_INTEGER, ", or an ISO-8601 time"),
     partition: countOf("partition", partition, PARTITION_MAX),
+    ...(typeof topic === "string" ? { sourceTopic: topic } : {}),
   };
 }
 
-function parse(line: Uint8Array): unknown {
+function checkFields(object: Readonly<Record<string, unknown>>): void {
+  for (const name of Object.keys(object)) {
+    if (FIELDS.includes(name)) continue;
+    const [, field, kind] = /^(key|value)(Schema|Error)$/.exec(name) ?? [];
+    // The HTTP API prints the stored bytes beside what it has decoded, and names their encoding.
+    if (HTTP_FIELDS.includes(name) || (kind === "Schema" && `${field}Encoding` in object)) continue;
+    if (kind === "Schema") {
+      throw new JsonRecordError(
+        `the ${field} was decoded; give --${field}-subject to encode it again`,
+      );
+    }
+    if (kind === "Error") {
+      throw new JsonRecordError(`the ${field} could not be decoded; copy it without --decode`);
+    }
+    throw new JsonRecordError(
+      `unknown field ${shown(name)}; the fields are ${FIELDS.join(", ")}. To write each line as a value, leave out --input json`,
+    );
+  }
+}
+
+function parse(line: Uint8Array): { readonly json: unknown; readonly text: string } {
   if (!isUtf8(line)) throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
+  const text = Buffer.from(line.buffer, line.byteOffset, line.length).toString();
   try {
-    return JSON.parse(Buffer.from(line.buffer, line.byteOffset, line.length).toString());
+    return { json: JSON.parse(text), text };
   } catch (thrown) {
     throw new JsonRecordError(
       `not valid JSON (${(thrown as Error).message}); each line must be one object, as \`jq -c\` prints`,
@@ -98,16 +135,30 @@ function parse(line: Uint8Array): unknown {
   }
 }
 
-function bytesOf(field: string, json: unknown): Uint8Array | null {
+/** A number, a boolean, a list, or an object other than `{"base64"}`. */
+function isJsonValue(json: unknown): boolean {
+  return typeof json !== "string" && !(isObject(json) && Object.keys(json).join() === "base64");
+}
+
+function bytesOf(field: string, json: unknown, encoding: unknown): Uint8Array | null {
   if (json === null) return null;
-  if (typeof json === "string") return Buffer.from(wellFormed(field, json));
-  const base64 = isObject(json) && Object.keys(json).length === 1 ? json["base64"] : undefined;
+  if (![undefined, "text", "base64", "json"].includes(encoding as string)) {
+    throw invalid(`the encoding of ${field}`, encoding, "text, base64 or json");
+  }
+  if (typeof json === "string") {
+    return encoding === "base64" ? base64Of(field, json) : Buffer.from(wellFormed(field, json));
+  }
+  const base64 = isJsonValue(json) ? undefined : (json as { readonly base64: unknown }).base64;
   if (typeof base64 !== "string") throw invalid(field, json, 'a string, null or {"base64":"..."}');
+  return base64Of(`${field}.base64`, base64);
+}
+
+function base64Of(field: string, base64: string): Uint8Array {
   // Node skips invalid characters when it decodes, so only a round trip detects them.
   const bytes = Buffer.from(base64, "base64");
   const canonical = bytes.toString("base64");
   if (base64 === canonical || base64 === canonical.replace(/={1,2}$/, "")) return bytes;
-  throw invalid(`${field}.base64`, base64, "standard base64");
+  throw invalid(field, base64, "standard base64");
 }
 
 /** UTF-8 has no encoding for half of a surrogate pair. */
@@ -123,18 +174,18 @@ function headersOf(json: unknown): JsonRecord["headers"] {
   return list.map((header: unknown, index) => {
     const field = `headers[${index}]`;
     if (!isObject(header)) throw invalid(field, header, '{"key":"...","value":...}');
-    const unknown = Object.keys(header).find((name) => name !== "key" && name !== "value");
+    const unknown = Object.keys(header).find((name) => !/^(?:key|value|encoding)$/.test(name));
     if (unknown !== undefined) throw invalid(`a field of ${field}`, unknown, "key or value");
     if (typeof header["key"] !== "string") throw invalid(`${field}.key`, header["key"], "a string");
     const key = wellFormed(`${field}.key`, header["key"]);
-    return { key, value: bytesOf(`${field}.value`, header["value"]) };
+    return { key, value: bytesOf(`${field}.value`, header["value"], header["encoding"]) };
   });
 }
 
-function countOf(field: string, json: unknown, most: number): number | undefined {
+function countOf(field: string, json: unknown, most: number, other = ""): number | undefined {
   if (json === undefined || json === null) return undefined;
   if (typeof json === "number" && Number.isInteger(json) && json >= 0 && json <= most) return json;
-  throw invalid(field, json, `an integer from 0 to ${most}`);
+  throw invalid(field, json, `an integer from 0 to ${most}${other}`);
 }
 
 function isObject(json: unknown): json is Readonly<Record<string, unknown>> {

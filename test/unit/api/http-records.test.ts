@@ -1,10 +1,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { parseDump } from "../../../console/pages/records/dump.ts";
 import { textOf } from "../../../src/api/http/json-body.ts";
-import { partsOf } from "../../../src/api/http/v1/json-spans.ts";
 import { recordsOfJson, recordsOfLines } from "../../../src/api/http/v1/record-input.ts";
 import { recordsJson } from "../../../src/api/http/v1/record-output.ts";
-import { recordToJson } from "../../../src/cli/records/record-json.ts";
+import { partsOf } from "../../../src/base/json-spans.ts";
+import { recordFromJson, recordLines, recordToJson } from "../../../src/cli/records/record-json.ts";
 
 const SEEDED = { seed: 1, numRuns: 200 };
 const bytes = (value: unknown) => (value === null ? null : Buffer.from(value as string));
@@ -25,6 +26,18 @@ test("the parts of a list are its elements as they were written", () => {
   fc.assert(property, SEEDED);
 });
 
+test("a page, a line of kcat and an ISO time are read, and a decoded record is refused", () => {
+  const read = (text) => [...recordsOfJson(text, 2)].filter(Boolean);
+  const kcat = '{"tstype":"create","ts":5,"broker":1,"headers":["h","x"],"key":"k","payload":"v"}';
+  const dated = '{"value":1,"timestamp":"1970-01-01T00:00:01Z"}';
+  expect(read(`{"records":[${kcat},${dated}],"cursor":"c"}`)).toMatchObject([
+    { key: "k", value: "v", timestamp: 5, headers: [{ key: "h", value: "x" }] },
+    { value: "1", timestamp: 1_000 },
+  ]);
+  expect(() => read(`{"records":[${[dated, dated, dated]}]}`)).toThrow("more than 2 records");
+  expect(() => read('{"value":{"a":1},"valueSchema":1}')).toThrow("give valueSubject");
+});
+
 test("a record that was read, or that the command printed, is written with the same bytes", () => {
   const property = fc.property(stored, (data) => {
     const record = { topic: "t", partition: 1, offset: 2, timestamp: 3, ...data };
@@ -38,6 +51,11 @@ test("a record that was read, or that the command printed, is written with the s
         value: bytes(sent?.value),
         headers: sent?.headers?.map(({ key, value }) => ({ key, value: bytes(value) })),
       }).toEqual(data);
+      const [line = Buffer.alloc(0)] = recordLines(Buffer.from(text));
+      expect(recordFromJson(line)).toMatchObject(data);
+      const [imported] = parseDump(text, { input: "json", keepPartitions: true });
+      const [resent] = [...recordsOfJson(JSON.stringify(imported?.record), 1)].filter(Boolean);
+      expect([bytes(resent?.key), bytes(resent?.value)]).toEqual([data.key, data.value]);
     }
   });
   fc.assert(property, SEEDED);

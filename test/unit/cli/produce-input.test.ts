@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type InputOptions, recordReader } from "../../../src/cli/records/produce-input.ts";
-import { recordFromJson, recordToJson } from "../../../src/cli/records/record-json.ts";
+import { recordFromJson, recordLines, recordToJson } from "../../../src/cli/records/record-json.ts";
 
 /** Returns `[key, value]`, "blank" or the reason for each line. Reads one byte at a time. */
 async function read(input: string | Buffer, options: Partial<InputOptions> = {}) {
@@ -104,7 +104,7 @@ describe("JSON", () => {
     fc.assert(
       fc.property(records, (record) => {
         const line = JSON.stringify(recordToJson({ ...record, topic: "t", offset: 1 }));
-        expect(recordFromJson(Buffer.from(line))).toEqual(record);
+        expect(recordFromJson(Buffer.from(line))).toEqual({ ...record, sourceTopic: "t" });
       }),
       { seed: 1 },
     );
@@ -113,7 +113,8 @@ describe("JSON", () => {
   it.each([
     ['{"id":1}', /unknown field "id"/],
     ['{"key":"k"}', /value is missing/],
-    ['{"value":{"a":1}}', /value is an object; expected a string/],
+    ['{"value":"v","valueEncoding":"hex"}', /encoding of value is "hex"; expected text, base64/],
+    ['{"value":{"a":1},"valueSchema":1}', /the value was decoded/],
     ['{"value":{"base64":"a*b"}}', /value.base64 is "a\*b"/],
     ['{"value":"\\ud800"}', /unpaired surrogates/],
     ['{"value":"v","timestamp":"today"}', /timestamp is "today"; expected an integer/],
@@ -125,6 +126,35 @@ describe("JSON", () => {
   ])("refuses %s", async (line, reason) => {
     expect(await read(line, { input: "json" })).toEqual([expect.stringMatching(reason)]);
   });
+
+  it.each([
+    [
+      "the HTTP API",
+      '{"partition":3,"offset":0,"timestamp":5,"key":"aw==","keyEncoding":"base64","value":{"b": 12345678901234567890,"1":1.0},"valueEncoding":"json","headers":[{"key":"h","value":"eA==","encoding":"base64"}],"sizeBytes":9}',
+      ["k", '{"b": 12345678901234567890,"1":1.0}', 5, ["h=x"]],
+    ],
+    [
+      "kcat",
+      '{"topic":"t","partition":0,"offset":0,"tstype":"create","ts":5,"broker":3,"headers":["h","x","h",null],"key":null,"payload":"v"}',
+      [null, "v", 5, ["h=x", "h=null"]],
+    ],
+    [
+      "a person",
+      '{"key":1,"value":[true],"timestamp":"1970-01-01T00:00:01Z"}',
+      ["1", "[true]", 1_000, []],
+    ],
+  ])("reads a record as %s writes it", (_, line, wanted) => {
+    const { key, value, timestamp, headers } = recordFromJson(Buffer.from(line));
+    const shown = headers.map((header) => `${header.key}=${header.value}`);
+    expect([key && `${key}`, `${value}`, timestamp, shown]).toEqual(wanted);
+  });
+
+  it.each(['[{"value":1}, {"value":"]"}]', '{"records":[{"value":1},{"value":"]"}],"cursor":"c"}'])(
+    "takes the records out of %s",
+    (line) => {
+      expect(recordLines(Buffer.from(line)).map(String)).toEqual(['{"value":1}', '{"value":"]"}']);
+    },
+  );
 
   it("refuses options that it would ignore", () => {
     expect(() => recordReader({ input: "json", key: "k" })).toThrow(/--key cannot be used/);

@@ -105,9 +105,9 @@ it("reads events that are split anywhere", async () => {
 
 it.each([
   ["{", "it is not JSON"],
-  ["[]", "it is not an object"],
+  ["[1]", "it is not an object"],
   ['{"key":"a"}', "value must be"],
-  ['{"value":{"n":1}}', "value must be"],
+  ['{"value":"a","valueEncoding":"hex"}', "the encoding of value must be"],
   ['{"value":"a","headers":[{}]}', "each header needs a key"],
   ['{"value":"a","timestamp":1.5}', "timestamp must be"],
 ])("refuses to import the line %s", (line, reason) => {

@@ -1,5 +1,6 @@
 /** `POST /topics/{topic}` and `POST /topics/{topic}/partitions/{partition}`. */
 import { z } from "zod";
+import { partsOf } from "../../../base/json-spans.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
 import { OttlaError } from "../../../model/errors.ts";
@@ -7,7 +8,7 @@ import { errorBody } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, checkJson, validated } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
-import { compact, partsOf } from "../v1/json-spans.ts";
+import { compact } from "../v1/json-compact.ts";
 import { parseEnvelope } from "../v1/record-envelope.ts";
 import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";

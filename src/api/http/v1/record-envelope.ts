@@ -2,9 +2,10 @@
  * Parses the JSON object around a record's key and value. Those are stored as they were written, so
  * large ones are only checked. They may have any depth and any number of elements.
  */
+
+import { memberOf, nameOf, partsOf } from "../../../base/json-spans.ts";
 import { checkJson, checkShape, parseJson, SHORT_CHARACTERS } from "../json-body.ts";
 import { JSON_LIMITS } from "../limits.ts";
-import { memberOf, nameOf, partsOf } from "./json-spans.ts";
 
 export interface Envelope {
   /** A member that is a large list or object has a small one in its place, unless it is `headers`. */
@@ -14,7 +15,7 @@ export interface Envelope {
 }
 
 /** Several times the fields of a record. */
-const MEMBERS_COUNT = 100;
+export const MEMBERS_COUNT = 100;
 /** A value with more elements is neither `{"base64": ...}` nor empty. */
 const PARSED_ELEMENTS_COUNT = 100;
 

@@ -1,12 +1,13 @@
 /** Turns the body of a produce request into records. */
+import { partsOf } from "../../../base/json-spans.ts";
 import type { PlainRecord } from "../../../gateway/produce.ts";
 import { OttlaError } from "../../../model/errors.ts";
+import { recordList, withOwnFields } from "../../../record/printed-record.ts";
 import { HttpError, invalid } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { checkJson, validated } from "../json-body.ts";
 import { type Encoding, NewRecord } from "./contract.ts";
-import { partsOf } from "./json-spans.ts";
-import { type Envelope, parseEnvelope } from "./record-envelope.ts";
+import { type Envelope, MEMBERS_COUNT, parseEnvelope } from "./record-envelope.ts";
 
 export interface InputRecord extends PlainRecord {
   /** Names the record in an error. Empty if it is the whole body. */
@@ -48,15 +49,17 @@ export async function collectRecords<Record extends PlainRecord>(
   return records;
 }
 
-/** Yields the records of one object or a list. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
+/** Yields the records of one object, a list or a page. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
 export function* recordsOfJson(text: string, most: number, jsonParts: JsonParts = []): RecordSteps {
   const { ownCount } = yield* checkBody(text);
-  if (!/^\s*\[/.test(text)) {
+  const list = /^\s*\[/.test(text) || ownCount <= MEMBERS_COUNT ? recordList(text) : undefined;
+  if (list === undefined) {
     yield recordOf(yield* parseEnvelope(text, "body"), "", jsonParts);
     return;
   }
-  if (ownCount > most) throw tooMany(most, "records");
-  const sources = partsOf(text);
+  const count = list === text ? ownCount : (yield* checkJson(list)).ownCount;
+  if (count > most) throw tooMany(most, "records");
+  const sources = partsOf(list);
   yield;
   for (const [index, source] of sources.entries()) {
     const place = `[${index}]`;
@@ -103,7 +106,8 @@ export function tooMany(most: number, what: "records" | "headers"): HttpError {
 }
 
 function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonParts): InputRecord {
-  const record = validated(NewRecord, json, place);
+  const own = typeof json === "object" && json !== null ? withOwnFields(json as never) : json;
+  const record = validated(NewRecord, own, place);
   const { partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
   // Only a line of `ottla consume --output json` has these fields. It wraps bytes in an object.
@@ -111,6 +115,9 @@ function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonPart
   const payload = (name: "key" | "value", given: Encoding | undefined) => {
     const value = record[name] ?? null;
     if (value === null) return null;
+    if (record[`${name}Schema`] !== undefined && given === undefined && !jsonParts.includes(name)) {
+      throw invalid(prefix + name, value, `it was decoded; give ${name}Subject to encode it again`);
+    }
     if (isDump && given === undefined && isWrapped(value)) {
       return bytesOf(`${prefix}${name}.base64`, value.base64, "base64");
     }
@@ -123,7 +130,7 @@ function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonPart
     place,
     key: payload("key", record.keyEncoding),
     value: payload("value", record.valueEncoding),
-    headers: record.headers && headersOf(json as NewRecord, `${prefix}headers`),
+    headers: record.headers && headersOf(own as NewRecord, `${prefix}headers`),
     partition,
     timestamp: timestamp === -1 ? undefined : timestamp,
   };

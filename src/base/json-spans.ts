@@ -4,9 +4,8 @@
  * be valid JSON.
  */
 
-const [SPACE, QUOTE, COMMA, COLON, BACKSLASH] = [0x20, 0x22, 0x2c, 0x3a, 0x5c];
+const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
 const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
-const STEP_BYTES = 256 * 1024;
 
 /** The elements of a list, or the names and values of an object in turn, as they are written. */
 export function partsOf(json: string): readonly string[] {
@@ -39,30 +38,6 @@ export function memberOf(parts: readonly string[], name: string): string | undef
 
 export function nameOf(written: string): string {
   return written.includes("\\") ? (JSON.parse(written) as string) : written.slice(1, -1);
-}
-
-/** Removes the white space outside strings. Yields after each part of the text. */
-export function* compact(json: Buffer): Generator<undefined, Buffer> {
-  const kept = Buffer.allocUnsafe(json.length);
-  const state = { length: 0, isQuoted: false, isEscaped: false };
-  for (let at = 0; at < json.length; at += STEP_BYTES) {
-    if (at > 0) yield;
-    copyTokens(json.subarray(at, at + STEP_BYTES), kept, state);
-  }
-  return kept.subarray(0, state.length);
-}
-
-function copyTokens(
-  json: Buffer,
-  kept: Buffer,
-  state: { length: number; isQuoted: boolean; isEscaped: boolean },
-): void {
-  for (let at = 0; at < json.length; at++) {
-    const code = json[at] as number;
-    if (state.isQuoted || code > SPACE) kept[state.length++] = code;
-    if (code === QUOTE && !state.isEscaped) state.isQuoted = !state.isQuoted;
-    state.isEscaped = code === BACKSLASH && !state.isEscaped;
-  }
 }
 
 function closingQuote(json: string, opening: number): number {

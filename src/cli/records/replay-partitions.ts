@@ -1,0 +1,39 @@
+/** What `ottla produce --keep-partitions` checks before it writes. */
+import { stat } from "node:fs/promises";
+import { toOttlaError } from "../../model/errors.ts";
+import { type ClusterOptions, withAdmin } from "../common.ts";
+import { openInput, placeOf, type RecordReader, STANDARD_INPUT } from "./produce-input.ts";
+import { recordLines } from "./record-json.ts";
+
+/** Infinity if the topic does not exist. The first send then creates it, or reports that. */
+export async function partitionsCountOf(topic: string, options: ClusterOptions): Promise<number> {
+  try {
+    const [found] = await withAdmin(options, (admin) => admin.describeTopics([topic]));
+    return found?.partitions.length ?? Number.POSITIVE_INFINITY;
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "UNKNOWN_TOPIC_OR_PARTITION") throw thrown;
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** The highest partition in the files that can be read twice, and its first place. */
+export async function highestPartition(
+  files: readonly string[],
+  reader: RecordReader,
+): Promise<{ readonly partition: number; readonly place: string }> {
+  let highest = { partition: 0, place: "" };
+  for (const file of files) {
+    if (file === STANDARD_INPUT || !(await stat(file)).isFile()) continue;
+    let line = 0;
+    for await (const pieces of reader.split(await openInput(file))) {
+      for (const piece of pieces) {
+        line++;
+        for (const parsed of recordLines(piece).map((one) => reader.parse(one))) {
+          const partition = parsed.type === "record" ? (parsed.record.partition ?? 0) : 0;
+          if (partition > highest.partition) highest = { partition, place: placeOf(file, line) };
+        }
+      }
+    }
+  }
+  return highest;
+}

@@ -2,6 +2,7 @@
 import type { MetadataImage } from "../../metadata/image.ts";
 import { type Acls, WILDCARD } from "../../security/acl/binding.ts";
 import type { AclPolicy, AclRequester } from "../../security/acl/decide.ts";
+import { coversHost } from "../../security/acl/host.ts";
 import { Decisions } from "./decisions.ts";
 import { viewOf } from "./view.ts";
 
@@ -23,13 +24,15 @@ export class Authorizer {
   readonly options: AuthorizerOptions;
   readonly metadata: MetadataSource;
   readonly #listeners = new Set<() => void>();
-  /** By host, then by principal. All hosts that no ACL names share the entry `*`. */
+  /** By the ACL hosts that cover the client's address, then by principal. */
   readonly #decisions = new Map<string, Map<string, Decisions>>();
   #views = new WeakMap<Decisions, MetadataImage>();
   #viewed: MetadataImage | undefined;
   #acls: Acls | undefined;
   #announced: Acls | undefined;
-  #namedHosts: ReadonlySet<string> = new Set();
+  #namedHosts: readonly string[] = [];
+  /** The key in `#decisions` of each client address. */
+  readonly #hostKeys = new Map<string, string>();
   #cachedCount = 0;
 
   constructor(options: AuthorizerOptions, metadata: MetadataSource) {
@@ -40,11 +43,11 @@ export class Authorizer {
   decisionsOf({ host: address, principal }: AclRequester): Decisions {
     const { acls } = this.metadata.image();
     if (acls !== this.#acls || this.#cachedCount > CACHED_COUNT) this.#reset(acls);
-    const host = this.#namedHosts.has(address) ? address : WILDCARD;
+    const host = this.#keyOf(address);
     const known = this.#decisions.get(host)?.get(principal);
     if (known !== undefined) return known;
     const count = (): void => void this.#cachedCount++;
-    const decisions = new Decisions(acls, this.options, { principal, host }, count);
+    const decisions = new Decisions(acls, this.options, { principal, host: address }, count);
     this.#decisions.set(host, (this.#decisions.get(host) ?? new Map()).set(principal, decisions));
     count();
     return decisions;
@@ -75,9 +78,22 @@ export class Authorizer {
     for (const listener of [...this.#listeners]) listener();
   }
 
+  #keyOf(address: string): string {
+    if (this.#namedHosts.length === 0) return "";
+    let key = this.#hostKeys.get(address);
+    if (key === undefined) {
+      key = this.#namedHosts.filter((host) => coversHost(host, address)).join();
+      this.#hostKeys.set(address, key);
+      this.#cachedCount++;
+    }
+    return key;
+  }
+
   #reset(acls: Acls): void {
     this.#acls = acls;
-    this.#namedHosts = new Set([...acls.values()].map(({ host }) => host));
+    const hosts = new Set([...acls.values()].map(({ host }) => host));
+    this.#namedHosts = [...hosts].filter((host) => host !== WILDCARD);
+    this.#hostKeys.clear();
     this.#decisions.clear();
     this.#cachedCount = 0;
   }

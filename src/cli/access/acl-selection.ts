@@ -76,7 +76,7 @@ export function withSelection(command: Command): Command {
     .option("--operation <name,...>", "read, write, describe, all, ...; repeatable", operations)
     .addOption(role("--producer", "the operations that a producer needs"))
     .addOption(role("--consumer", "the operations that a consumer needs"))
-    .option("--host <ip>", "the client's IP address");
+    .option("--host <ip>", "the client's IP address, or a range such as 10.0.0.0/8");
 }
 
 /** Accepts Kafka's spellings too, such as DescribeConfigs and DESCRIBE_CONFIGS. */

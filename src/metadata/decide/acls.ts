@@ -8,6 +8,7 @@ import {
   CLUSTER_RESOURCE_NAME,
   findAcls,
 } from "../../security/acl/binding.ts";
+import { isHostPattern } from "../../security/acl/host.ts";
 import { checkName, SECURITY_LIMITS } from "../../security/limits.ts";
 import type { MetadataImage } from "../image.ts";
 import type { MetadataRecord } from "../records.ts";
@@ -91,6 +92,10 @@ function checkBinding({ host, principal, resourceName, resourceType }: AclBindin
   checkName("resourceName", resourceName, "INVALID_REQUEST");
   checkName("principal", principal, "INVALID_REQUEST");
   checkName("host", host, "INVALID_REQUEST");
+  if (!isHostPattern(host)) {
+    const message = `host is ${JSON.stringify(host)}, which no client can match; expected an IP address, a range such as 10.0.0.0/8, or *`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: "host" });
+  }
   if (resourceType === "cluster" && resourceName !== CLUSTER_RESOURCE_NAME) {
     const message = `resourceName is ${JSON.stringify(resourceName)}; the cluster's name is ${CLUSTER_RESOURCE_NAME}`;
     throw new OttlaError("INVALID_REQUEST", message, { field: "resourceName" });

@@ -50,7 +50,7 @@ export interface AclBinding {
   readonly patternType: PatternType;
   /** Such as `User:alice`. */
   readonly principal: string;
-  /** An IP address, or `*`. */
+  /** An IP address, a range such as `10.0.0.0/8`, or `*`. */
   readonly host: string;
   readonly operation: AclOperation;
   readonly permission: AclPermission;

@@ -5,9 +5,9 @@ import {
   type AclOperation,
   type Acls,
   type ResourceType,
-  WILDCARD,
   WILDCARD_PRINCIPAL,
 } from "./binding.ts";
+import { coversHost } from "./host.ts";
 
 export interface AclPolicy {
   /** `super.users` */
@@ -93,7 +93,7 @@ export function decideAny(
 }
 
 function applies(acl: AclBinding, host: string, operation: AclOperation): boolean {
-  if (acl.host !== WILDCARD && acl.host !== host) return false;
+  if (!coversHost(acl.host, host)) return false;
   if (acl.operation === operation || acl.operation === "all") return true;
   // Only an allow implies other operations: denying Read does not deny Describe.
   if (acl.permission === "deny") return false;

@@ -4,7 +4,7 @@
  */
 import { createReadStream } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { createLocalJWKSet, errors, jwtVerify } from "jose";
+import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { OAuthSettings } from "../config/security/login-config.ts";
 import type { TokenResult, TokenVerifier } from "../ports/login-crypto.ts";
 import type { Ports } from "../ports/ports.ts";
@@ -33,7 +33,7 @@ export class JoseTokenVerifier implements TokenVerifier {
   async verify(token: string): Promise<TokenResult> {
     // A provider that is down must not delay logins while there are keys.
     if (this.#keys === undefined) await this.load();
-    else if (this.#ports.clock.monotonicMs() >= this.#refreshAtMs) void this.load();
+    else void this.refresh();
     const keys = this.#keys;
     if (keys === undefined) {
       return { outcome: "unavailable", reason: "the broker cannot load the OAuth provider's keys" };
@@ -49,6 +49,11 @@ export class JoseTokenVerifier implements TokenVerifier {
     }
   }
 
+  /** Loads the key set if it is due. The owner calls this regularly, so withdrawn keys expire. */
+  async refresh(): Promise<void> {
+    if (this.#ports.clock.monotonicMs() >= this.#refreshAtMs) await this.load();
+  }
+
   /** Loads the key set, unless that was tried a moment ago. Never rejects. */
   async load(): Promise<void> {
     if (this.#ports.clock.monotonicMs() >= this.#mayLoadAtMs) {
@@ -61,14 +66,18 @@ export class JoseTokenVerifier implements TokenVerifier {
 
   async #check(token: string, keys: KeySet): Promise<TokenResult> {
     const { audiences, clockSkewSeconds, issuer, subClaimName } = this.#settings;
-    // A key set holds public keys only, so jose refuses the algorithms `none` and HS*.
-    const { payload } = await jwtVerify(token, keys, {
+    const payload = await verifiedClaims(token, keys, {
       issuer,
-      audience: [...audiences],
+      ...(audiences.length > 0 ? { audience: [...audiences] } : {}),
       requiredClaims: ["exp"],
       clockTolerance: clockSkewSeconds,
       currentDate: new Date(this.#ports.clock.wallMs()),
     });
+    // A token that names an audience was issued for another service (RFC 7519, 4.1.3).
+    if (audiences.length === 0 && payload.aud !== undefined) {
+      const reason = `the token has an "aud" claim, and sasl.oauthbearer.expected.audience is not set`;
+      return { outcome: "invalid", reason };
+    }
     const subject = payload[subClaimName];
     if (typeof subject !== "string" || subject.trim() === "") {
       return { outcome: "invalid", reason: `the token has no "${subClaimName}" claim` };
@@ -100,6 +109,28 @@ export class JoseTokenVerifier implements TokenVerifier {
 
 /** The end of the range of `Date`. */
 const LAST_DATE_MS = 8.64e15;
+
+/** A token without `kid` may match several keys, as during a rotation. Each of them is tried. */
+async function verifiedClaims(
+  token: string,
+  keys: KeySet,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload> {
+  try {
+    // A key set holds public keys only, so jose refuses the algorithms `none` and HS*.
+    return (await jwtVerify(token, keys, options)).payload;
+  } catch (thrown) {
+    if (!(thrown instanceof errors.JWKSMultipleMatchingKeys)) throw thrown;
+    for await (const key of thrown) {
+      try {
+        return (await jwtVerify(token, key, options)).payload;
+      } catch (failure) {
+        if (!(failure instanceof errors.JWSSignatureVerificationFailed)) throw failure;
+      }
+    }
+    throw new errors.JWKSNoMatchingKey();
+  }
+}
 
 class KeySetError extends Error {}
 

@@ -39,11 +39,14 @@ export async function openAuthenticator(
   return authenticator;
 }
 
+const KEY_CHECK_MS = 1_000;
+
 /** A provider that is down does not delay the start, but the log shows the problem at once. */
 async function openVerifier(ports: Ports, settings: OAuthSettings): Promise<TokenVerifier> {
   const { JoseTokenVerifier } = await import("../adapters/jose-token-verifier.ts");
   const verifier = new JoseTokenVerifier(ports, settings);
   void verifier.load();
+  setInterval(() => void verifier.refresh(), KEY_CHECK_MS).unref();
   return verifier;
 }
 

@@ -134,15 +134,10 @@ function oauthOf(values: ListenerValues): OAuthSettings {
     const message = `${field} is not valid; expected an https:, http: or file: URL`;
     throw new OttlaError("INVALID_CONFIG", message, { field });
   }
-  const audienceKey = "sasl.oauthbearer.expected.audience";
-  const audiences = values.list(audienceKey);
-  if (audiences.length === 0) {
-    refuse(values.key(audienceKey), undefined, "a value, because OAUTHBEARER is enabled");
-  }
   return {
     jwksUrl,
     issuer: required("sasl.oauthbearer.expected.issuer"),
-    audiences,
+    audiences: values.list("sasl.oauthbearer.expected.audience"),
     subClaimName: required("sasl.oauthbearer.sub.claim.name"),
     clockSkewSeconds: values.number("sasl.oauthbearer.clock.skew.seconds"),
     jwksRefreshMs: values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms"),

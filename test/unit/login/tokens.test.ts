@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { SignJWT, UnsecuredJWT } from "jose";
+import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { JoseTokenVerifier } from "../../../src/adapters/jose-token-verifier.ts";
 import { createNodePorts } from "../../../src/adapters/node-ports.ts";
@@ -23,6 +23,10 @@ afterAll(() => void server.close());
 
 beforeEach(() => {
   [keySet, loadsCount, nowMs, logs] = [provider.keySet, 0, 0, []];
+  open(["other", AUDIENCE]);
+});
+
+function open(audiences) {
   const destination = { write: (line: string) => logs.push(line) };
   const { logger } = createNodePorts({ brokerId: 1, log: { level: "info", destination } });
   verifier = new JoseTokenVerifier(
@@ -30,7 +34,7 @@ beforeEach(() => {
     {
       jwksUrl: `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys?key=hidden`,
       issuer: ISSUER,
-      audiences: ["other", AUDIENCE],
+      audiences,
       subClaimName: "sub",
       clockSkewSeconds: 30,
       jwksRefreshMs: 60_000,
@@ -38,7 +42,7 @@ beforeEach(() => {
       jwksRetryBackoffMaxMs: 10_000,
     },
   );
-});
+}
 
 const outcomeOf = async (token: Promise<string> | string) =>
   (await verifier.verify(await token)).outcome;
@@ -75,6 +79,35 @@ it("refuses a foreign key, no signature, the public key as a secret, and garbage
   ]) {
     expect(await outcomeOf(token)).toBe("invalid");
   }
+});
+
+it("without an expected audience, accepts only tokens that have none", async () => {
+  open([]);
+  expect(await outcomeOf(provider.token({ aud: undefined }))).toBe("valid");
+  expect(await outcomeOf(provider.token())).toBe("invalid");
+});
+
+it("tries each key for a token without a key id", async () => {
+  const pairs = await Promise.all([1, 2, 3].map(() => generateKeyPair("ES256")));
+  const keys = await Promise.all(pairs.slice(0, 2).map(({ publicKey }) => exportJWK(publicKey)));
+  keySet = JSON.stringify({ keys });
+  const jwt = new SignJWT({ iss: ISSUER, aud: AUDIENCE, sub: "alice", exp: 4e9 });
+  jwt.setProtectedHeader({ alg: "ES256" });
+  const outcomes = [];
+  for (const { privateKey } of pairs) {
+    outcomes.push(await outcomeOf(jwt.sign(privateKey)));
+  }
+  expect(outcomes).toEqual(["valid", "valid", "invalid"]);
+});
+
+it("drops a withdrawn key at the next refresh, without a login in between", async () => {
+  await verifier.load();
+  keySet = (await oauthProvider("two")).keySet;
+  await verifier.refresh();
+  expect(loadsCount).toBe(1);
+  nowMs = 60_000;
+  await verifier.refresh();
+  expect(await outcomeOf(provider.token())).toBe("invalid");
 });
 
 it("loads a new key on demand, but not once for each unknown key", async () => {

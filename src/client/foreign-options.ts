@@ -4,7 +4,7 @@
  */
 
 /** What an options object configures. An option that is unsafe to ignore in one is not in another. */
-export type OptionScope = "producer" | "consumer" | "admin" | "topic" | "call" | "record";
+export type OptionScope = "producer" | "consumer" | "queue" | "admin" | "topic" | "call" | "record";
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -176,6 +176,19 @@ const FOREIGN: readonly ForeignOption[] = [
     scope: "consumer",
     advice: "set groupId in new Consumer()",
     isUnsafe: without("groupId"),
+  },
+  {
+    names: ["deadLetter", "deadLetterTopic", "deadLetterQueue", "dlq", "dlqTopic"],
+    advice: "set deadLetterTopic in new QueueConsumer(), or deadLetter in Consumer.run()",
+    isUnsafe: (value, { deadLetter, deadLetterTopic }) =>
+      isOn(value) && [deadLetter, deadLetterTopic].every((set) => !set || set === value),
+  },
+  {
+    // A queue drops a job after its last attempt.
+    names: ["retry", "attempts", "maxAttempts", "deliveryCountLimit"],
+    scope: "queue",
+    advice: "set deliveryCountLimit in new QueueConsumer(), and retryDelayMs in run()",
+    isUnsafe: without("deliveryCountLimit"),
   },
   {
     names: ["validateOnly", "dryRun"],

@@ -132,6 +132,7 @@ it.concurrent("renews a lock past its duration, until maxProcessingMs", async ()
   expect(second.deliveryCount).toBe(2);
   await second.ack();
   await expect(second.release()).rejects.toThrow(/already accept/);
+  await expect(second.release({ delayMs: 1_000 })).rejects.toThrow(/not options \(delayMs\)/);
 });
 
 it.concurrent("confirms outcomes and releases the other records on close", async () => {

@@ -118,7 +118,11 @@ export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
   }
 
   get release(): (reason?: string | Error) => Promise<void> {
-    return (reason) => this.#delivery.settle("release", reason);
+    return (reason) => {
+      if (!asksForDelay(reason)) return this.#delivery.settle("release", reason);
+      const message = `release() takes a reason, not options (${Object.keys(reason).join(", ")}); to retry later, throw in eachMessage and set retryDelayMs in run()`;
+      return Promise.reject(new OttlaError("INVALID_ARGUMENT", message, { field: "reason" }));
+    };
   }
 
   get reject(): (reason?: string | Error) => Promise<void> {
@@ -130,6 +134,12 @@ export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
 export function reasonOf(given: unknown): string {
   const reason = (given as Partial<Error> | null | undefined)?.message ?? given ?? "";
   return typeof reason === "string" ? reason : describeValue(reason);
+}
+
+/** An object that is not an error and asks for a delay, which a release would ignore. */
+function asksForDelay(given: unknown): given is object {
+  if (typeof given !== "object" || given === null || given instanceof Error) return false;
+  return Object.keys(given).some((key) => /delay|backoff|deliverAt/i.test(key));
 }
 
 function handled(promise: Promise<void>): Promise<void> {

@@ -176,7 +176,7 @@ function groupConfigsOf(
 export function queueRunOptions<Key, Value>(
   options: QueueRunOptions<Key, Value>,
 ): { readonly concurrency: number; readonly retryDelayMs: number } {
-  checkOptions(options, { call: "QueueConsumer.run()", scope: "call", known: RUN_KEYS });
+  checkOptions(options, { call: "QueueConsumer.run()", scope: "queue", known: RUN_KEYS });
   const { concurrency, eachMessage, retryDelayMs, signal } = options;
   if (typeof eachMessage !== "function") {
     throw invalidArgument("eachMessage", eachMessage, "a function");

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Admin, Consumer, Producer } from "../../../src/client/index.ts";
+import { Admin, Consumer, Producer, QueueConsumer } from "../../../src/client/index.ts";
 import { startCluster } from "../../../src/testing/index.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -17,6 +17,18 @@ afterEach(() => {
 });
 
 describe("an option that is unsafe to ignore", () => {
+  it.each([
+    { deadLetter: { topic: "dead" } },
+    { deadLetterTopic: "dead" },
+    { retry: { attempts: 50 } },
+  ])("%j would cost a queue its failed jobs", async (options) => {
+    await using queue = new QueueConsumer({ groupId: "g", topics: ["t"], ...base });
+    await expect(queue.run({ eachMessage: () => {}, ...options })).rejects.toMatchObject({
+      code: "INVALID_ARGUMENT",
+      field: Object.keys(options)[0],
+    });
+  });
+
   it.each([
     { ssl: true },
     { TLS: {} },

@@ -12,9 +12,8 @@ import { checkMode, decide } from "../registry/decisions.ts";
 import { RegistryError } from "../registry/errors.ts";
 import { REGISTRY_LIMITS } from "../registry/limits.ts";
 import {
-  isUnknownName,
+  isContextOpen,
   requireVersion,
-  resolveAlias,
   schemaNotFound,
   sourceOf,
   usesOfId,
@@ -112,8 +111,7 @@ export class Registry {
       byGuid: (guid) => this.#find(rights, guid, (state) => state.withGuid(guid.toLowerCase())),
       version: async (subject, version, withDeleted) => {
         const state = await this.#current();
-        const resolved = resolveAlias(state, qualify(subject));
-        rights.require("read", resolved);
+        const resolved = rights.resolve(state, "read", qualify(subject));
         return requireVersion(state, resolved, version, withDeleted);
       },
       source: (version) => sourceOf(this.#follower.state, version),
@@ -145,13 +143,13 @@ export class Registry {
   async #serve(caller: Caller, call: LeaderCall): Promise<unknown> {
     if ("read" in call) return await this.#options.log.read(call.read);
     return await this.#writer.run(caller, call.change, call.timeoutMs).catch((thrown: unknown) => {
-      throw asRegistryError(thrown);
+      throw new SubjectRights(this.#options.broker.as(caller)).censored(asRegistryError(thrown));
     });
   }
 
   async #byId(rights: SubjectRights, id: number, subject = ""): Promise<Version> {
-    // An unknown subject may just have been registered in a context where the id has another meaning.
-    if (isUnknownName(this.#follower.state, subject)) {
+    // The subject may just have been registered in a context where the id has another meaning.
+    if (isContextOpen(this.#follower.state, id, subject)) {
       await this.#follower.catchUp().catch(() => undefined);
     }
     return await this.#find(rights, id, (state) => usesOfId(state, id, subject));
@@ -200,9 +198,12 @@ export class Registry {
     }
     if (change.kind === "register") {
       checkMode(state, change.submission);
-      await this.checks.prepare(state, change.submission).catch((thrown: unknown) => {
-        throw asRegistryError(thrown);
-      });
+      await this.checks
+        .prepare(state, change.submission)
+        .then((candidate) => this.checks.validate(state, candidate))
+        .catch((thrown: unknown) => {
+          throw asRegistryError(thrown);
+        });
     } else decide(state, change);
     return await this.#options.log.create();
   }

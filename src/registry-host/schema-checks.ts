@@ -1,6 +1,14 @@
 /** The questions that need parsed schemas: validity, identity and compatibility. */
 import { RegistryError } from "../registry/errors.ts";
-import { annotate, fingerprintOf, unlessEmpty } from "../registry/identity.ts";
+import {
+  annotate,
+  annotationsText,
+  fingerprintOf,
+  propertyOf,
+  unlessEmpty,
+  VERSION_PROPERTY,
+  withProperty,
+} from "../registry/identity.ts";
 import { effectiveConfig, latestOf, sourceOf } from "../registry/queries.ts";
 import type { RegistryState, Subject } from "../registry/state.ts";
 import { contextOf, qualify } from "../registry/subjects.ts";
@@ -17,9 +25,10 @@ export interface Candidate extends Submission {
   readonly sent: Annotations;
 }
 
-type Keys = Pick<SchemaDescription, "key" | "normalizedKey">;
+type Keys = Required<Pick<SchemaDescription, "key" | "normalizedKey" | "meaningKey">>;
+type Placed = Content & { readonly subject: string };
 
-/** A subject's first `count` versions, by parsed form. */
+/** A subject's first `count` versions, by parsed form and by meaning. */
 interface FormIndex {
   readonly rewritesCount: number;
   readonly versions: Map<string, Version[]>;
@@ -28,14 +37,14 @@ interface FormIndex {
 
 export class SchemaChecks {
   readonly #worker: SchemaWorker;
-  /** Null for a stored schema that cannot be parsed. */
-  readonly #keys = new WeakMap<Version, Keys | null>();
+  readonly #keys = new WeakMap<Version, Keys>();
   readonly #indexes = new WeakMap<Subject, FormIndex>();
 
   constructor(worker: SchemaWorker) {
     this.#worker = worker;
   }
 
+  /** Parses a submission. The rules for new schemas are left to `validate`. */
   async prepare(state: RegistryState, submission: Submission): Promise<Candidate> {
     const { metadata, ruleSet, subject } = submission;
     const config = effectiveConfig(state, subject);
@@ -52,16 +61,34 @@ export class SchemaChecks {
       );
     const pinned = given.map((reference) => pin(state, subject, reference));
     const references = normalize ? sorted(pinned) : pinned;
-    const description = await this.#worker.describe(
-      sourceOf(state, { subject, type, references, schema: text }),
-    );
+    const isStored = (each: Version): boolean => each.type === type && each.schema === text;
+    const description = await this.#describe(state, {
+      subject,
+      type,
+      references,
+      schema: text,
+    }).catch((thrown: unknown) => {
+      if (isFault(thrown) && state.versionsOf(subject).some(isStored)) return asText(state, text);
+      throw thrown;
+    });
     // Imported text is kept, because the GUID depends on it. A base64 descriptor is not text.
-    const keeps = isImport && !(type === "PROTOBUF" && /^[\w+/=]+$/.test(text));
+    const isText = !(type === "PROTOBUF" && /^[\w+/=]+$/.test(text));
+    const keeps = isImport && isText && description.needsReprint !== true;
     const schema = keeps ? text : normalize ? description.normalized : description.text;
     const sent = { metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
     const annotations = isImport ? sent : annotate(submission, previous, config);
-    const keys = { key: description.key, normalizedKey: description.normalizedKey };
+    const keys = keysIn(description);
     return { ...submission, type, schema, references, ...annotations, normalize, keys, sent };
+  }
+
+  /** Applies the rules for new schemas, unless the schema is imported or the subject has it. */
+  async validate(state: RegistryState, candidate: Candidate): Promise<void> {
+    const { id, subject, type } = candidate;
+    const isOff = type === "AVRO" && effectiveConfig(state, subject).validateNewSchemas === false;
+    if (id !== undefined || isOff) return;
+    if ((await this.#versions(state, subject, meaningOf(candidate, candidate.keys))).length > 0)
+      return;
+    await this.#worker.describe(sourceOf(state, candidate));
   }
 
   /** The subject's versions that have the same parsed form and annotations, newest first. */
@@ -70,24 +97,48 @@ export class SchemaChecks {
     candidate: Candidate,
     annotations: Annotations,
   ): Promise<Version[]> {
-    const subject = state.subjects.get(candidate.subject);
-    if (subject === undefined) return [];
-    const { versions } = await this.#indexOf(state, subject);
-    const form = formOf(
-      state,
-      { ...candidate, ...annotations },
-      candidate.keys,
-      candidate.normalize,
+    const { keys, normalize, subject } = candidate;
+    const form = formOf(state, { ...candidate, ...annotations }, keys, normalize);
+    return await this.#versions(state, subject, form);
+  }
+
+  /**
+   * Like `find`, but numbers may be spelled differently, and the references are not compared. It
+   * comes second, because an earlier release gave each of these spellings its own version.
+   */
+  async findByMeaning(
+    state: RegistryState,
+    candidate: Candidate,
+    annotations: Annotations,
+  ): Promise<Version[]> {
+    const { keys, sent, subject } = candidate;
+    const unnumbered = (each: Annotations) => annotationsText(withProperty(each, VERSION_PROPERTY));
+    const [wanted, number] = [unnumbered(annotations), propertyOf(sent, VERSION_PROPERTY)];
+    return (await this.#versions(state, subject, meaningOf(candidate, keys))).filter(
+      (each) =>
+        unnumbered(each) === wanted &&
+        (number === undefined ||
+          String(number) === String(propertyOf(each, VERSION_PROPERTY) ?? each.version)),
     );
-    return versions.get(form)?.toReversed() ?? [];
+  }
+
+  /** The versions that a serializer with this schema may write with, the best match first. */
+  async lookUp(state: RegistryState, candidate: Candidate): Promise<Version[]> {
+    const alike = [
+      ...(await this.findByMeaning(state, candidate, candidate.sent)),
+      ...(await this.findByMeaning(state, candidate, candidate)),
+    ];
+    return [
+      ...(await this.find(state, candidate, candidate.sent)),
+      ...(await this.find(state, candidate, candidate)),
+      // Either side may have inlined a reference.
+      ...alike.filter((each) => refersWithin(candidate, each) || refersWithin(each, candidate)),
+    ];
   }
 
   async isSame(state: RegistryState, candidate: Candidate, version: Version): Promise<boolean> {
     const keys = await this.#keysOf(state, version);
-    return (
-      keys !== null &&
-      formOf(state, version, keys, false) === formOf(state, candidate, candidate.keys, false)
-    );
+    return formOf(state, version, keys, false) === formOf(state, candidate, candidate.keys, false);
   }
 
   /** Returns one line for each broken rule, for the newest of the versions that has any. */
@@ -120,6 +171,12 @@ export class SchemaChecks {
     return [];
   }
 
+  async #versions(state: RegistryState, name: string, form: string): Promise<Version[]> {
+    const subject = state.subjects.get(name);
+    const index = subject && (await this.#indexOf(state, subject));
+    return index?.versions.get(form)?.toReversed() ?? [];
+  }
+
   /** Each stored version is parsed once. The subject may change while the worker parses. */
   async #indexOf(state: RegistryState, subject: Subject): Promise<FormIndex> {
     for (;;) {
@@ -136,29 +193,62 @@ export class SchemaChecks {
         continue;
       }
       index.count++;
-      if (keys === null) continue;
-      for (const normalize of [false, true]) {
-        const form = formOf(state, version, keys, normalize);
+      const forms = [false, true].map((normalize) => formOf(state, version, keys, normalize));
+      for (const form of [...forms, meaningOf(version, keys)]) {
         index.versions.set(form, [...(index.versions.get(form) ?? []), version]);
       }
     }
   }
 
-  async #keysOf(state: RegistryState, version: Version): Promise<Keys | null> {
-    let keys = this.#keys.get(version);
-    if (keys !== undefined) return keys;
-    try {
-      const { key, normalizedKey } = await this.#worker.describe(sourceOf(state, version));
-      keys = { key, normalizedKey };
-    } catch (thrown) {
-      const isFault =
-        thrown instanceof SchemaError ? thrown.kind !== "BUSY" : thrown instanceof RegistryError;
-      if (!isFault) throw thrown;
-      keys = null;
-    }
+  async #keysOf(state: RegistryState, version: Version): Promise<Keys> {
+    const known = this.#keys.get(version);
+    if (known !== undefined) return known;
+    const description = await this.#describe(state, version).catch((thrown: unknown) => {
+      if (isFault(thrown)) return asText(state, version.schema);
+      throw thrown;
+    });
+    const keys = keysIn(description);
     this.#keys.set(version, keys);
     return keys;
   }
+
+  async #describe(state: RegistryState, content: Placed): Promise<SchemaDescription> {
+    return await this.#worker.describe(sourceOf(state, content), { lenient: true });
+  }
+}
+
+/** Whether every reference of `part` is also one of `whole`. */
+export function refersWithin(part: Placed, whole: Placed): boolean {
+  const targetsOf = ({ references, subject }: Placed): string[] =>
+    references.map((each) => `${each.version} ${qualify(each.subject, contextOf(subject))}`);
+  const targets = new Set(targetsOf(whole));
+  return targetsOf(part).every((target) => targets.has(target));
+}
+
+/** Whether the schema is to blame, so that another attempt would fail too. */
+function isFault(thrown: unknown): boolean {
+  return thrown instanceof SchemaError ? thrown.kind !== "BUSY" : thrown instanceof RegistryError;
+}
+
+/** Another registry may have stored a schema that cannot be parsed here. Its text still finds it. */
+function asText(state: RegistryState, text: string): SchemaDescription {
+  const key = `text ${state.hash("sha256", [text])}`;
+  return {
+    text,
+    normalized: text,
+    key,
+    normalizedKey: key,
+    name: undefined,
+    serialized: undefined,
+  };
+}
+
+function keysIn({ key, meaningKey = key, normalizedKey }: SchemaDescription): Keys {
+  return { key, normalizedKey, meaningKey };
+}
+
+function meaningOf({ type }: Content, { meaningKey }: Keys): string {
+  return `${type} ${meaningKey}`;
 }
 
 function formOf(state: RegistryState, content: Content, keys: Keys, normalize: boolean): string {

@@ -2,6 +2,8 @@
 import type { CallerApi } from "../broker/caller-api.ts";
 import { ERRORS } from "../model/errors.ts";
 import { RegistryError } from "../registry/errors.ts";
+import { resolveAlias } from "../registry/queries.ts";
+import type { RegistryState } from "../registry/state.ts";
 import { qualify, splitSubject } from "../registry/subjects.ts";
 import type { Change, Content, Scope, Version } from "../registry/types.ts";
 
@@ -26,14 +28,25 @@ export class SubjectRights {
   /** The settings of the whole registry, and those of a context, belong to the cluster. */
   require(operation: Operation, scope: Scope): void {
     const right = ACL_OPERATIONS[operation];
-    const isWide = scope === null || splitSubject(scope).name === "";
     const refusal =
-      isWide && operation.endsWith("_configs")
+      isWide(scope) && operation.endsWith("_configs")
         ? this.#broker.refusal(REQUEST, right, "cluster")
         : this.#broker.refusal(REQUEST, right, "subject", scope ?? "");
     if (refusal === undefined) return;
     const problem = ERRORS[refusal.code].retriable ? "noLeader" : "forbidden";
     throw new RegistryError(problem, refusal.message);
+  }
+
+  /** An alias grants nothing: the caller needs the right on its target, which a refusal does not name. */
+  resolve(state: RegistryState, operation: Operation, subject: string): string {
+    const target = resolveAlias(state, subject);
+    if (target === subject) return subject;
+    this.#requireUnnamed(
+      operation,
+      target,
+      `may not ${operation} the target of alias '${subject}'`,
+    );
+    return target;
   }
 
   /** A schema can reveal the ones that it refers to, so the caller must be able to read them. */
@@ -46,6 +59,22 @@ export class SubjectRights {
     return this.#broker.allows("describe", "subject", subject);
   }
 
+  /** Whether the caller may read the config and the mode of a scope. */
+  describesSettings(scope: Scope): boolean {
+    return isWide(scope)
+      ? this.#broker.allows("describe-configs", "cluster")
+      : this.#broker.allows("describe-configs", "subject", scope ?? "");
+  }
+
+  /** Removes from an error the name of a subject that the caller may not list. */
+  censored(thrown: unknown): unknown {
+    if (!(thrown instanceof RegistryError)) return thrown;
+    const { message, otherSubject, problem } = thrown;
+    if (otherSubject === undefined || this.lists(otherSubject)) return thrown;
+    const censored = message.replaceAll(`subject '${otherSubject}'`, "another subject");
+    return new RegistryError(problem, censored);
+  }
+
   reads(subject: string): boolean {
     return this.#broker.allows("read", "subject", subject);
   }
@@ -56,11 +85,16 @@ export class SubjectRights {
     const found = all.find(({ subject }) => this.#broker.holds("read", "subject", subject));
     if (found !== undefined) return found;
     const first = all[0] as Version;
-    const refusal = this.#broker.refusal(REQUEST, "read", "subject", first.subject);
-    if (refusal === undefined) return first;
-    if (ERRORS[refusal.code].retriable) throw new RegistryError("noLeader", refusal.message);
-    const message = `${this.#broker.caller.principal} may read no subject that has schema ${name}`;
-    throw new RegistryError("forbidden", message);
+    this.#requireUnnamed("read", first.subject, `may read no subject that has schema ${name}`);
+    return first;
+  }
+
+  #requireUnnamed(operation: Operation, subject: string, lack: string): void {
+    const refusal = this.#broker.refusal(REQUEST, ACL_OPERATIONS[operation], "subject", subject);
+    if (refusal === undefined) return;
+    throw ERRORS[refusal.code].retriable
+      ? new RegistryError("noLeader", "the broker has not loaded the current ACLs; try again")
+      : new RegistryError("forbidden", `${this.#broker.caller.principal} ${lack}`);
   }
 
   /** Checks the change itself, whose subject may be the target of an alias, and audits it. */
@@ -72,6 +106,10 @@ export class SubjectRights {
     const resources = [`${change.kind} ${scope === null ? "registry" : `subject ${scope}`}`];
     return await this.#broker.audited({ request: REQUEST, resources }, make());
   }
+}
+
+function isWide(scope: Scope): boolean {
+  return scope === null || splitSubject(scope).name === "";
 }
 
 function rightFor(change: Change): readonly [Operation, Scope] {

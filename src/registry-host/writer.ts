@@ -8,13 +8,20 @@ import { OttlaError } from "../model/errors.ts";
 import type { Ports } from "../ports/ports.ts";
 import { checkMode, decide, register } from "../registry/decisions.ts";
 import { RegistryError } from "../registry/errors.ts";
+import { propertyOf, VERSION_PROPERTY, withProperty } from "../registry/identity.ts";
 import { REGISTRY_LIMITS } from "../registry/limits.ts";
-import { effectiveConfig, effectiveMode, first, versionsToCheck } from "../registry/queries.ts";
+import {
+  effectiveConfig,
+  effectiveMode,
+  first,
+  latestOf,
+  versionsToCheck,
+} from "../registry/queries.ts";
 import type { RegistryState } from "../registry/state.ts";
 import { contextOf } from "../registry/subjects.ts";
-import type { Change, Decision, Submission } from "../registry/types.ts";
+import type { Change, Decision, Submission, Version } from "../registry/types.ts";
 import type { LogFollower } from "./log-follower.ts";
-import type { Candidate, SchemaChecks } from "./schema-checks.ts";
+import { type Candidate, refersWithin, type SchemaChecks } from "./schema-checks.ts";
 
 export interface WriterOptions {
   readonly ports: Ports;
@@ -91,12 +98,9 @@ export class Writer {
     const { checks } = this.#options;
     const { id, subject, version } = submission;
     const candidate = await checks.prepare(state, submission);
-    const same = [
-      ...(await checks.find(state, candidate, candidate)),
-      ...(submission.schema === "" || isAnnotated(submission)
-        ? []
-        : await checks.find(state, candidate, candidate.sent)),
-    ].filter((each) => !each.deleted && (version ?? each.version) === each.version);
+    const same = (await this.#sameAs(state, submission, candidate)).filter(
+      (each) => !each.deleted && (version ?? each.version) === each.version,
+    );
     const existing = same.find((each) => (id ?? each.id) === each.id);
     if (existing !== undefined) return { records: [], result: existing };
     if (same[0] !== undefined && effectiveMode(state, subject) !== "IMPORT") {
@@ -105,6 +109,7 @@ export class Writer {
         `id is ${id}, but the schema is registered with the id ${same[0].id}`,
       );
     }
+    await checks.validate(state, candidate);
     checkMode(state, submission);
     if (id !== undefined) return register(state, await this.#asImported(state, candidate, id));
     const lines = await checks.differences(
@@ -112,10 +117,24 @@ export class Writer {
       candidate,
       versionsToCheck(state, subject, candidate),
     );
-    if (lines.length === 0) return register(state, candidate);
+    if (lines.length === 0) return register(state, renumbered(state, candidate));
     const { compatibilityLevel } = effectiveConfig(state, subject);
     const message = `the schema is incompatible with subject '${subject}', whose compatibility level is ${compatibilityLevel}. ${lines.join(" ")}`;
     throw new RegistryError("incompatible", message);
+  }
+
+  /** The versions that make the registration needless, the best match first. */
+  async #sameAs(state: RegistryState, sent: Submission, candidate: Candidate): Promise<Version[]> {
+    const { checks } = this.#options;
+    const inherits = sent.schema !== "" && !isAnnotated(sent);
+    const [same, alike]: [Version[], Version[]] = [[], []];
+    for (const annotations of inherits ? [candidate, candidate.sent] : [candidate]) {
+      same.push(...(await checks.find(state, candidate, annotations)));
+      alike.push(...(await checks.findByMeaning(state, candidate, annotations)));
+    }
+    if (sent.id !== undefined) return same;
+    // A reference that the stored version lacks must be recorded, so it makes a new version.
+    return [...same, ...alike.filter((each) => refersWithin(candidate, each))];
   }
 
   /** An id keeps its stored text if the import only spells the schema differently. */
@@ -125,6 +144,15 @@ export class Writer {
       holder !== undefined && (await this.#options.checks.isSame(state, candidate, holder));
     return isSame ? { ...candidate, schema: holder.schema } : candidate;
   }
+}
+
+/** A version that inherits the number of its predecessor gets its own. */
+function renumbered(state: RegistryState, candidate: Candidate): Submission {
+  const has = (annotations: Candidate["sent"]) =>
+    propertyOf(annotations, VERSION_PROPERTY) !== undefined;
+  if (has(candidate.sent) || !has(candidate)) return candidate;
+  const next = (latestOf(state, candidate.subject, true)?.version ?? 0) + 1;
+  return { ...candidate, ...withProperty(candidate, VERSION_PROPERTY, String(next)) };
 }
 
 function isAnnotated({ metadata, ruleSet }: Submission): boolean {

@@ -1,7 +1,7 @@
 /** Turns a change into records. Each function throws a `RegistryError` to refuse it. */
 import { utf8 } from "../base/bytes.ts";
 import { RegistryError } from "./errors.ts";
-import { guidOf } from "./identity.ts";
+import { guidOf } from "./guid.ts";
 import { REGISTRY_LIMITS } from "./limits.ts";
 import {
   effectiveConfig,
@@ -29,7 +29,8 @@ export function decide(state: RegistryState, change: SimpleChange): Decision {
       const { config, scope } = change;
       checkWritable(state, scope);
       checkSetting(state.configs, scope);
-      const merged = { ...state.configs.get(scope), ...config };
+      const fields = Object.entries({ ...state.configs.get(scope), ...config });
+      const merged = Object.fromEntries(fields.filter(([, value]) => value !== null));
       return { records: [scopeRecord("CONFIG", scope, merged)], result: config };
     }
     case "deleteConfig": {
@@ -72,7 +73,7 @@ export function register(state: RegistryState, submission: Submission): Decision
   const holder = first(state.withId(context, id));
   if (holder !== undefined && !twins.has(holder)) {
     const message = `id ${id} belongs to another schema, version ${holder.version} of subject '${holder.subject}'; import into a context of its own`;
-    throw new RegistryError("notPermitted", message);
+    throw new RegistryError("notPermitted", message, holder.subject);
   }
   const version = versionFor(state, submission);
   if (Math.max(id, version) > REGISTRY_LIMITS.highestId) {
@@ -81,11 +82,22 @@ export function register(state: RegistryState, submission: Submission): Decision
   }
   const { metadata, references, ruleSet, schema, type } = submission;
   const content = { type, schema, references, metadata, ruleSet };
-  const guid = holder?.guid ?? guidOf(content, state.hash);
+  const guid = importedGuid(state, submission) ?? holder?.guid ?? guidOf(content, state.hash);
   const result = { ...content, subject, version, id, guid, deleted: false };
   const record = versionRecord(result);
   checkSpace(state, record);
   return { records: [record], result };
+}
+
+/** One GUID must not name two schemas, so a taken one is refused unless this content hashes to it. */
+function importedGuid(state: RegistryState, submission: Submission): string | undefined {
+  const { guid, id } = submission;
+  if (guid === undefined || id === undefined) return undefined;
+  const other = first(state.withGuid(guid));
+  if (other === undefined || guid === guidOf(submission, state.hash)) return guid;
+  if (state.withContent(contextOf(other.subject), submission).has(other)) return guid;
+  const message = `the GUID ${guid} belongs to another schema, version ${other.version} of subject '${other.subject}'`;
+  throw new RegistryError("notPermitted", message, other.subject);
 }
 
 /** An import may bring soft-deleted references with it, but a new schema may not start to use one. */
@@ -177,7 +189,7 @@ function setMode(state: RegistryState, { force, mode, scope }: Of<"setMode">): D
     const used = subjectsIn(state, scope).find((subject) => latestOf(state, subject) !== undefined);
     if (used !== undefined) {
       const message = `subject '${used}' already has schemas; add force=true to import beside them`;
-      throw new RegistryError("notPermitted", message);
+      throw new RegistryError("notPermitted", message, used);
     }
   }
   return { records: [scopeRecord("MODE", scope, { mode })], result: { mode } };
@@ -208,7 +220,7 @@ function checkUnreferenced(
     for (const referrer of state.referrersOf(version)) {
       if (leaving.has(referrer) || (referrer.deleted && !permanent)) continue;
       const message = `version ${version.version} of subject '${version.subject}' is referenced by version ${referrer.version} of subject '${referrer.subject}'; delete that${permanent ? " permanently" : ""} first`;
-      throw new RegistryError("referenced", message);
+      throw new RegistryError("referenced", message, referrer.subject);
     }
   }
 }

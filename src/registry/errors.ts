@@ -33,12 +33,15 @@ export type RegistryProblem = keyof typeof REGISTRY_CODES;
 export class RegistryError extends OttlaError {
   readonly problem: RegistryProblem;
   readonly registryCode: number;
+  /** A subject that the message names as `subject 'name'`, although the request did not. */
+  readonly otherSubject: string | undefined;
 
-  constructor(problem: RegistryProblem, message: string) {
+  constructor(problem: RegistryProblem, message: string, otherSubject?: string) {
     const registryCode = REGISTRY_CODES[problem];
     const code = registryCode < 50_000 ? "INVALID_REQUEST" : "LEADER_NOT_AVAILABLE";
     super(problem === "forbidden" ? "SUBJECT_AUTHORIZATION_FAILED" : code, message);
     this.problem = problem;
+    this.otherSubject = otherSubject;
     this.registryCode = registryCode;
   }
 }

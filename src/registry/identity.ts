@@ -21,7 +21,7 @@ export function unlessEmpty(value: unknown): JsonObject | undefined {
   return isObject(value) && canonical(value) !== undefined ? value : undefined;
 }
 
-function annotationsText({ metadata, ruleSet }: Annotations): string {
+export function annotationsText({ metadata, ruleSet }: Annotations): string {
   return JSON.stringify(canonical({ metadata, ruleSet })) ?? "";
 }
 
@@ -34,19 +34,6 @@ export function fingerprintOf(content: Content, hash: Hash): string {
   ]);
   const rest = JSON.stringify([content.type, references, annotationsText(content)]);
   return hash("sha256", [rest, content.schema]);
-}
-
-export function guidOf(content: Content, hash: Hash): string {
-  const references = content.references.flatMap(({ name, subject, version }) => [
-    name,
-    subject,
-    Uint8Array.of(version >>> 24, version >>> 16, version >>> 8, version),
-  ]);
-  return formatGuid(hash("md5", [content.schema, ...references, annotationsText(content)]));
-}
-
-export function formatGuid(hex: string): string {
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 /**
@@ -88,6 +75,15 @@ function merge(
 
 function nameOf(item: unknown): unknown {
   return isObject(item) ? item["name"] : item;
+}
+
+/** Confluent's registry keeps a version's number in this property. */
+export const VERSION_PROPERTY = "confluent:version";
+
+/** Sets a metadata property, or removes it if `value` is undefined. */
+export function withProperty(annotations: Annotations, name: string, value?: string): Annotations {
+  const { metadata, ruleSet } = annotations;
+  return { metadata: merge(metadata, { properties: { [name]: value } }), ruleSet };
 }
 
 export function propertyOf({ metadata }: Annotations, name: string): unknown {

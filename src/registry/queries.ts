@@ -57,27 +57,46 @@ export function schemaNotFound(name?: number | string): RegistryError {
   );
 }
 
-/** `subject` selects the context. A subject without one is also looked for in the other contexts. */
+/**
+ * Each context has its own ids, and `subject` selects one. A subject that names none means the first
+ * context in which a subject of that name has the id, or else the default context.
+ */
 export function usesOfId(state: RegistryState, id: number, subject = ""): ReadonlySet<Version> {
-  const { context, name } = splitSubject(subject);
-  const uses = state.withId(context, id);
-  if (name === "" || context !== DEFAULT_CONTEXT || state.highestIds.size === 1) return uses;
-  if (uses.size > 0 && state.subjects.has(name)) return uses;
-  for (const other of state.highestIds.keys()) {
-    const qualified = joinSubject(other, name);
-    if (state.versionsOf(qualified).some((version) => version.id === id))
-      return state.withId(other, id);
-  }
-  return uses;
+  const resolved = resolveAlias(state, subject);
+  return state.withId(contextWithId(state, id, resolved) ?? contextOf(resolved), id);
 }
 
-/** Whether `subject` names no context, and no context has a subject of that name. */
-export function isUnknownName(state: RegistryState, subject: string): boolean {
-  if (subject === "" || state.subjects.has(subject) || contextOf(subject) !== DEFAULT_CONTEXT)
-    return false;
-  return ![...state.highestIds.keys()].some((context) =>
-    state.subjects.has(joinSubject(context, subject)),
-  );
+/** Whether a registration that this state lacks could change the context that `usesOfId` selects. */
+export function isContextOpen(state: RegistryState, id: number, subject: string): boolean {
+  const resolved = resolveAlias(state, subject);
+  if (resolved === "" || contextOf(resolved) !== DEFAULT_CONTEXT) return false;
+  if (state.highestIds.size === 1) return !state.subjects.has(resolved);
+  return contextWithId(state, id, resolved) === undefined;
+}
+
+function contextWithId(state: RegistryState, id: number, subject: string): string | undefined {
+  if (subject === "" || state.highestIds.size === 1 || contextOf(subject) !== DEFAULT_CONTEXT)
+    return undefined;
+  let found: string | undefined;
+  // The default context sorts first.
+  for (const context of state.highestIds.keys()) {
+    if (found !== undefined && found < context) continue;
+    if (state.versionsOf(joinSubject(context, subject)).some((each) => each.id === id))
+      found = context;
+  }
+  return found;
+}
+
+/** Contexts can share a GUID and resolve its references differently, so `subject` selects one. */
+export function usesOfGuid(state: RegistryState, guid: string, subject: string): Version[] {
+  const uses = [...state.withGuid(guid)];
+  const resolved = resolveAlias(state, subject);
+  const own =
+    uses.find((each) => each.subject === resolved) ??
+    uses.find((each) => splitSubject(each.subject).name === resolved);
+  if (own === undefined) return uses;
+  const isBeside = (each: Version): boolean => contextOf(each.subject) === contextOf(own.subject);
+  return own.references.length === 0 ? uses : uses.filter(isBeside);
 }
 
 export function subjectsWith(state: RegistryState, prefix: string): string[] {
@@ -97,9 +116,25 @@ export function resolveAlias(state: RegistryState, subject: string): string {
   return typeof alias === "string" && alias !== "" ? qualify(alias, contextOf(subject)) : subject;
 }
 
+/** The aliases of each subject that has any. */
+export function aliasesBySubject(state: RegistryState): Map<string, string[]> {
+  const aliases = new Map<string, string[]>();
+  for (const scope of state.configs.keys()) {
+    const target = scope === null ? null : resolveAlias(state, scope);
+    if (scope === null || target === null || target === scope) continue;
+    const list = aliases.get(target) ?? [];
+    if (list.push(scope) === 1) aliases.set(target, list);
+  }
+  return aliases;
+}
+
+/** Confluent's registry keeps the defaults of all contexts here. */
+const GLOBAL_SCOPE = ":.__GLOBAL:";
+
 /** From the widest to the narrowest. */
 function scopesOf(scope: Scope): Scope[] {
-  return scope === null ? [null] : [null, joinSubject(contextOf(scope), ""), scope];
+  const own = scope === null ? [] : [joinSubject(contextOf(scope), ""), scope];
+  return [GLOBAL_SCOPE, null, ...own];
 }
 
 export function effectiveConfig(

@@ -3,7 +3,8 @@
  * order of their fields is fixed.
  */
 import { SCHEMA_TYPES } from "../schema/types.ts";
-import { formatGuid, isObject, unlessEmpty } from "./identity.ts";
+import { formatGuid } from "./guid.ts";
+import { isObject } from "./identity.ts";
 import { joinSubject, qualify, splitSubject } from "./subjects.ts";
 import {
   type Config,
@@ -20,6 +21,7 @@ import {
 /** Other registries skip NOOP records, so Ottla's own data travels in them. */
 const HIGHEST_ID = "__ottla_highest_id";
 
+/** Its metadata or rule set may be empty, which counts in a GUID. */
 export type StoredVersion = Omit<Version, "guid"> & { readonly guid?: string | undefined };
 
 export type Entry =
@@ -126,7 +128,10 @@ function versionEntry(subject: string, version: number, value: JsonObject): Entr
   const references = value["references"] ?? [];
   if (type === undefined || !isCount(id) || typeof schema !== "string") return undefined;
   if (!Array.isArray(references) || !references.every(isReference)) return undefined;
-  const annotations = { metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
+  const annotations = {
+    metadata: isObject(metadata) ? metadata : undefined,
+    ruleSet: isObject(ruleSet) ? ruleSet : undefined,
+  };
   const place = { subject, version, id, guid: storedGuid(value), deleted: deleted === true };
   return { kind: "version", version: { ...place, type, schema, references, ...annotations } };
 }

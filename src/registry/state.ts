@@ -1,5 +1,6 @@
 /** The registry as the records of `_schemas` leave it, indexed so that no lookup scans. */
-import { fingerprintOf, guidOf } from "./identity.ts";
+import { formerGuidOf, guidOf } from "./guid.ts";
+import { fingerprintOf, unlessEmpty } from "./identity.ts";
 import { type Entry, readEntry, type StoredVersion, versionKey } from "./records.ts";
 import { contextOf, DEFAULT_CONTEXT, qualify } from "./subjects.ts";
 import type { Config, Content, Hash, LogRecord, Mode, Scope, Version } from "./types.ts";
@@ -39,6 +40,8 @@ export class RegistryState {
   readonly #highestIds = new Map([[DEFAULT_CONTEXT, 0]]);
   readonly #byId = new Index();
   readonly #byGuid = new Index();
+  /** By the GUIDs that Confluent or an earlier release would give a version instead. */
+  readonly #byOtherGuid = new Index();
   readonly #byContent = new Index();
   readonly #byReference = new Index();
   #versionsCount = 0;
@@ -83,7 +86,8 @@ export class RegistryState {
   }
 
   withGuid(guid: string): ReadonlySet<Version> {
-    return this.#byGuid.get(guid);
+    const own = this.#byGuid.get(guid);
+    return own.size > 0 ? own : this.#byOtherGuid.get(guid);
   }
 
   withContent(context: string, content: Content): ReadonlySet<Version> {
@@ -145,7 +149,12 @@ export class RegistryState {
   }
 
   #put(stored: StoredVersion): void {
-    const version = { ...stored, guid: stored.guid ?? guidOf(stored, this.hash) };
+    const version = {
+      ...stored,
+      guid: stored.guid ?? guidOf(stored, this.hash),
+      metadata: unlessEmpty(stored.metadata),
+      ruleSet: unlessEmpty(stored.ruleSet),
+    };
     const subject = this.#subjects.get(version.subject) ?? { versions: [], rewritesCount: 0 };
     this.#subjects.set(version.subject, subject);
     const position = positionOf(subject.versions, version.version);
@@ -177,8 +186,12 @@ export class RegistryState {
       const key = versionKey({ subject: qualify(subject, context), version: number });
       this.#byReference[action](key, version);
     }
-    const sign = action === "add" ? 1 : -1;
     const { metadata, references, ruleSet, schema } = version;
+    for (const other of (metadata ?? ruleSet) ? [guidOf, formerGuidOf] : [guidOf]) {
+      const guid = other(version, this.hash);
+      if (guid !== version.guid) this.#byOtherGuid[action](guid, version);
+    }
+    const sign = action === "add" ? 1 : -1;
     this.#versionsCount += sign;
     this.#storedCharacters +=
       sign * (schema.length + JSON.stringify([metadata, references, ruleSet]).length);

@@ -51,12 +51,17 @@ export interface Config {
   /** A metadata property. Only versions with the same value of it are compared. */
   readonly compatibilityGroup?: string | undefined;
   readonly normalize?: boolean | undefined;
+  /** False lets a new Avro schema have any names and defaults. */
+  readonly validateNewSchemas?: boolean | undefined;
   readonly alias?: string | undefined;
   readonly defaultMetadata?: JsonObject | undefined;
   readonly overrideMetadata?: JsonObject | undefined;
   readonly defaultRuleSet?: JsonObject | undefined;
   readonly overrideRuleSet?: JsonObject | undefined;
 }
+
+/** Null removes a field. */
+export type ConfigChange = { readonly [Field in keyof Config]?: Config[Field] | null };
 
 /** A schema as a client sends it. */
 export interface Submission extends Content {
@@ -65,6 +70,8 @@ export interface Submission extends Content {
   readonly normalize?: boolean | undefined;
   readonly id?: number | undefined;
   readonly version?: number | undefined;
+  /** The GUID that an imported schema had. It is ignored without `id`. */
+  readonly guid?: string | undefined;
 }
 
 export type VersionName = number | "latest";
@@ -86,7 +93,7 @@ export type SimpleChange =
       readonly version: VersionName;
       readonly permanent: boolean;
     }
-  | { readonly kind: "setConfig"; readonly scope: Scope; readonly config: Config }
+  | { readonly kind: "setConfig"; readonly scope: Scope; readonly config: ConfigChange }
   | { readonly kind: "deleteConfig"; readonly scope: Scope }
   | {
       readonly kind: "setMode";

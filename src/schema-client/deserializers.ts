@@ -4,16 +4,25 @@ import { checkOptional } from "../client/arguments.ts";
 import type { DeserializerContext } from "../client/serializers.ts";
 import { OttlaError } from "../model/errors.ts";
 import { parseSchema } from "../schema/formats.ts";
-import { SCHEMA_ID_HEADERS, unframe } from "../schema/framing.ts";
+import { SCHEMA_ID_HEADERS, unframe, withoutLength } from "../schema/framing.ts";
 import type { ParsedSchema, SchemaType } from "../schema/types.ts";
 import { codecError, isRegistryFault } from "./errors.ts";
 import { checkKeys } from "./options.ts";
 import type { SchemaRegistry } from "./registry.ts";
-import { type Schemas, schemasOf } from "./schemas.ts";
+import { schemasOf } from "./schemas.ts";
 
 export interface SchemaDeserializerOptions {
   /** Set it for a `keyDeserializer`, so that the key's schema id header is read. */
   readonly isKey?: boolean | undefined;
+  /**
+   * The subject that selects the context of a topic's schema ids, or a context such as `:.staging:`.
+   * Default: `<topic>-value` or `<topic>-key`.
+   */
+  readonly subjectNameStrategy?:
+    | ((context: { readonly topic: string; readonly isKey: boolean }) => string)
+    | undefined;
+  /** Avro only: remove the length before a value of the schema `"bytes"`, if it has one. */
+  readonly bytesLengthPrefix?: boolean | undefined;
 }
 
 export interface AvroDeserializerOptions extends SchemaDeserializerOptions {
@@ -58,17 +67,27 @@ function factory(
 ): DeserializerFactory<AvroDeserializerOptions> {
   return <Value>(registry: SchemaRegistry, options: AvroDeserializerOptions = {}) => {
     const schemas = schemasOf(registry);
-    checkKeys(`${call}()`, options, type === "AVRO" ? ["isKey", "readerSchema"] : ["isKey"]);
+    checkKeys(`${call}()`, options, [
+      ...["isKey", "subjectNameStrategy"],
+      ...(type === undefined || type === "AVRO" ? ["bytesLengthPrefix"] : []),
+      ...(type === "AVRO" ? ["readerSchema"] : []),
+    ]);
     const decodeOptions = { reader: readerOf(options) };
     checkOptional("isKey", options.isKey, "boolean");
+    checkOptional("bytesLengthPrefix", options.bytesLengthPrefix, "boolean");
+    const hasLength = options.bytesLengthPrefix === true;
+    const subjectOf = subjectsBy(options);
     const field = options.isKey === true ? "key" : "value";
-    const patience = new OutageWaits(schemas, registry.onOutage);
+    const patience = new OutageWaits(registry.onOutage);
     const decode = (schema: ParsedSchema, key: number | string, payload: Uint8Array): Value => {
       if (type !== undefined && schema.type !== type) {
         throw new OttlaError("INVALID_RECORD", `schema ${key} is ${schema.type}, not ${type}`);
       }
       try {
-        return schema.decode(payload, decodeOptions) as Value;
+        return schema.decode(
+          hasLength && schema.isRaw ? withoutLength(payload) : payload,
+          decodeOptions,
+        ) as Value;
       } catch (thrown) {
         throw codecError(thrown, `the ${field} does not match schema ${key}`);
       }
@@ -77,12 +96,33 @@ function factory(
       if (bytes === null) return null;
       const { key, payload } = framedOf(field, bytes, context?.headers);
       const signal = context?.signal;
-      const schema = schemas.get(key);
+      const subject = subjectOf(context?.topic);
+      const schema = schemas.get(key, subject);
       if (!(schema instanceof Promise)) return decode(schema, key, payload);
-      const loaded = signal === undefined ? schema : patience.outlast(key, schema, signal);
+      const loaded =
+        signal === undefined
+          ? schema
+          : patience.outlast(schema, () => schemas.get(key, subject), signal);
       return loaded.then((parsed) => decode(parsed, key, payload));
     };
     return deserializer;
+  };
+}
+
+/** Remembers the last topic's subject, because it is asked for every record. */
+function subjectsBy({
+  isKey = false,
+  subjectNameStrategy: strategy,
+}: SchemaDeserializerOptions): (topic: string | undefined) => string | undefined {
+  checkOptional("subjectNameStrategy", strategy, "function");
+  let last: { readonly topic: string; readonly subject: string } | undefined;
+  return (topic) => {
+    if (topic === undefined) return undefined;
+    if (last?.topic !== topic) {
+      const subject = strategy?.({ topic, isKey }) ?? `${topic}-${isKey ? "key" : "value"}`;
+      last = { topic, subject };
+    }
+    return last.subject;
   };
 }
 
@@ -121,27 +161,21 @@ export function framedOf(
  * not the record's, so the deserializer waits instead, until the consumer closes.
  */
 class OutageWaits {
-  readonly #schemas: Schemas;
   readonly #onOutage: ((error: OttlaError) => void) | undefined;
   /** The records of a batch share one lookup, and so one report and one pause. */
   readonly #pauses = new WeakMap<OttlaError, Promise<void>>();
   #hasWarned = false;
 
-  constructor(schemas: Schemas, onOutage: ((error: OttlaError) => void) | undefined) {
-    this.#schemas = schemas;
+  constructor(onOutage: ((error: OttlaError) => void) | undefined) {
     this.#onOutage = onOutage;
   }
 
   async outlast(
-    key: number | string,
     first: Promise<ParsedSchema>,
+    again: () => ParsedSchema | Promise<ParsedSchema>,
     signal: AbortSignal,
   ): Promise<ParsedSchema> {
-    for (
-      let attempt: ParsedSchema | Promise<ParsedSchema> = first;
-      ;
-      attempt = this.#schemas.get(key)
-    ) {
+    for (let attempt: ParsedSchema | Promise<ParsedSchema> = first; ; attempt = again()) {
       try {
         const schema = await abortable(Promise.resolve(attempt), signal);
         this.#hasWarned = false;

@@ -35,6 +35,17 @@ export function isRegistryFault(thrown: unknown): thrown is OttlaError {
   return thrown.code === "SCHEMA_REGISTRY_UNAVAILABLE" || thrown.code === "SCHEMA_REGISTRY_REFUSED";
 }
 
+/** Resolves to undefined if the registry lacks the route, or what the route names. */
+export async function unlessMissing<Result>(work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (thrown) {
+    if (thrown instanceof SchemaRegistryError && [404, 405].includes(thrown.status))
+      return undefined;
+    throw thrown;
+  }
+}
+
 /** Converts a `SchemaError`, and returns any other error as it is. */
 export function codecError(thrown: unknown, prefix: string): unknown {
   if (!(thrown instanceof SchemaError)) return thrown;

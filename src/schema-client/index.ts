@@ -13,6 +13,7 @@ export { SchemaRegistryError } from "./errors.ts";
 export type { SchemaRegistryOptions } from "./options.ts";
 export { SchemaRegistry } from "./registry.ts";
 export {
+  type AvroSerializerOptions,
   avroSerializer,
   jsonSchemaSerializer,
   type ProtobufSerializerOptions,

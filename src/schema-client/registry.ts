@@ -66,8 +66,13 @@ export class SchemaRegistry {
     return checkedSchema(await this.request("GET", path));
   }
 
-  async getById(id: number): Promise<Schema> {
-    return checkedSchema(await this.request("GET", `/schemas/ids/${checkedInteger("id", id, 0)}`));
+  /** Each context has its own ids. `subject` selects the context, and need not name it. */
+  async getById(
+    id: number,
+    { subject }: { readonly subject?: string | undefined } = {},
+  ): Promise<Schema> {
+    const path = `/schemas/ids/${checkedInteger("id", id, 0)}${query({ subject })}`;
+    return checkedSchema(await this.request("GET", path));
   }
 
   async getByGuid(guid: string): Promise<Schema> {
@@ -76,12 +81,13 @@ export class SchemaRegistry {
 
   /** Returns the schema's id. Registering a schema again adds no version. */
   async register(subject: string, schema: Schema, options: RegisterOptions = {}): Promise<number> {
-    const { id, normalize, version } = options;
+    const { guid, id, normalize, version } = options;
     const path = `${subjectPath(subject)}/versions${query({ normalize })}`;
     const result = await this.request<{ id?: unknown } | null>("POST", path, {
       ...bodyOf(schema),
       id,
       version,
+      guid,
     });
     if (typeof result?.id !== "number") throw unexpected("an id");
     return result.id;
@@ -91,9 +97,9 @@ export class SchemaRegistry {
   async lookUp(
     subject: string,
     schema: Schema,
-    { normalize }: Pick<RegisterOptions, "normalize"> = {},
+    { deleted, normalize }: Pick<RegisterOptions, "normalize"> & Deleted = {},
   ): Promise<SchemaVersion> {
-    const path = `${subjectPath(subject)}${query({ normalize })}`;
+    const path = `${subjectPath(subject)}${query({ normalize, deleted })}`;
     return checkedSchema(await this.request("POST", path, bodyOf(schema)));
   }
 

@@ -2,9 +2,10 @@
 import { checkArray, checkOptional, checkString, invalidArgument } from "../client/arguments.ts";
 import type { RecordContext } from "../client/serializers.ts";
 import { OttlaError } from "../model/errors.ts";
-import { frame } from "../schema/framing.ts";
+import { frame, withLength } from "../schema/framing.ts";
 import type { ParsedSchema, SchemaType } from "../schema/types.ts";
 import { LookupCache } from "./cache.ts";
+import { contextPrefix, inContextOf } from "./contexts.ts";
 import { codecError } from "./errors.ts";
 import { checkedInteger, checkKeys } from "./options.ts";
 import type { SchemaRegistry } from "./registry.ts";
@@ -44,10 +45,17 @@ export interface SchemaSerializerOptions {
   readonly useSchemaId?: number | undefined;
 }
 
+export interface AvroSerializerOptions extends SchemaSerializerOptions {
+  /** Write a length before a value of the schema `"bytes"`. Confluent's clients expect none. */
+  readonly bytesLengthPrefix?: boolean | undefined;
+}
+
 export interface ProtobufSerializerOptions extends SchemaSerializerOptions {
   /** The message's full name. Default: the first message of the file. */
   readonly messageName?: string | undefined;
 }
+
+type Options = AvroSerializerOptions & ProtobufSerializerOptions;
 
 /** Returns a promise only if the topic's schema id is not cached. Null stays a tombstone. */
 export type SchemaSerializer<Value> = (
@@ -57,9 +65,10 @@ export type SchemaSerializer<Value> = (
 
 export function avroSerializer<Value = unknown>(
   registry: SchemaRegistry,
-  options: SchemaSerializerOptions,
+  options: AvroSerializerOptions,
 ): SchemaSerializer<Value> {
-  return serializer(new Writers(registry, "AVRO", checked("avroSerializer", options)));
+  const valid = checked("avroSerializer", options, ["bytesLengthPrefix"]);
+  return serializer(new Writers(registry, "AVRO", valid));
 }
 
 export function jsonSchemaSerializer<Value = unknown>(
@@ -99,16 +108,13 @@ class Writers {
   readonly #registry: SchemaRegistry;
   readonly #schemas: Schemas;
   readonly #type: SchemaType;
-  readonly #options: ProtobufSerializerOptions;
+  readonly #options: Options;
   readonly #given: Schema | undefined;
   readonly #byTopic: LookupCache<string, Writer>;
-  #parsed: ParsedSchema | undefined;
+  /** The given schema by context, in which its references are resolved. */
+  readonly #parsed = new Map<string, ParsedSchema>();
 
-  constructor(
-    registry: SchemaRegistry,
-    schemaType: SchemaType,
-    options: ProtobufSerializerOptions,
-  ) {
+  constructor(registry: SchemaRegistry, schemaType: SchemaType, options: Options) {
     this.#schemas = schemasOf(registry);
     this.#registry = registry;
     this.#type = schemaType;
@@ -129,7 +135,9 @@ class Writers {
 
   encode({ id, schema }: Writer, value: unknown): Buffer {
     try {
-      return frame(id, schema.encode(value, this.#options));
+      const payload = schema.encode(value, this.#options);
+      const hasLength = this.#options.bytesLengthPrefix === true && schema.isRaw;
+      return frame(id, hasLength ? withLength(payload) : payload);
     } catch (thrown) {
       const field = this.#options.isKey === true ? "key" : "value";
       throw codecError(thrown, `the ${field} does not match schema ${id}`);
@@ -152,34 +160,59 @@ class Writers {
 
   async #load(topic: string): Promise<Writer> {
     const { autoRegisterSchemas, normalizeSchemas, useLatestVersion, useSchemaId } = this.#options;
-    if (useSchemaId !== undefined) return await this.#registered(useSchemaId);
+    const guess = this.#guessSubject(topic);
+    if (useSchemaId !== undefined) return await this.#registered(useSchemaId, guess);
     const given = this.#given;
-    if (given !== undefined)
-      this.#parsed ??= await this.#schemas.parse(given, "the serializer's schema");
-    const subject = this.#subject(topic);
+    const named = given && (await this.#parse(given, guess));
+    const subject = this.#subject(topic, () => named?.describe({ lenient: true }).name);
     if (useLatestVersion === true || given === undefined) {
-      const { id } = await this.#registry.getVersion(subject);
-      return { ...(await this.#registered(id)), refreshAtMs: this.#nextRefreshMs() };
+      const latest = await this.#registry.getVersion(subject);
+      const writer = await this.#registered(
+        latest.id,
+        inContextOf(subject, latest.subject ?? subject),
+      );
+      return { ...writer, refreshAtMs: this.#nextRefreshMs() };
     }
+    const schema = await this.#parse(given, subject);
     const options = { normalize: normalizeSchemas };
     const id =
       autoRegisterSchemas === false
         ? (await this.#registry.lookUp(subject, given, options)).id
         : await this.#registry.register(subject, given, options);
-    return { id, schema: this.#parsed as ParsedSchema };
+    return { id, schema };
   }
 
-  async #registered(id: number): Promise<Writer> {
-    const schema = await this.#schemas.get(id);
+  async #parse(given: Schema, subject = ""): Promise<ParsedSchema> {
+    const context = (given.references ?? []).length > 0 ? contextPrefix(subject) : "";
+    const parsed =
+      this.#parsed.get(context) ??
+      (await this.#schemas.parse(given, "the serializer's schema", context));
+    this.#parsed.set(context, parsed);
+    return parsed;
+  }
+
+  async #registered(id: number, subject: string | undefined): Promise<Writer> {
+    const schema = await this.#schemas.get(id, subject);
     if (schema.type === this.#type) return { id, schema };
     throw new OttlaError("INVALID_SCHEMA", `schema ${id} is ${schema.type}, not ${this.#type}`);
   }
 
-  #subject(topic: string): string {
+  /** The context is needed to fetch or parse a schema, and so before the record's name is known. */
+  #guessSubject(topic: string): string | undefined {
+    const { references = [], useSchemaId } = this.#options;
+    if (references.length === 0 && useSchemaId === undefined) return undefined;
+    try {
+      return this.#subject(topic, () => "");
+    } catch {
+      return undefined;
+    }
+  }
+
+  #subject(topic: string, nameOfRecord: () => string | undefined): string {
     const { messageName, subjectNameStrategy: strategy = "topic" } = this.#options;
     const isKey = this.#options.isKey === true;
     if (strategy === "topic") return `${topic}-${isKey ? "key" : "value"}`;
-    const recordName = messageName ?? this.#parsed?.describe().name;
+    const recordName = messageName ?? nameOfRecord();
     if (typeof strategy === "function") return strategy({ topic, isKey, recordName });
     if (recordName !== undefined)
       return strategy === "record" ? recordName : `${topic}-${recordName}`;
@@ -192,11 +225,7 @@ const FLAGS = ["isKey", "autoRegisterSchemas", "normalizeSchemas", "useLatestVer
 const OTHERS = ["schema", "references", "subjectNameStrategy", "latestCacheTtlMs", "useSchemaId"];
 const STRATEGIES = ["topic", "record", "topic-record"];
 
-function checked(
-  call: string,
-  options: ProtobufSerializerOptions,
-  extra: readonly string[] = [],
-): ProtobufSerializerOptions {
+function checked(call: string, options: Options, extra: readonly string[] = []): Options {
   checkKeys(`${call}()`, options, [...OTHERS, ...FLAGS, ...extra]);
   for (const flag of FLAGS) checkOptional(flag, options[flag], "boolean");
   const {
@@ -212,6 +241,7 @@ function checked(
       `${STRATEGIES.join(", ")} or a function`,
     );
   }
+  checkOptional("bytesLengthPrefix", options.bytesLengthPrefix, "boolean");
   checkArray("references", options.references ?? []);
   checkString("messageName", options.messageName ?? "");
   checkedInteger("latestCacheTtlMs", options.latestCacheTtlMs ?? 0, 0);

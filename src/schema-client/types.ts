@@ -47,7 +47,8 @@ export interface CompatibilityResult {
 
 export interface RegisterOptions {
   readonly normalize?: boolean | undefined;
-  /** The id and version to keep. They require IMPORT mode. */
+  /** The id, version and GUID to keep. They require IMPORT mode. */
   readonly id?: number | undefined;
   readonly version?: number | undefined;
+  readonly guid?: string | undefined;
 }

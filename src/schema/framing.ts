@@ -59,11 +59,29 @@ function readPrefix(bytes: Uint8Array): Framed | undefined {
   return { guid, payload: view.subarray(GUID_BYTES) };
 }
 
+/** Avro's own encoding of `"bytes"`, which an earlier release wrote: the length, then the bytes. */
+export function withLength(payload: Uint8Array): Buffer {
+  return Buffer.concat([zigzags([payload.length]), payload]);
+}
+
+/** Returns the payload as it is unless it starts with the length of the rest. */
+export function withoutLength(payload: Uint8Array): Uint8Array {
+  for (let size = 1; size <= Math.min(5, payload.length); size++) {
+    const length = zigzags([payload.length - size]);
+    if (Buffer.compare(length, payload.subarray(0, size)) === 0) return payload.subarray(size);
+  }
+  return payload;
+}
+
 /** The path to a Protobuf message in its file: a count and the indexes, as zigzag varints. */
 export function writeMessageIndexes(indexes: readonly number[]): Uint8Array {
   if (indexes.length === 1 && indexes[0] === 0) return Uint8Array.of(0);
+  return zigzags([indexes.length, ...indexes]);
+}
+
+function zigzags(numbers: readonly number[]): Uint8Array {
   const bytes: number[] = [];
-  for (const number of [indexes.length, ...indexes]) {
+  for (const number of numbers) {
     let rest = number * 2;
     for (; rest > 0x7f; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
     bytes.push(rest);

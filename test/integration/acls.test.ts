@@ -161,7 +161,14 @@ test("a producer of a topic uses that topic's subjects and no others", async () 
   expect(hidden.text).not.toContain("secret");
   expect((await call("ann", "DELETE /subjects/t-value")).status).toBe(403);
   expect((await call("admin", "PUT /config/t-key", { alias: "secret-value" })).status).toBe(200);
-  expect((await call("ann", "GET /subjects/t-key/versions/1")).status).toBe(403);
+  for (const route of ["GET /subjects/t-key/versions/1", "GET /api/v1/subjects/t-key"]) {
+    const { status, text } = await call("ann", route);
+    expect([status, text.includes("secret")]).toEqual([403, false]);
+  }
+  const references = [{ name: "t", subject: ":.:t-value", version: 1 }];
+  await call("admin", "POST /subjects/:.secret:a/versions", { ...SCHEMA, references });
+  expect((await call("admin", "GET /contexts")).text).toBe('[".",".secret"]');
+  expect((await call("ann", "GET /contexts")).text).toBe('["."]');
 });
 
 test("reading needs Read, and a revocation ends an event stream", async () => {

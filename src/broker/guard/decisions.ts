@@ -73,7 +73,7 @@ export class Decisions {
   #decide(operation: AclOperation, type: ResourceType, name: string): Decision {
     const own = decide(this.#acls, this.#policy, this.#requester, operation, type, name);
     if (own.reason === "super-user") return own;
-    if (type === "subject" && own.reason !== "acl") return this.#inherited(operation, name) ?? own;
+    if (type === "subject" && own.reason !== "acl") return this.#inherited(operation, name, own);
     if (type !== "topic" || name !== SCHEMAS_TOPIC || !own.allowed || READS.has(operation))
       return own;
     // A right on every topic must not be enough to destroy the schema registry.
@@ -81,11 +81,18 @@ export class Decisions {
     return isNamed || this.of("alter", "cluster", CLUSTER_RESOURCE_NAME).allowed ? own : PROTECTED;
   }
 
-  #inherited(operation: AclOperation, subject: string): Decision | undefined {
+  /** `own` is the decision for a subject that no ACL of the requester matches. */
+  #inherited(operation: AclOperation, subject: string, own: Decision): Decision {
     const topic = SUBJECT_OF_TOPIC.exec(subject)?.[1];
-    if (topic === undefined) return undefined;
-    const decisions = (INHERITED[operation] ?? []).map((each) => this.of(each, "topic", topic));
-    return decisions.find(({ allowed }) => allowed) ?? decisions[0];
+    if (topic === undefined) return own;
+    const granting = INHERITED[operation]?.map((each) => this.of(each, "topic", topic));
+    if (granting !== undefined)
+      return granting.find(({ allowed }) => allowed) ?? granting[0] ?? own;
+    if (!own.allowed) return own;
+    // The subject is open to everyone for lack of ACLs, but it must not be more open than its topic.
+    const needed = [this.#inherited("read", subject, own)];
+    if (operation !== "describe-configs") needed.push(this.of(operation, "topic", topic));
+    return needed.find(({ allowed }) => !allowed) ?? own;
   }
 }
 

@@ -50,6 +50,7 @@ interface Options extends ClusterOptions, OutputOptions {
   readonly format: string;
   readonly raw?: boolean;
   readonly decode?: boolean;
+  readonly bytesLengthPrefix?: boolean;
 }
 
 /** Keeps `| head` from waiting for an unreachable coordinator. */
@@ -126,6 +127,12 @@ export function registerConsume(program: Command): void {
           ),
         )
         .option("--decode", "print keys and values as JSON, decoded by their schema ids")
+        .addOption(
+          new Option(
+            "--bytes-length-prefix",
+            'decode, and remove the length before a value of the Avro schema "bytes"',
+          ).implies({ decode: true }),
+        )
         .option("--raw", "do not escape control characters on a terminal")
         .addHelpText(
           "after",
@@ -433,7 +440,10 @@ function offsetOf(from: StartPosition) {
 async function decoderOf(options: Options, command: Command): Promise<RecordDecoder | undefined> {
   if (options.decode !== true) return undefined;
   const { RecordDecoder } = await import("../schema/record-codec.ts");
-  return new RecordDecoder(await registryOf(command), options.output !== "json");
+  return new RecordDecoder(await registryOf(command), {
+    notes: options.output !== "json",
+    bytesLengthPrefix: options.bytesLengthPrefix === true,
+  });
 }
 
 function printerOf(options: Options): (record: PrintableRecord) => Uint8Array {

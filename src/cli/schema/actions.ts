@@ -1,8 +1,8 @@
 /** What the subcommands of `ottla schema` do. Each takes the registry, its options and its arguments. */
 import { compareText } from "../../base/text.ts";
 import { EXIT } from "../../main/exit-codes.ts";
-import { toOttlaError } from "../../model/errors.ts";
 import type { SchemaType } from "../../schema/types.ts";
+import { SchemaRegistryError } from "../../schema-client/errors.ts";
 import type {
   CompatibilityLevel,
   RegistryMode,
@@ -23,7 +23,7 @@ import {
 } from "../output.ts";
 import { terminalText } from "../records/terminal-text.ts";
 import { openRegistry } from "./connection.ts";
-import { importSchemas, unlessNotFound } from "./import.ts";
+import { importSchemas } from "./import/import.ts";
 import { readSchemaFile } from "./schema-file.ts";
 
 type Options<Own> = OutputOptions & Readonly<Partial<Own>>;
@@ -33,6 +33,10 @@ type FileOptions = Options<{
   normalize: boolean;
   against: string;
 }>;
+
+/** The subject has no settings, or no mode, of its own. */
+const NO_SETTING = [40408, 40409];
+const PROGRESS_MS = 1_000;
 
 export async function list(
   registry: SchemaRegistry,
@@ -76,12 +80,12 @@ export async function get(
   subject: string | undefined,
   version: string | undefined,
 ): Promise<void> {
-  if ((subject === undefined) === (id === undefined))
-    throw new UsageError("give a subject or --id");
+  if (id === undefined && subject === undefined) throw new UsageError("give a subject or --id");
+  if (id !== undefined && version !== undefined) throw new UsageError("give a version or --id");
   const found =
     id === undefined
       ? await registry.getVersion(subject as string, versionOf(version), { deleted })
-      : { id, ...(await registry.getById(id)) };
+      : { id, ...(await registry.getById(id, { subject })) };
   if (output === "json") return await writeJson(found);
   const text = found.schemaType === "PROTOBUF" ? found.schema.trimEnd() : indented(found.schema);
   const shown = (line: string) => Buffer.from(terminalText(Buffer.from(line))).toString();
@@ -204,13 +208,32 @@ export async function importFrom(
   url: readonly string[],
 ): Promise<void> {
   const source = await openRegistry(url, options.timeoutMs);
-  const result = await importSchemas(source, registry, (name, thrown) => {
-    process.exitCode = EXIT.REFUSED;
-    note(`error: ${name} was not imported: ${toOttlaError(thrown).message}`);
+  let shownMs = performance.now();
+  const result = await importSchemas(source, registry, {
+    failure: (message) => note(`error: ${message}`),
+    progress: (phase, done, total) => {
+      if (done < total && performance.now() - shownMs < PROGRESS_MS) return;
+      shownMs = performance.now();
+      note(`${phase}: ${done} of ${total}`);
+    },
+  }).catch((thrown: unknown) => {
+    note("the import is not complete; run it again to resume");
+    throw thrown;
   });
-  const { failed, imported, present, subjects } = result;
-  const text = `imported ${count(imported, "version")} of ${count(subjects, "subject")}; ${present} already present, ${failed} failed`;
-  await report(options, result, text);
+  const { differences, failed, imported, mode, present, subjects } = result;
+  if (failed > 0 || differences.some((each) => !each.onlyInTarget)) process.exitCode = EXIT.REFUSED;
+  await report(
+    options,
+    result,
+    `imported ${count(imported, "version")} of ${count(subjects, "subject")}; ${present} already present, ${failed} failed`,
+    `compared source and target: ${count(differences.length, "difference")}`,
+    ...differences.map(({ message, name }) => `  ${name}: ${message}`),
+  );
+  if (mode !== undefined && mode !== "READWRITE") {
+    note(
+      `warning: the registry's mode is ${mode}; to let clients register, run: ottla schema mode --set READWRITE`,
+    );
+  }
 }
 
 export async function adopt(registry: SchemaRegistry, options: OutputOptions): Promise<void> {
@@ -220,6 +243,18 @@ export async function adopt(registry: SchemaRegistry, options: OutputOptions): P
   );
   const text = `adopted ${count(versions, "version")} of ${count(subjects, "subject")}`;
   await report(options, { subjects, versions }, text);
+}
+
+async function unlessNotFound<Result>(work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (thrown) {
+    if (!(thrown instanceof SchemaRegistryError)) throw thrown;
+    if (thrown.code === "SCHEMA_NOT_FOUND" || NO_SETTING.includes(thrown.registryCode ?? 0)) {
+      return undefined;
+    }
+    throw thrown;
+  }
 }
 
 async function schemaOf(file: string, { reference, type }: FileOptions): Promise<Schema> {

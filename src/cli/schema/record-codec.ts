@@ -1,7 +1,7 @@
 /** Encodes JSON for `ottla produce`, and decodes records to JSON for `ottla consume`. */
 import { isUtf8 } from "node:buffer";
 import { OttlaError } from "../../model/errors.ts";
-import { frame, SCHEMA_ID_HEADERS } from "../../schema/framing.ts";
+import { frame, SCHEMA_ID_HEADERS, withoutLength } from "../../schema/framing.ts";
 import { isObject, parseJson, printJson } from "../../schema/json-text.ts";
 import { type ParsedSchema, SchemaError } from "../../schema/types.ts";
 import { framedOf } from "../../schema-client/deserializers.ts";
@@ -38,7 +38,7 @@ export async function encodingReader(
   const add = async (field: Field, subject: string, version?: number, name?: string) => {
     const found = await registry.getVersion(subject, version);
     const label = `${subject} version ${found.version}`;
-    const schema = await schemasOf(registry).parse(found, label);
+    const schema = await schemasOf(registry).parse(found, label, found.subject ?? subject);
     const encode = (json: string) =>
       frame(found.id, schema.encodeJson(json, { messageName: name }));
     encoders.push({ field, label, encode });
@@ -95,20 +95,25 @@ function encoded(parsed: Parsed, { encode, field, label }: Encoder): Parsed {
 
 const FAILURES_SHOWN = 100;
 
+interface DecoderOptions {
+  /** Whether to print the reasons, which JSON output has in its records. */
+  readonly notes: boolean;
+  readonly bytesLengthPrefix: boolean;
+}
+
 export class RecordDecoder {
   readonly #registry: SchemaRegistry;
-  /** Whether to print the reasons, which JSON output has in its records. */
-  readonly #notes: boolean;
+  readonly #options: DecoderOptions;
   #failures = 0;
 
-  constructor(registry: SchemaRegistry, notes: boolean) {
+  constructor(registry: SchemaRegistry, options: DecoderOptions) {
     this.#registry = registry;
-    this.#notes = notes;
+    this.#options = options;
   }
 
   /** Rejects if the registry fails, so that no record is printed, and committed, as bytes for that. */
   async decode(records: readonly PrintableRecord[]): Promise<PrintableRecord[]> {
-    const missing = new Map<number | string, OttlaError>();
+    const missing = new Map<string, OttlaError>();
     const decoded: PrintableRecord[] = [];
     for (const record of records) {
       const key = await this.#field(record, "key", missing);
@@ -121,7 +126,7 @@ export class RecordDecoder {
   async #field(
     record: PrintableRecord,
     field: Field,
-    missing: Map<number | string, OttlaError>,
+    missing: Map<string, OttlaError>,
   ): Promise<Decoding | undefined> {
     const bytes = record[field];
     if (bytes === null) return undefined;
@@ -132,8 +137,9 @@ export class RecordDecoder {
     }
     try {
       const { key, payload } = framedOf(field, bytes, record.headers);
-      const schema = await this.#schema(key, missing);
-      return { schema: key, json: schema.decodeJson(payload) };
+      const schema = await this.#schema(key, `${record.topic}-${field}`, missing);
+      const hasLength = this.#options.bytesLengthPrefix && schema.isRaw;
+      return { schema: key, json: schema.decodeJson(hasLength ? withoutLength(payload) : payload) };
     } catch (thrown) {
       const isOfRecord = thrown instanceof SchemaError || thrown instanceof OttlaError;
       if (!isOfRecord || isRegistryFault(thrown)) throw thrown;
@@ -145,20 +151,21 @@ export class RecordDecoder {
 
   async #schema(
     key: number | string,
-    missing: Map<number | string, OttlaError>,
+    subject: string,
+    missing: Map<string, OttlaError>,
   ): Promise<ParsedSchema> {
-    const known = missing.get(key);
+    const known = missing.get(`${key} ${subject}`);
     if (known !== undefined) throw known;
     try {
-      return await schemasOf(this.#registry).get(key);
+      return await schemasOf(this.#registry).get(key, subject);
     } catch (thrown) {
-      if (thrown instanceof OttlaError) missing.set(key, thrown);
+      if (thrown instanceof OttlaError) missing.set(`${key} ${subject}`, thrown);
       throw thrown;
     }
   }
 
   #note({ offset, partition, topic }: PrintableRecord, field: Field, reason: string): void {
-    if (!this.#notes || ++this.#failures > FAILURES_SHOWN) return;
+    if (!this.#options.notes || ++this.#failures > FAILURES_SHOWN) return;
     note(
       `warning: ${topic}-${partition} at offset ${offset}: the ${field} is printed as bytes: ${reason}`,
     );

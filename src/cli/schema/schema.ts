@@ -60,7 +60,11 @@ export function registerSchema(program: Command): void {
     "get orders-value 1 > order.avsc",
     "get --id 7",
   )
-    .option("--id <id>", "the schema's id", integer(0, MAX_INTEGER))
+    .option(
+      "--id <id>",
+      "the schema's id; a subject then selects its context",
+      integer(0, MAX_INTEGER),
+    )
     .option("--deleted", "also find a soft-deleted version");
   withSchemaFile(
     command(
@@ -107,7 +111,7 @@ export function registerSchema(program: Command): void {
   command(
     "importFrom",
     "import",
-    "copy another registry's schemas and settings, keeping ids and versions",
+    "copy another registry with its ids and settings, and list the differences; run it again to resume",
     "import http://old-registry:8081",
   ).addArgument(new Argument("<url>", "the registry to read").argParser(registryUrls));
   command("adopt", "adopt", "take over a _schemas topic that another registry wrote", "adopt");

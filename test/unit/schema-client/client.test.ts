@@ -1,3 +1,4 @@
+import avsc from "avsc";
 import { describe, expect, it } from "vitest";
 import { LookupCache } from "../../../src/schema-client/cache.ts";
 import {
@@ -150,6 +151,28 @@ describe("deserializers", () => {
       "GET /schemas/ids/7",
       "GET /schemas/guids/abababab-abab-abab-abab-abababababab",
     ]);
+  });
+
+  it("caches an id for each subject, and parses a schema once for all of them", async () => {
+    const { requests, url } = await fakeRegistry(() => SCHEMA);
+    const deserialize = schemaDeserializer(new SchemaRegistry({ url, cacheCapacity: 1 }));
+    for (const topic of ["a", "b"]) await deserialize(RECORD, { topic });
+    for (const topic of ["a", "b"]) expect(deserialize(RECORD, { topic })).toEqual({ count: 3 });
+    expect(requests).toEqual(["a", "b"].map((each) => `GET /schemas/ids/7?subject=${each}-value`));
+  });
+
+  it.each([0, 2, 63, 64, 9_000])("has a length before %i bytes only on request", async (size) => {
+    const schema = '"bytes"';
+    const { url } = await fakeRegistry(() => [200, { id: 7, schema }]);
+    const [registry, context] = [new SchemaRegistry({ url }), { topic: "t" }];
+    const [value, options] = [Buffer.alloc(size, 1), { bytesLengthPrefix: true }];
+    const raw = await avroSerializer(registry, { schema })(value, context);
+    const prefixed = await avroSerializer(registry, { schema, ...options })(value, context);
+    expect(raw?.subarray(5)).toEqual(value);
+    expect(prefixed?.subarray(5)).toEqual(avsc.Type.forSchema("bytes").toBuffer(value));
+    expect(await schemaDeserializer(registry)(raw)).toEqual(value);
+    for (const bytes of [raw, prefixed])
+      expect(await schemaDeserializer(registry, options)(bytes)).toEqual(value);
   });
 
   it("resolves an Avro record to the reader's schema", async () => {

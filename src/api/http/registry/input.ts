@@ -1,11 +1,11 @@
-/** Reads the registry's parameters and bodies. Null stands for an absent field, and unknown fields are ignored. */
+/** Reads the registry's parameters and bodies. Unknown fields are ignored. */
 import { z } from "zod";
 import { toOttlaError } from "../../../model/errors.ts";
 import { RegistryError, type RegistryProblem } from "../../../registry/errors.ts";
 import { REGISTRY_LIMITS } from "../../../registry/limits.ts";
 import { checkSubject } from "../../../registry/subjects.ts";
 import {
-  type Config,
+  type ConfigChange,
   LEVELS,
   MODES,
   type Mode,
@@ -31,38 +31,47 @@ const optional = <Type extends z.ZodType>(type: Type) =>
 const named = <const Names extends readonly [string, ...string[]]>(names: Names) =>
   z.preprocess(
     (value) => (typeof value === "string" ? value.toUpperCase() || undefined : value),
-    optional(z.enum(names)),
+    z.enum(names).nullish(),
   );
 /** Clients send 0 or -1 for "none". */
 const positive = z
   .int32()
   .nullish()
   .transform((value) => (value && value > 0 ? value : undefined));
-const annotation = optional(z.record(z.string(), z.unknown()));
+const object = z.record(z.string(), z.unknown());
+const GUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
+/** Null stands for an absent field. */
 const SUBMISSION = z.object({
   schema: optional(z.string()),
-  schemaType: named(SCHEMA_TYPES).optional(),
+  schemaType: optional(named(SCHEMA_TYPES)),
   references: optional(
     z.array(z.object({ name: z.string(), subject: z.string(), version: z.int32() })),
   ),
-  metadata: annotation,
-  ruleSet: annotation,
+  metadata: optional(object),
+  ruleSet: optional(object),
   id: positive,
   version: positive,
+  guid: z.unknown().optional(),
 });
 
+/** Null removes a field. */
 const CONFIG = z.object({
   compatibility: named(LEVELS).optional(),
   compatibilityLevel: named(LEVELS).optional(),
   compatibilityPolicy: named(["STRICT", "LENIENT"]).optional(),
-  compatibilityGroup: optional(z.string()),
-  normalize: optional(z.boolean()),
-  alias: optional(z.string()),
-  defaultMetadata: annotation,
-  overrideMetadata: annotation,
-  defaultRuleSet: annotation,
-  overrideRuleSet: annotation,
+  compatibilityGroup: z.string().nullish(),
+  normalize: z.boolean().nullish(),
+  validateNewSchemas: z.boolean().nullish(),
+  alias: z.string().nullish(),
+  defaultMetadata: object.nullish(),
+  overrideMetadata: object.nullish(),
+  defaultRuleSet: object.nullish(),
+  overrideRuleSet: object.nullish(),
+  // These are stored for Confluent's tools, and have no effect.
+  validateFields: z.boolean().nullish(),
+  validateRules: z.boolean().nullish(),
+  aliasForDeks: z.string().nullish(),
 });
 
 const MODE = z.object({ mode: z.string().toUpperCase().pipe(z.enum(MODES)) });
@@ -84,16 +93,26 @@ export async function readSubmission(exchange: Exchange, subject: string): Promi
   }
   // Clients send normalize=false by default, which does not override the subject's config.
   const normalize = flag(exchange, "normalize") || undefined;
-  return { ...rest, subject, type: schemaType, schema, references, normalize };
+  const guid = rest.id === undefined ? undefined : guidIn(rest.guid);
+  return { ...rest, subject, type: schemaType, schema, references, normalize, guid };
 }
 
-export async function readConfig(exchange: Exchange): Promise<Config> {
+function guidIn(given: unknown): string | undefined {
+  if (given === undefined || given === null || given === "") return undefined;
+  if (typeof given === "string" && GUID.test(given.toLowerCase())) return given.toLowerCase();
+  const message = `guid is ${shown(given)}; expected 32 hexadecimal digits in groups of 8-4-4-4-12`;
+  throw new RegistryError("invalidSchema", message);
+}
+
+export async function readConfig(exchange: Exchange): Promise<ConfigChange> {
   const { compatibility, compatibilityLevel, ...rest } = await readBody(
     exchange,
     CONFIG,
     "invalidConfig",
   );
-  const config = { ...rest, compatibilityLevel: compatibility ?? compatibilityLevel };
+  const level =
+    compatibilityLevel === undefined ? compatibility : (compatibility ?? compatibilityLevel);
+  const config = { ...rest, compatibilityLevel: level };
   checkSize("the config", config);
   const given = Object.entries(config).filter(([, value]) => value !== undefined);
   if (given.length > 0) return Object.fromEntries(given);
@@ -154,9 +173,10 @@ export function flag({ query }: Exchange, name: string): boolean {
   return query.get(name)?.toLowerCase() === "true";
 }
 
-export function versionName(text: string): VersionName {
-  if (text === "latest" || text === "-1") return "latest";
-  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= REGISTRY_LIMITS.highestId)
+export function versionName(given: string): VersionName {
+  const text = given.trim();
+  if (text.toLowerCase() === "latest" || text === "-1") return "latest";
+  if (/^\+?\d+$/.test(text) && Number(text) >= 1 && Number(text) <= REGISTRY_LIMITS.highestId)
     return Number(text);
   const message = `the version is ${shown(text)}; expected 1 to ${REGISTRY_LIMITS.highestId}, latest or -1`;
   throw new RegistryError("invalidVersion", message);

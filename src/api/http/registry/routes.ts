@@ -1,13 +1,14 @@
 /** The routes of Confluent's Schema Registry API. */
+import { compareText } from "../../../base/text.ts";
 import { RegistryError } from "../../../registry/errors.ts";
 import { propertyOf } from "../../../registry/identity.ts";
 import {
+  aliasesBySubject,
   effectiveConfig,
   effectiveMode,
   latestOf,
   requireSubject,
   requireVersion,
-  resolveAlias,
   schemaNotFound,
   subjectsWith,
   usesOfId,
@@ -42,16 +43,13 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     "read",
     ({ exchange }) => ({ version: exchange.context.version, commitId: "" }),
   ],
-  "GET /contexts": [
-    "read",
-    async ({ exchange, session }) =>
-      paged(exchange, [...(await session.current()).highestIds.keys()].sort()),
-  ],
+  "GET /contexts": ["read", listContexts],
   // Confluent's serializers ask for a topic's associations, and use the topic's name if there are none.
   "GET /associations/resources/{namespace}/{name}": ["read", () => []],
   "GET /associations/resources/{name}": ["read", () => []],
   "GET /associations/subjects/{subject}": ["read", () => []],
   "POST /registry/adopt": ["alter_configs", ({ session }) => session.change({ kind: "adopt" })],
+  "GET /registry/settings": ["describe_configs", listSettings],
 
   "GET /schemas": ["read", listSchemas],
   "GET /schemas/types": ["read", () => SCHEMA_TYPES],
@@ -78,11 +76,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
 
   "GET /subjects": ["read", listSubjects],
   "POST /subjects/{subject}": ["read", lookUp],
-  "DELETE /subjects/{subject}": [
-    "delete",
-    ({ exchange, session, subject }) =>
-      session.change({ kind: "deleteSubject", subject, permanent: flag(exchange, "permanent") }),
-  ],
+  "DELETE /subjects/{subject}": ["delete", deleteSubject],
   "GET /subjects/{subject}/metadata": ["read", latestWithMetadata],
   "GET /subjects/{subject}/versions": [
     "read",
@@ -137,9 +131,13 @@ function clusterId({ exchange }: Call): unknown {
 }
 
 async function textOf({ exchange, registry, session }: Call, version: Version): Promise<string> {
-  if (version.type !== "PROTOBUF" || exchange.query.get("format") !== "serialized")
-    return version.schema;
-  return (await registry.worker.describe(session.source(version))).serialized ?? version.schema;
+  const { references, schema, type } = version;
+  const format = exchange.query.get("format")?.toLowerCase();
+  if (format === "resolved" && type === "AVRO" && references.length > 0)
+    return (await registry.worker.inline(session.source(version))) ?? schema;
+  if (format !== "serialized" || type !== "PROTOBUF") return schema;
+  const { serialized } = await registry.worker.describe(session.source(version), { lenient: true });
+  return serialized ?? schema;
 }
 
 async function contentOf(call: Call, version: Version) {
@@ -215,6 +213,32 @@ function prefixOf({ context, exchange }: Call): string {
   return qualify(prefix, context);
 }
 
+/** A context's name is shown to those who may list one of its subjects, or read its settings. */
+async function listContexts({ exchange, session }: Call): Promise<unknown> {
+  const { highestIds, subjects } = await session.current();
+  const names = session.rights.describesSettings(null)
+    ? highestIds.keys()
+    : [...subjects.keys()].filter((subject) => session.rights.lists(subject)).map(contextOf);
+  return paged(exchange, [...new Set([DEFAULT_CONTEXT, ...names])].sort());
+}
+
+/** Confluent's API cannot list the settings of a name without versions, or tell them from inherited ones. */
+async function listSettings({ exchange, session }: Call): Promise<unknown> {
+  const { configs, modes } = await session.current();
+  const scopes = [...new Set([...configs.keys(), ...modes.keys()])];
+  // An import would take a filtered list for the whole.
+  if (!scopes.every((scope) => session.rights.describesSettings(scope))) {
+    const message = "the list of settings needs DescribeConfigs on every subject that has any";
+    throw new RegistryError("forbidden", message);
+  }
+  scopes.sort((left, right) => compareText(left ?? "", right ?? ""));
+  return paged(exchange, scopes).map((subject) => ({
+    subject,
+    config: configs.get(subject),
+    mode: modes.get(subject),
+  }));
+}
+
 async function listSubjects(call: Call): Promise<unknown> {
   const state = await call.session.current();
   const isVisible = visible(call);
@@ -233,21 +257,21 @@ async function listSchemas(call: Call): Promise<unknown> {
   const versions = subjectsWith(state, prefixOf(call)).flatMap((subject) =>
     state.versionsOf(subject).filter(readable(call)).filter(isVisible).slice(start),
   );
+  const aliases = flag(call.exchange, "aliases") ? aliasesBySubject(state) : undefined;
   const entities = [];
-  for (const version of paged(call.exchange, versions).slice(0, LISTED_SCHEMAS_COUNT))
-    entities.push(await entityOf(call, version));
+  for (const version of paged(call.exchange, versions).slice(0, LISTED_SCHEMAS_COUNT)) {
+    const names = aliases?.get(version.subject)?.filter((name) => call.session.rights.lists(name));
+    entities.push({ ...(await entityOf(call, version)), aliases: names });
+  }
   return entities;
 }
 
 /** Confluent's limit on one page of `GET /schemas`. */
 const LISTED_SCHEMAS_COUNT = 1_000;
 
-/** An alias grants nothing: the caller needs the right on its target too. */
-async function resolved({ session, subject: named }: Call, operation: Operation = "read") {
+async function resolved({ session, subject }: Call, operation: Operation = "read") {
   const state = await session.current();
-  const subject = resolveAlias(state, named);
-  if (subject !== named) session.rights.require(operation, subject);
-  return { state, subject };
+  return { state, subject: session.rights.resolve(state, operation, subject) };
 }
 
 async function versionsOf(call: Call): Promise<Version[]> {
@@ -297,18 +321,27 @@ async function lookUp(call: Call): Promise<unknown> {
   call.session.rights.requireReferences(subject, sent);
   requireSubject(state, subject, flag(call.exchange, "deleted"));
   const candidate = await checks.prepare(state, { ...sent, subject, id: undefined });
-  const same = [
-    ...(await checks.find(state, candidate, candidate.sent)),
-    ...(await checks.find(state, candidate, candidate)),
-  ];
-  const found = same.find(visible(call));
+  const found = (await checks.lookUp(state, candidate)).find(visible(call));
   if (found === undefined) throw schemaNotFound();
   return await entityOf(call, found);
 }
 
-function deleteVersion({ exchange, name, session, subject }: Call): Promise<unknown> {
-  const permanent = flag(exchange, "permanent");
-  return session.change({ kind: "deleteVersion", subject, version: versionName(name), permanent });
+/** An alias stands for its target, unless it hides versions of its own, which nothing else can delete. */
+async function subjectToDelete({ session, subject }: Call): Promise<string> {
+  const state = await session.current();
+  return state.subjects.has(subject) ? subject : session.rights.resolve(state, "delete", subject);
+}
+
+async function deleteSubject(call: Call): Promise<unknown> {
+  const subject = await subjectToDelete(call);
+  const permanent = flag(call.exchange, "permanent");
+  return await call.session.change({ kind: "deleteSubject", subject, permanent });
+}
+
+async function deleteVersion(call: Call): Promise<unknown> {
+  const [version, permanent] = [versionName(call.name), flag(call.exchange, "permanent")];
+  const subject = await subjectToDelete(call);
+  return await call.session.change({ kind: "deleteVersion", subject, version, permanent });
 }
 
 async function checkCompatibility(call: Call): Promise<unknown> {
@@ -321,6 +354,7 @@ async function checkCompatibility(call: Call): Promise<unknown> {
   const isFirst = name === "latest" && latestOf(state, subject) === undefined;
   const named = name === undefined || isFirst ? undefined : [requireVersion(state, subject, name)];
   const candidate = await checks.prepare(state, { ...sent, subject, id: undefined });
+  await checks.validate(state, candidate);
   const messages = await checks.differences(
     state,
     candidate,
@@ -348,7 +382,8 @@ async function setConfig(call: Call): Promise<unknown> {
   const config = await readConfig(call.exchange);
   await call.session.change({ kind: "setConfig", scope: scopeOf(call), config });
   const { compatibilityLevel: compatibility, ...rest } = config;
-  return { compatibility, ...rest };
+  const fields = Object.entries({ compatibility, ...rest });
+  return Object.fromEntries(fields.filter(([, value]) => value !== null));
 }
 
 async function getMode(call: Call): Promise<unknown> {

@@ -1,0 +1,252 @@
+/** Imports between registries, and what clients need from a registry that was migrated. */
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { importSchemas } from "../../src/cli/schema/import/import.ts";
+import { Producer } from "../../src/client/index.ts";
+import { frame, frameInHeader } from "../../src/schema/framing.ts";
+import {
+  avroSerializer,
+  type Schema,
+  SchemaRegistry,
+  schemaDeserializer,
+} from "../../src/schema-client/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { ottla } from "../support/cli.ts";
+import { fakeRegistry, UNAVAILABLE } from "../unit/schema-client/fake-registry.ts";
+
+let clusters: Cluster[] = [];
+let source: SchemaRegistry;
+let target: SchemaRegistry;
+
+beforeAll(async () => {
+  const topics = [{ name: "pay", partitions: 1 }];
+  clusters = await Promise.all([1, 2].map(() => startCluster({ brokers: 1, topics })));
+  [source, target] = clusters.map(({ httpUrl: url }) => new SchemaRegistry({ url })) as [
+    SchemaRegistry,
+    SchemaRegistry,
+  ];
+});
+afterAll(() => Promise.all(clusters.map((each) => each.stop())));
+
+const avro = (schema: unknown, rest: Partial<Schema> = {}): Schema => ({
+  schemaType: "AVRO",
+  schema: typeof schema === "string" ? schema : JSON.stringify(schema),
+  ...rest,
+});
+const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
+const unit = (...symbols: string[]) => ({ type: "enum", name: "Unit", symbols });
+const USES_UNIT = record("Load", { name: "unit", type: "Unit" });
+const references = [{ name: "Unit", subject: "unit", version: 1 }];
+const LOOSE = record("Row", { name: "a-b", type: "string", default: null });
+const QUIET = { progress: () => {}, failure: () => {} };
+const put = (registry: SchemaRegistry, scope: string, config: object) =>
+  registry.request("PUT", `/config/${scope}`, config);
+const everything = async (registry: SchemaRegistry) => [
+  await registry.request("GET", "/schemas?deleted=true"),
+  await registry.request("GET", "/registry/settings"),
+];
+
+async function imported(subject: string, schema: Schema, id: number, guid?: string) {
+  await source.setMode("IMPORT", subject, { force: true });
+  await source.register(subject, schema, { id, guid });
+  await source.setMode(null, subject);
+}
+
+describe("a registry", () => {
+  it("finds a schema with its references inlined or not, and however numbers are spelled", async () => {
+    await source.register("unit", avro(unit("KG")));
+    const [referring, inlined] = [
+      avro(USES_UNIT, { references }),
+      avro(record("Load", { name: "unit", type: unit("KG") })),
+    ];
+    const id = await source.register("load", referring);
+    expect((await source.lookUp("load", inlined)).id).toBe(id);
+    expect(await source.register("load", inlined)).toBe(id);
+    const resolved = await source.request<Schema>("GET", `/schemas/ids/${id}?format=resolved`);
+    expect(resolved.schema).toBe(inlined.schema);
+
+    const flat = await source.register("flat", inlined);
+    expect((await source.lookUp("flat", referring)).id).toBe(flat);
+    // Each form finds its own version once both exist.
+    expect(await source.register("flat", referring)).toBe(id);
+    expect((await source.lookUp("flat", inlined)).id).toBe(flat);
+
+    const limit = (maximum: string): Schema => ({
+      schemaType: "JSON",
+      schema: `{"maximum":${maximum}}`,
+    });
+    expect(await source.register("limit", limit("1e2"))).toBe(
+      await source.register("limit", limit("100.0")),
+    );
+    await expect(source.lookUp("limit", limit("100.1"))).rejects.toThrow("Schema not found");
+  });
+
+  it("applies the rules for new schemas to nothing else", async () => {
+    const guid = "01234567-89ab-cdef-0123-456789abcdef";
+    await expect(source.register("row", avro(LOOSE))).rejects.toThrow("use letters");
+    await imported("row", avro(LOOSE), 40, guid);
+    expect(await source.lookUp("row", avro(LOOSE))).toMatchObject({ id: 40, guid });
+    expect(await source.register("row", avro(LOOSE))).toBe(40);
+    expect((await source.checkCompatibility("row", avro(LOOSE))).isCompatible).toBe(true);
+    await expect(source.register("row", avro({ ...LOOSE, doc: "new" }))).rejects.toThrow("letters");
+    await put(source, "row", { validateNewSchemas: false });
+    expect(await source.register("row", avro({ ...LOOSE, doc: "new" }))).toBe(41);
+    await imported("commented", avro('/* old */ "int"'), 42);
+    expect((await source.getById(42)).schema).toBe('"int"');
+  });
+
+  it("ignores Confluent's version property in a lookup, and keeps it current", async () => {
+    const metadata = { properties: { "confluent:version": "1" } };
+    await imported("numbered", avro(record("N"), { metadata }), 43);
+    await source.register("numbered", avro({ ...record("N"), doc: "second" }));
+    expect((await source.getVersion("numbered")).metadata).toEqual({
+      properties: { "confluent:version": "2" },
+    });
+    expect((await source.lookUp("numbered", avro(record("N")))).id).toBe(43);
+  });
+
+  it("removes a field of a config with null, and deletes through an alias", async () => {
+    await put(source, "short", { alias: "gone", normalize: true, compatibility: "FULL" });
+    expect(await put(source, "short", { normalize: null, compatibility: null })).toEqual({});
+    expect(await source.request("GET", "/config/short")).toEqual({
+      alias: "gone",
+      compatibilityLevel: "BACKWARD",
+    });
+    for (const doc of ["a", "b"]) await source.register("gone", avro({ ...record("G"), doc }));
+    expect(await source.request("DELETE", "/subjects/short/versions/LATEST")).toBe(2);
+    expect(await source.deleteSubject("short")).toEqual([1]);
+    const listed = await source.request(
+      "GET",
+      "/schemas?aliases=true&deleted=true&subjectPrefix=gone",
+    );
+    expect(listed).toMatchObject([1, 2].map(() => ({ aliases: ["short"], deleted: true })));
+  });
+
+  it("lets every reader find the schema and the references of a topic's context", async () => {
+    const subject = ":.shop:pay-value";
+    await source.register(":.shop:unit", avro(unit("EUR")));
+    const strategy = { subjectNameStrategy: () => subject };
+    const context = { topic: "pay" };
+    const serialize = avroSerializer(source, { schema: USES_UNIT, references, ...strategy });
+    const bytes = (await serialize({ unit: "EUR" }, context)) as Buffer;
+    // The default context has the same id, text and GUID, with another symbol.
+    const { guid = "", id } = await source.getVersion(subject);
+    expect(await source.getVersion("load")).toMatchObject({ id, guid });
+
+    const deserialize = schemaDeserializer(source);
+    const { data, header } = frameInHeader(guid, Buffer.of(0), "AVRO");
+    const headers = [{ key: "__value_schema_id", value: header }];
+    expect(await deserialize(bytes, context)).toEqual({ unit: "EUR" });
+    expect(await deserialize(bytes, { topic: "other" })).toEqual({ unit: "KG" });
+    expect(await deserialize(data, { topic: "pay", headers })).toEqual({ unit: "EUR" });
+    expect(await deserialize(data, { topic: "other", headers })).toEqual({ unit: "KG" });
+    expect(await schemaDeserializer(source, strategy)(bytes, { topic: "other" })).toEqual({
+      unit: "EUR",
+    });
+    const latest = avroSerializer(source, { useLatestVersion: true, ...strategy });
+    expect(await latest({ unit: "EUR" }, context)).toEqual(bytes);
+
+    const { bootstrapServers, httpUrl } = clusters[0] as Cluster;
+    const raw = await source.register("raw", avro('"bytes"'));
+    await using producer = new Producer({ bootstrapServers });
+    await producer.send({ topic: "pay", value: bytes, key: frame(raw, Buffer.from("\x04hi")) });
+    await producer.send({ topic: "pay", value: data, headers });
+    const page = await fetch(`${httpUrl}/api/v1/topics/pay/records?from=beginning&decode=true`);
+    expect(await page.json()).toMatchObject({
+      records: [1, 2].map(() => ({ decodedValue: { unit: "EUR" } })),
+    });
+    const environment = {
+      OTTLA_BOOTSTRAP_SERVERS: bootstrapServers.join(),
+      OTTLA_REGISTRY_URL: httpUrl,
+    };
+    const consume = "consume pay --from beginning -e --bytes-length-prefix -f %k%v\\n";
+    const { stdout } = await ottla(consume.split(" "), { environment });
+    expect(stdout).toMatch(/^"hi"\{"unit":"EUR"\}\n.*\{"unit":"EUR"\}\n$/);
+  });
+});
+
+describe("an import", () => {
+  it("resumes after an interruption, and then the registries are equal", async () => {
+    const metadata = { properties: { owner: "depot" } };
+    await source.register("hidden", avro(record("H"), { metadata }));
+    await put(source, "hidden", { alias: "load" });
+    await put(source, ":.shop:", { compatibility: "FULL" });
+    await put(source, "no-versions", { compatibility: "NONE" });
+    await source.request("PUT", "/config", { compatibility: "FORWARD" });
+    await source.setMode("READWRITE");
+    await source.setMode("READONLY", "load");
+    await source.setMode("READONLY", ":.empty:");
+    const lastId = await source.register("last", avro(record("Last")));
+    for (const permanent of [false, true]) await source.deleteSubject("last", { permanent });
+
+    const progress = (phase: string, done: number): void => {
+      if (phase === "importing versions" && done === 3) throw new Error("interrupted");
+    };
+    await expect(importSchemas(source, target, { ...QUIET, progress })).rejects.toThrow("interr");
+    // A killed command leaves its modes behind.
+    await target.setMode("IMPORT", undefined, { force: true });
+    await target.setMode("IMPORT", "row", { force: true });
+
+    const result = await importSchemas(source, target, QUIET);
+    expect(result).toMatchObject({ present: 3, failed: 0, differences: [], mode: "READWRITE" });
+    expect(await everything(target)).toEqual(await everything(source));
+    expect(await target.register("next", avro(record("Next")))).toBe(lastId + 1);
+  });
+
+  it("copies what is new behind a mode or an alias, and lists every difference", async () => {
+    await source.setMode(null, "load");
+    await source.register("load", avro({ ...USES_UNIT, doc: "taken id" }, { references }));
+    await source.register("load", avro({ ...USES_UNIT, doc: "free id" }, { references }));
+    await source.setMode("READONLY", "load");
+    await source.deleteVersion("hidden", 1);
+    await put(source, "hidden", { alias: "load" });
+    await target.deleteSubject("limit");
+    const [from, to] = clusters.map(({ httpUrl }) => httpUrl) as [string, string];
+    const { code, stderr, stdout } = await ottla(["schema", "import", from, "--registry-url", to]);
+    expect(code).toBe(3);
+    expect(stderr).toContain("importing versions: 2 of 2");
+    expect(stderr).toMatch(/error: load version 2 was not imported: id \d+ belongs to another/);
+    expect(stdout.split("\n").slice(1)).toEqual([
+      "compared source and target: 3 differences",
+      "  limit version 1: it is soft-deleted only in the target",
+      "  load version 2: it is missing in the target",
+      "  next version 1: it is only in the target",
+      "",
+    ]);
+    expect([await target.versions("hidden"), await target.getMode("load")]).toEqual([
+      [1, 3],
+      "READONLY",
+    ]);
+  });
+
+  it("finds the aliases of Confluent's registry, and keeps the effect of its configs", async () => {
+    const subject = ":.old:orders";
+    const version = { subject, version: 1, id: 7, schema: '"long"' };
+    const answers: Record<string, unknown> = {
+      "/subjects": [subject],
+      [`/subjects/${subject}/versions`]: [1, 2],
+      [`/subjects/${subject}/versions/1`]: version,
+      "/schemas": [{ ...version, aliases: [":.old:short"] }],
+      "/config": { compatibilityLevel: "FULL", normalize: true },
+      "/config/:.old:?defaultToGlobal=true": { compatibilityLevel: "BACKWARD" },
+      "/config/:.old:short": { alias: "orders", compatibilityLevel: "BACKWARD", future: 1 },
+      "/mode": { mode: "READONLY" },
+    };
+    const { url } = await fakeRegistry((request) => {
+      const path = decodeURIComponent(request.slice("GET ".length));
+      if (path.includes("/versions/2")) return UNAVAILABLE;
+      const answer = answers[path] ?? answers[path.replace(/\?.*/, "")];
+      return answer === undefined ? [404, { error_code: 40408, message: "none" }] : [200, answer];
+    });
+    const confluent = new SchemaRegistry({ url, retryTimeoutMs: 0 });
+    const result = await importSchemas(confluent, target, QUIET);
+    expect(result).toMatchObject({ imported: 1, failed: 1, mode: "READONLY" });
+    expect(result.differences.filter(({ onlyInTarget }) => !onlyInTarget)).toMatchObject([
+      { name: ":.old:short", message: "future is 1 in the source, and not set in the target" },
+    ]);
+    expect((await target.getVersion(":.old:short")).id).toBe(7);
+    expect(await target.request("GET", `/config/${subject}?defaultToGlobal=true`)).toEqual({
+      compatibilityLevel: "BACKWARD",
+      normalize: false,
+    });
+  });
+});

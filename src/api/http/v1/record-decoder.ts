@@ -4,7 +4,7 @@ import type { RawRecord } from "../../../client/index.ts";
 import type { ReadShare } from "../../../gateway/read-memory.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { usesOfId } from "../../../registry/queries.ts";
+import { usesOfGuid, usesOfId } from "../../../registry/queries.ts";
 import type { Version } from "../../../registry/types.ts";
 import type { RegistrySession } from "../../../registry-host/registry.ts";
 import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../schema/framing.ts";
@@ -147,7 +147,7 @@ export class RecordDecoder {
     const state = session.known();
     const own = this.#ownSubject(part);
     const uses = [
-      ...("id" in framed ? usesOfId(state, framed.id, own) : state.withGuid(framed.guid)),
+      ...("id" in framed ? usesOfId(state, framed.id, own) : usesOfGuid(state, framed.guid, own)),
     ].filter(({ subject }) => session.rights.reads(subject));
     return (
       uses.find(({ subject }) => subject === own) ?? uses.find(({ deleted }) => !deleted) ?? uses[0]

@@ -4,7 +4,6 @@ import {
   effectiveConfig,
   latestOf,
   requireSubject,
-  resolveAlias,
   subjectsWith,
 } from "../../../registry/queries.ts";
 import type { RegistryState } from "../../../registry/state.ts";
@@ -49,8 +48,7 @@ export const SUBJECT_ROUTES: readonly Route[] = [
     handle: async ({ exchange, params: { subject } }) => {
       const { session } = await openRegistry(exchange, subject);
       const state = await session.current();
-      const name = resolveAlias(state, qualify(subject));
-      session.rights.require("read", name);
+      const name = session.rights.resolve(state, "read", qualify(subject));
       try {
         return { ...summaryOf(state, name), versions: state.versionsOf(name).map(versionOf) };
       } catch (thrown) {

@@ -8,7 +8,7 @@ import { rm } from "node:fs/promises";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
 import type { FileLock } from "../ports/files.ts";
 import type { KeyValueStore } from "../ports/key-value-store.ts";
-import { levelStores } from "./level-stores.ts";
+import { openEmptyStore } from "./level-stores.ts";
 
 /** The lock is inside the data directory. `Files.list` hides it. */
 export const LOCK_NAME = ".lock";
@@ -24,7 +24,7 @@ export async function lockDirectory(path: string): Promise<FileLock> {
 async function openLock(path: string, place: string): Promise<KeyValueStore> {
   const options = { writeBufferBytes: WRITE_BUFFER_BYTES };
   try {
-    return await levelStores.open(place, options);
+    return await openEmptyStore(place, options);
   } catch (thrown) {
     const error = toOttlaError(thrown);
     if (error.code === "DIRECTORY_LOCKED") {
@@ -36,6 +36,6 @@ async function openLock(path: string, place: string): Promise<KeyValueStore> {
     // A power loss may have damaged the lock database. It is empty, so it can be recreated.
     if (error.code !== "DIRECTORY_DAMAGED") throw thrown;
     await rm(place, { recursive: true, force: true });
-    return levelStores.open(place, options);
+    return openEmptyStore(place, options);
   }
 }

@@ -8,10 +8,12 @@
  *   begun.
  * - A sync covers only the newest write-ahead log, so older logs with unsynced writes are synced
  *   here.
+ * - Opening ignores I/O errors and deletes what it could not read, which `level-recovery.ts` prevents.
+ * - An iterator skips the blocks that it cannot read, so closing it reports them.
  *
  * An append-only store keeps its large values in a separate file (`value-file.ts`).
  */
-import { access, open, readdir } from "node:fs/promises";
+import { open, readdir } from "node:fs/promises";
 import { Level } from "level";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { type ErrorCode, OttlaError } from "../model/errors.ts";
@@ -27,6 +29,8 @@ import type {
 } from "../ports/key-value-store.ts";
 import { isMissing, makeDurableDirectory, syncDirectory } from "./durable-directory.ts";
 import { IdleWriteBuffer } from "./idle-write-buffer.ts";
+import { fileName } from "./level-format.ts";
+import { LevelRecovery, numbersOf } from "./level-recovery.ts";
 import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -34,9 +38,7 @@ const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 /** The limit for one database. A broker has hundreds of databases. */
 const OPEN_FILES = 64;
-/**
- * Memory-mapped tables bypass this cache. It serves only the tables beyond LevelDB's mmap limit.
- */
+/** Only `get` fills this cache. Iterators rely on the page cache. */
 const CACHE_BYTES = 512 * 1024;
 /** The most that an iterator reads ahead, plus one entry. */
 const ITERATOR_BYTES = 256 * 1024;
@@ -46,45 +48,81 @@ const ITERATOR_BYTES = 256 * 1024;
  */
 const EXTERNAL_VALUE_BYTES = 8 * 1024;
 const EXTERNAL_WRITE_BYTES = 64 * 1024;
+const RECOVERY_ATTEMPTS_COUNT = 2;
 
 /** On Node, `Level` is classic-level. Its portable typings omit LevelDB's own methods. */
 type LevelDatabase = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
 };
 type LevelIterator = ReturnType<typeof iterate>;
+type ProtectedIterator = { _nextv(size: number): Promise<unknown> };
 
 export const levelStores: KeyValueStores = {
-  async open(path: string, options: StoreOptions = {}): Promise<KeyValueStore> {
-    const createIfMissing = options.createIfMissing ?? true;
-    try {
-      const isNew = createIfMissing && !(await exists(`${path}/CURRENT`));
-      if (isNew) await makeDurableDirectory(path);
-      const level = new Level<Uint8Array, Uint8Array>(path, {
-        keyEncoding: "view",
-        valueEncoding: "view",
-        compression: false,
-        cacheSize: CACHE_BYTES,
-        maxFileSize: MAX_FILE_BYTES,
-        maxOpenFiles: OPEN_FILES,
-        writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
-        createIfMissing,
-      }) as LevelDatabase;
-      await level.open();
-      try {
-        // LevelDB syncs its files, but syncs the directory only with each new manifest.
-        if (isNew) await syncDirectory(path);
-        const appendOnly = options.appendOnly ?? false;
-        return new LevelStore(level, await ValueFile.open(path), { path, appendOnly });
-      } catch (thrown) {
-        // Otherwise the directory would stay locked.
-        await level.close();
-        throw thrown;
-      }
-    } catch (thrown) {
-      throw levelError(thrown, `cannot open ${path}`);
-    }
-  },
+  open: (path, options = {}) => openStore(path, options, LevelRecovery.prepare),
 };
+
+/**
+ * Opens a database that holds nothing and serves as a lock. Its files are not inspected, because
+ * another process may be changing them.
+ */
+export function openEmptyStore(path: string, options: StoreOptions): Promise<KeyValueStore> {
+  return openStore(path, options, LevelRecovery.skip);
+}
+
+async function openStore(
+  path: string,
+  options: StoreOptions,
+  prepare: (path: string) => Promise<LevelRecovery>,
+): Promise<KeyValueStore> {
+  try {
+    for (let attempt = 1; ; attempt++) {
+      const store = await openOnce(path, options, await prepare(path));
+      if (typeof store !== "string") return store;
+      if (attempt < RECOVERY_ATTEMPTS_COUNT) continue;
+      throw new Error(`LevelDB could not read its write-ahead log, which is kept: ${store}`);
+    }
+  } catch (thrown) {
+    throw levelError(thrown, `cannot open ${path}`);
+  }
+}
+
+/** Returns the store, or the error that LevelDB ignored during its recovery. */
+async function openOnce(
+  path: string,
+  options: StoreOptions,
+  recovery: LevelRecovery,
+): Promise<KeyValueStore | string> {
+  // LevelDB takes any error on `CURRENT` for its absence, and would replace the database.
+  const isNew = recovery.isNew && (options.createIfMissing ?? true);
+  if (isNew) await makeDurableDirectory(path);
+  const level = new Level<Uint8Array, Uint8Array>(path, {
+    keyEncoding: "view",
+    valueEncoding: "view",
+    compression: false,
+    cacheSize: CACHE_BYTES,
+    maxFileSize: MAX_FILE_BYTES,
+    maxOpenFiles: OPEN_FILES,
+    writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
+    createIfMissing: isNew,
+  }) as LevelDatabase;
+  let store: KeyValueStore | undefined;
+  try {
+    await level.open();
+    const ignored = await recovery.confirm();
+    if (ignored !== undefined) return ignored;
+    // LevelDB syncs its files, but syncs the directory only with each new manifest.
+    if (isNew) await syncDirectory(path);
+    const appendOnly = options.appendOnly ?? false;
+    store = new LevelStore(level, await ValueFile.open(path), { path, appendOnly, recovery });
+    return store;
+  } catch (thrown) {
+    if (levelError(thrown, path).code === "DIRECTORY_LOCKED") await recovery.release();
+    throw thrown;
+  } finally {
+    // Otherwise the directory would stay locked.
+    if (store === undefined) await level.close();
+  }
+}
 
 /**
  * When its write buffer is full, LevelDB starts a new write-ahead log and closes the old one
@@ -93,10 +131,9 @@ export const levelStores: KeyValueStores = {
  * it was removed after its table became durable.
  */
 async function syncOlderLogs(path: string): Promise<void> {
-  const logs = (await readdir(path)).filter((name) => LOG_NAME.test(name)).sort(byNumber);
-  for (const name of logs.slice(0, -1)) {
+  for (const number of numbersOf(await readdir(path)).slice(0, -1)) {
     try {
-      const handle = await open(`${path}/${name}`, "r+");
+      const handle = await open(`${path}/${fileName(number, "log")}`, "r+");
       try {
         await handle.datasync();
       } finally {
@@ -116,17 +153,10 @@ async function flushDriveCache(path: string): Promise<void> {
   if (process.platform === "darwin") await syncDirectory(path);
 }
 
-const LOG_NAME = /^\d+\.log$/;
-
-function byNumber(left: string, right: string): number {
-  return Number.parseInt(left, 10) - Number.parseInt(right, 10);
-}
-
-async function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
+interface OpenedStore {
+  readonly path: string;
+  readonly appendOnly: boolean;
+  readonly recovery: LevelRecovery;
 }
 
 class LevelStore implements KeyValueStore {
@@ -134,6 +164,7 @@ class LevelStore implements KeyValueStore {
   readonly #path: string;
   readonly #appendOnly: boolean;
   readonly #values: ValueFile;
+  readonly #recovery: LevelRecovery;
   readonly #iterators = new Set<LevelEntryIterator>();
   /** Native calls in progress. `close` waits for them. */
   readonly #running = new Set<Promise<unknown>>();
@@ -147,12 +178,17 @@ class LevelStore implements KeyValueStore {
   constructor(
     level: LevelDatabase,
     values: ValueFile,
-    { path, appendOnly }: { readonly path: string; readonly appendOnly: boolean },
+    { path, appendOnly, recovery }: OpenedStore,
   ) {
     this.#level = level;
     this.#values = values;
     this.#path = path;
     this.#appendOnly = appendOnly;
+    this.#recovery = recovery;
+  }
+
+  get hasLostWrites(): boolean {
+    return this.#recovery.hasLostWrites;
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -209,6 +245,7 @@ class LevelStore implements KeyValueStore {
       await writeTo(this.#level, placed, sync);
       if (sync && this.#hasUnsynced) await syncOlderLogs(this.#path);
       if (sync) await flushDriveCache(this.#path);
+      if (sync && this.hasLostWrites) await this.#recovery.acknowledge();
       this.#hasUnsynced = !sync;
       this.#buffer.noteWritten(valueBytes(placed));
     } catch (thrown) {
@@ -285,6 +322,8 @@ class LevelEntryIterator implements EntryIterator {
   #heldKey: Uint8Array | undefined;
   #heldBytes = 0;
   #hasEnded = false;
+  /** LevelDB reports a block that it could not read only when the iterator ends. */
+  #mayHaveSkipped = false;
   #running: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -350,6 +389,7 @@ class LevelEntryIterator implements EntryIterator {
     try {
       this.#ahead = await this.#iterator.nextv(asked);
     } catch (thrown) {
+      this.#mayHaveSkipped = false;
       throw levelError(thrown, `cannot read ${this.#source.path}`);
     }
     this.#from = 0;
@@ -362,6 +402,7 @@ class LevelEntryIterator implements EntryIterator {
       );
       this.#hasEnded = this.#ahead.length < asked && this.#heldBytes <= ITERATOR_BYTES;
     }
+    this.#mayHaveSkipped = this.#ahead.length > 0 && !this.#hasEnded;
     return this.#ahead.length;
   }
 
@@ -370,24 +411,31 @@ class LevelEntryIterator implements EntryIterator {
     this.#source.onClose();
     this.#ahead = [];
     this.#from = 0;
-    if (this.#heldBytes >= HELD_BYTES) await this.#releaseChunk();
-    await this.#iterator.close();
+    try {
+      if (this.#mayHaveSkipped || this.#heldBytes >= HELD_BYTES) await this.#end();
+    } finally {
+      await this.#iterator.close();
+    }
   }
 
   /**
-   * LevelDB's iterator keeps a copy of its last chunk, even after closing, until V8 collects its
-   * wrapper. That happens late, because V8 sees a few bytes where there may be a megabyte. The next
-   * read releases the copy, and a read that is aborted while it waits for a thread loads nothing
-   * new. An exhausted iterator reads only after a seek, so this seeks to its last position.
+   * Ends the iterator with a read after an abort, which loads nothing and returns LevelDB's status.
+   * Only the library's protected method reads after an abort.
+   *
+   * The read also releases the iterator's copy of its last chunk. That would otherwise stay until V8
+   * collects the wrapper, which happens late, because V8 sees a few bytes where there may be a
+   * megabyte. An exhausted iterator reads only after a seek, so this seeks to its last position.
    */
-  async #releaseChunk(): Promise<void> {
+  async #end(): Promise<void> {
     try {
       if (this.#hasEnded && this.#heldKey !== undefined) this.#iterator.seek(this.#heldKey);
-      const read = this.#iterator.nextv(1);
       this.#abort.abort();
-      await read;
-    } catch {
-      // The result is not needed. The abort rejects the read, and so may a failing disk.
+      await (this.#iterator as LevelIterator & ProtectedIterator)._nextv(1);
+    } catch (thrown) {
+      const isAbort = (thrown as { readonly code?: unknown }).code === "LEVEL_ABORTED";
+      if (this.#mayHaveSkipped && !isAbort) {
+        throw levelError(thrown, `cannot read ${this.#source.path}`);
+      }
     }
   }
 }

@@ -45,10 +45,16 @@ export interface NextOptions {
 export interface EntryIterator {
   /** Up to `limit` next entries whose sizes sum to about `maxBytes`; empty at the end. */
   next(limit: number, maxBytes: number, options?: NextOptions): Promise<readonly Entry[]>;
+  /** Rejects if a read error made the iterator skip entries. Its results are then incomplete. */
   close(): Promise<void>;
 }
 
 export interface KeyValueStore {
+  /**
+   * The disk has lost a write although it kept a later one, or has lost the write-ahead log. If every
+   * write was synced, no power loss explains that. True at every opening until a synced write.
+   */
+  readonly hasLostWrites?: boolean;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   write(operations: readonly WriteOperation[], options: { readonly sync: boolean }): Promise<void>;
   iterate(range: KeyRange): EntryIterator;
@@ -62,8 +68,8 @@ export interface StoreOptions {
   readonly createIfMissing?: boolean;
   /**
    * The store only grows and is then deleted as a whole, so it need not reclaim the space of
-   * deleted or overwritten values. A power loss may damage unsynced values, so readers must verify
-   * them. Default false.
+   * deleted or overwritten values. A power loss may damage the values of writes without `sync`, so
+   * readers must verify them. Default false.
    */
   readonly appendOnly?: boolean;
 }
@@ -71,7 +77,8 @@ export interface StoreOptions {
 export interface KeyValueStores {
   /**
    * Opens the store in directory `path`. Rejects with DIRECTORY_LOCKED if another process has it,
-   * DIRECTORY_DAMAGED if the store says that it is corrupt, DISK_FULL, or KAFKA_STORAGE_ERROR.
+   * DIRECTORY_DAMAGED if the store says that it is corrupt, DISK_FULL, or KAFKA_STORAGE_ERROR. An
+   * I/O error during the opening loses nothing.
    */
   open(path: string, options?: StoreOptions): Promise<KeyValueStore>;
 }

@@ -115,6 +115,7 @@ export class DataDirectory implements LogDirectory {
       const { journalMaxBytes: maxBytes, pending } = options;
       const journalOptions = { path: `${path}/journal`, maxBytes, pending };
       const journal = await Journal.open(ports, journalOptions, { states, marks });
+      await settleStates(ports, path, states);
       const directory = new DataDirectory(ports, options, { lock, meta, states, marks, journal });
       await directory.measure();
       return directory;
@@ -232,6 +233,7 @@ export class DataDirectory implements LogDirectory {
   async #reopenStates(): Promise<void> {
     await this.#states.close().catch(() => undefined);
     this.#states = await openStates(this.#ports, this.#options);
+    await settleStates(this.#ports, this.path, this.#states);
   }
 
   #unmeasurable(error: unknown): void {
@@ -254,14 +256,33 @@ async function takeLock(ports: Ports, path: string): Promise<FileLock> {
   }
 }
 
+/** The directory is this broker's, but its replica states cannot be read. */
+export class DamagedStatesError extends OttlaError {}
+
 async function openStates(ports: Ports, options: DataDirectoryOptions): Promise<ReplicaStates> {
-  return ReplicaStates.open({
-    stores: ports.stores,
-    crc32c: ports.codecs.crc32c,
-    pending: options.pending,
-    path: `${options.path}/broker`,
-    createIfMissing: true,
+  const path = `${options.path}/broker`;
+  try {
+    return await ReplicaStates.open({
+      stores: ports.stores,
+      crc32c: ports.codecs.crc32c,
+      pending: options.pending,
+      path,
+      createIfMissing: true,
+    });
+  } catch (error) {
+    const { code, message } = toOttlaError(error);
+    if (code !== "DIRECTORY_DAMAGED") throw error;
+    const advice = `check the drive, then move ${path} away to have the broker rebuild it from the logs`;
+    throw new DamagedStatesError(code, `${message}; ${advice}`, { cause: error });
+  }
+}
+
+async function settleStates(ports: Ports, path: string, states: ReplicaStates): Promise<void> {
+  if (states.isWhole) return;
+  ports.logger.error("the replica states have lost writes: every log is verified", {
+    directory: path,
   });
+  await states.distrust();
 }
 
 function storageErrorOrRefusal(error: unknown, path: string): OttlaError {

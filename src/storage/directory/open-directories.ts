@@ -1,7 +1,7 @@
 /** Opens the entries of `log.dirs`, and leaves out those whose drive is dead. */
 import { type ErrorCode, toOttlaError } from "../../model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { DataDirectory, type DataDirectoryOptions } from "./data-directory.ts";
+import { DamagedStatesError, DataDirectory, type DataDirectoryOptions } from "./data-directory.ts";
 
 /** Other errors, such as a lock or a foreign directory, are mistakes that the operator must see. */
 const DEAD_DRIVE: ReadonlySet<ErrorCode> = new Set([
@@ -26,7 +26,9 @@ export async function openDirectories(
       try {
         directories.push(await DataDirectory.open(ports, { ...options, path }));
       } catch (error) {
-        if (!DEAD_DRIVE.has(toOttlaError(error).code)) throw error;
+        const isDead =
+          error instanceof DamagedStatesError || DEAD_DRIVE.has(toOttlaError(error).code);
+        if (!isDead) throw error;
         dead.set(path, error);
       }
     }

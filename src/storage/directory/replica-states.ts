@@ -70,6 +70,11 @@ export interface ReplicaHead {
    * entry, and removed whenever the log is truncated or verified.
    */
   readonly journalId?: number | undefined;
+  /**
+   * Every write to the segments since the log was last clean is synced before the next one begins. A
+   * power loss can then cost the last write, but cannot damage a batch or leave a hole.
+   */
+  readonly syncsEveryWrite?: boolean | undefined;
 }
 
 /** The intent to swap in a cleaned segment that is complete on disk. See `swap.ts`. */
@@ -193,6 +198,27 @@ export class ReplicaStates {
    */
   get failure(): OttlaError | undefined {
     return this.#failure;
+  }
+
+  /** False if the database has lost writes, so that any value may be an outdated one. */
+  get isWhole(): boolean {
+    return this.#store.hasLostWrites !== true;
+  }
+
+  /**
+   * Makes states that are not whole safe to use. Every log is verified, and no truncation is resumed,
+   * because it may have ended long ago and would now delete acknowledged records.
+   */
+  async distrust(): Promise<void> {
+    const changes: StateChange[] = [];
+    for (const [replica, { head }] of this.#states) {
+      if (head === undefined) continue;
+      const journalId = head.cut === null ? head.journalId : undefined;
+      const safe = { ...head, cleanEnd: null, cut: null, journalId, syncsEveryWrite: undefined };
+      changes.push({ type: "head", replica, head: safe });
+    }
+    this.#queued.push({ type: "delete", key: utf8(CLEAN_SHUTDOWN_KEY) });
+    await this.commit(changes);
   }
 
   get(replica: string): ReplicaState {

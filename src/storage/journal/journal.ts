@@ -28,6 +28,8 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** A file is emptied at this age, so that it does not keep deleted records for long. */
 const FILE_AGE_MS = 30 * 60_000;
 const ID_BYTES = 6;
+/** The broker neither reads nor removes such a copy. */
+const KEPT_SUFFIX = ".kept";
 
 export interface JournalOptions {
   /** The journal's own directory. It is created on the first write. */
@@ -42,6 +44,11 @@ export interface JournaledBatch {
   readonly batch: Batch;
   /** The batch's time index entry, if it gets one. Not stored: loading the log derives it again. */
   timeIndex: number | undefined;
+}
+
+interface StoredReplicas {
+  readonly states: ReplicaStates;
+  readonly marks: DurableMarks;
 }
 
 interface FileUse {
@@ -97,35 +104,26 @@ export class Journal {
   static async open(
     ports: Ports,
     options: JournalOptions,
-    known: { readonly states: ReplicaStates; readonly marks: DurableMarks },
+    known: StoredReplicas,
   ): Promise<Journal> {
     const reader = new JournalReader(ports, known);
     const journal = new Journal(ports, options, reader.doubted);
-    const damaged: FoundFile[] = [];
+    const suspect: FoundFile[] = [];
     for await (const file of reader.read(options.path)) {
-      const { path, number, intact, entries, damagedBytes } = file;
+      const { path, number, intact, entries } = file;
       journal.#nextNumber = number + 1;
-      if (damagedBytes > 0) damaged.push(file);
-      // After a crash or a failed sync, a frame may be readable although it is not on disk.
-      else if (entries.length > 0) await ports.files.replace(path, intact);
       const use = journal.#addFile(path, intact.length);
       for (const entry of entries) journal.#hold({ ...entry, timeIndex: undefined }, use);
-      journal.#removeIfUnused(use);
+      if (file.damagedBytes > 0 || file.unaccounted !== undefined) suspect.push(file);
+      // After a crash or a failed sync, a frame may be readable although it is not on disk.
+      else if (entries.length > 0) await ports.files.replace(path, intact);
+      else journal.#removeIfUnused(use);
     }
-    const { states, marks } = known;
-    for (const replica of reader.doubted) {
-      const last = journal.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1;
-      marks.expect(replica, Math.max(last + 1, states.get(replica).head?.cleanEnd ?? 0) + 1);
-    }
+    if (suspect.length === 0) return journal;
     // The marks come first, because the rewritten files no longer show the damage.
-    await marks.write();
-    for (const { path, intact, damagedBytes } of damaged) {
-      ports.logger.error("a journal file has lost frames that were durable", {
-        path,
-        damagedBytes,
-      });
-      await ports.files.replace(path, intact);
-    }
+    await journal.#markLosses(reader, known);
+    for (const file of suspect) await journal.#rewrite(file);
+    for (const use of [...journal.#files]) journal.#removeIfUnused(use);
     return journal;
   }
 
@@ -134,8 +132,7 @@ export class Journal {
    * the batches that continue them end.
    */
   provenEnd(replica: string, foundEnd: Offset): Offset {
-    if (this.#doubted.has(replica)) return foundEnd + 1;
-    return (this.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1) + 1;
+    return this.#doubted.has(replica) ? foundEnd + 1 : this.#endOf(replica);
   }
 
   /** The size of the frames in the journal's files. */
@@ -268,6 +265,34 @@ export class Journal {
       this.#inBackground(closed.then(() => this.#ports.files.remove(spare.path)));
     }
     while (this.#background.size > 0) await Promise.all(this.#background);
+  }
+
+  async #markLosses(reader: JournalReader, { states, marks }: StoredReplicas): Promise<void> {
+    for (const replica of reader.doubted) {
+      const end = Math.max(this.#endOf(replica), states.get(replica).head?.cleanEnd ?? 0);
+      marks.expect(replica, end + 1);
+    }
+    for (const [replica, end] of reader.unaccountedEnds) marks.expect(replica, end);
+    await marks.write();
+  }
+
+  async #rewrite({ path, intact, damagedBytes, unaccounted }: FoundFile): Promise<void> {
+    const { files, logger } = this.#ports;
+    if (damagedBytes > 0) {
+      logger.error("a journal file has lost frames that were durable", { path, damagedBytes });
+    }
+    if (unaccounted !== undefined) {
+      await files.replace(path + KEPT_SUFFIX, unaccounted);
+      logger.warn("a journal file has batches that the replica states do not account for", {
+        copy: path + KEPT_SUFFIX,
+        action: "Delete the copy once every partition has its in-sync replicas again.",
+      });
+    }
+    await files.replace(path, intact);
+  }
+
+  #endOf(replica: string): Offset {
+    return (this.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1) + 1;
   }
 
   #load(): number {

@@ -25,10 +25,12 @@ export interface FoundFile {
   readonly entries: readonly JournalEntry[];
   /** The size of the bad bytes that intact frames follow. */
   readonly damagedBytes: number;
+  /** The whole file, if it has entries that do not count but are not known to be void either. */
+  readonly unaccounted: Uint8Array | undefined;
 }
 
 export interface KnownReplicas {
-  readonly states: Pick<ReplicaStates, "get" | "replicas">;
+  readonly states: Pick<ReplicaStates, "get" | "replicas" | "isWhole">;
   readonly marks: { get(replica: string): DurableMark | undefined };
 }
 
@@ -38,6 +40,8 @@ export class JournalReader {
    * old to show that. Complete once all files are read.
    */
   readonly doubted = new Set<string>();
+  /** By replica: the end of its last entry, if the states cannot tell whether that entry counts. */
+  readonly unaccountedEnds = new Map<string, Offset>();
   readonly #files: Ports["files"];
   readonly #crc32c: Crc32c;
   readonly #known: KnownReplicas;
@@ -64,12 +68,17 @@ export class JournalReader {
     const parts: Uint8Array[] = [];
     const entries: JournalEntry[] = [];
     let damagedBytes = 0;
+    let unaccounted: Uint8Array | undefined;
     for (let rest = content; ; ) {
       const decoded = decodeFrames(rest, this.#crc32c);
       for (const entry of decoded.entries) {
-        if (!this.#isNew(entry)) continue;
-        entries.push(entry);
-        this.#note(entry);
+        if (this.#isNew(entry)) {
+          entries.push(entry);
+          this.#note(entry);
+        } else if (this.#isUnaccounted(entry)) {
+          unaccounted = content;
+          this.unaccountedEnds.set(entry.replica, lastOffset(entry.batch.header) + 1);
+        }
       }
       parts.push(rest.subarray(0, decoded.intactBytes));
       rest = rest.subarray(decoded.intactBytes);
@@ -80,13 +89,21 @@ export class JournalReader {
       rest = rest.subarray(next);
     }
     const intact = parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
-    return { intact, entries, damagedBytes };
+    return { intact, entries, damagedBytes, unaccounted };
   }
 
   /** A stale frame, or one inside a record's value, has no such entry and proves nothing. */
   #isNew(entry: JournalEntry): boolean {
     const last = this.#lastOffsets.get(entry.replica) ?? -1;
     return this.#idOf(entry.replica) === entry.journalId && entry.batch.header.baseOffset > last;
+  }
+
+  /** Only a head that is whole can void an entry. A deletion removes the mark before the head. */
+  #isUnaccounted({ replica, journalId }: JournalEntry): boolean {
+    const { states, marks } = this.#known;
+    const { head, damaged } = states.get(replica);
+    if (head === undefined && !damaged) return (marks.get(replica)?.end ?? 0) > 0;
+    return damaged || (!states.isWhole && head?.journalId !== journalId);
   }
 
   #idOf(replica: string): number | undefined {
@@ -97,6 +114,7 @@ export class JournalReader {
   #note({ replica, batch }: JournalEntry): void {
     const last = lastOffset(batch.header);
     this.#lastOffsets.set(replica, last);
+    this.unaccountedEnds.delete(replica);
     if (this.doubted.size === 0) return;
     this.doubted.delete(replica);
     // All marks are written at once. If one covers this entry, all cover the frames before it. A

@@ -11,11 +11,12 @@
  * At or above the mark, it is the torn end of unacknowledged writes and is truncated. Below the
  * mark, durable batches are gone and the replica must be rebuilt from its peers. An intact log that
  * ends below its mark has lost its tail; it is kept and reported. The stored mark may be a second old,
- * so it is first raised to what the journal proves.
+ * so it is first raised to what the journal and the segments prove.
  */
 import { isErrorCode, OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../model/ids.ts";
 import { TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import type { KeyValueStore } from "../../ports/key-value-store.ts";
 import type { Batch } from "../../record/batch.ts";
 import { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import { ProducerStates } from "../../replica/producer-states.ts";
@@ -187,6 +188,8 @@ class LogLoader {
   #markEpoch: LeaderEpoch;
   /** The log was emptied, so all earlier checkpoints are void. */
   #emptied = false;
+  /** The scan has found damage that no torn write explains. */
+  #hasLostSynced = false;
   #storedAborts: ReadonlyMap<Offset, StoredAbort | undefined> | undefined;
 
   constructor(context: LogContext) {
@@ -413,7 +416,10 @@ class LogLoader {
     const otherEpoch = this.#otherEpoch(fold);
     if (otherEpoch !== undefined) return { type: "damaged", reason: otherEpoch };
     const { journal, marks } = this.#context.directory;
-    this.#mark = Math.max(this.#mark, journal.provenEnd(this.#context.key, fold.end));
+    const provenEnd = this.#hasLostSynced
+      ? fold.end + 1
+      : journal.provenEnd(this.#context.key, fold.end);
+    this.#mark = Math.max(this.#mark, provenEnd);
     const lost = this.#isLost(Math.max(fold.end, logStartOffset));
     if (lost) {
       marks.expect(this.#context.key, this.#mark);
@@ -492,6 +498,8 @@ class LogLoader {
     for (const base of this.#bases) {
       if (base < first) continue;
       if (base !== fold.segment.baseOffset) {
+        // A segment is synced before the next one is created.
+        this.#hasLostSynced ||= base !== fold.end;
         if (base !== fold.end) return `the next segment starts at ${base}`;
         fold.startSegment(base);
       }
@@ -500,21 +508,33 @@ class LogLoader {
         await this.#context.pool.use(
           path,
           { active: base === last, create: base === last },
-          (store) =>
-            visitEntries(store, fold.end, (entry) => {
-              if (isBatchKey(entry.key)) {
-                fold.add(parseStoredBatch(entry, this.#context.ports.codecs.crc32c));
-              }
-              return true;
-            }),
+          (store) => this.#scanSegment(store, fold, base === last),
         );
       } catch (error) {
         const { code, message } = toOttlaError(error);
-        if (code === "CORRUPT_MESSAGE" || code === "DIRECTORY_DAMAGED") return message;
-        throw error;
+        if (code !== "CORRUPT_MESSAGE" && code !== "DIRECTORY_DAMAGED") throw error;
+        this.#hasLostSynced ||= base !== last;
+        return message;
       }
     }
     return undefined;
+  }
+
+  async #scanSegment(store: KeyValueStore, fold: Fold, isLast: boolean): Promise<void> {
+    const isSynced = this.#head.syncsEveryWrite === true && this.#head.cut === null;
+    this.#hasLostSynced ||= isSynced && isLast && store.hasLostWrites === true;
+    await visitEntries(store, fold.end, (entry) => {
+      if (!isBatchKey(entry.key)) return true;
+      let batch: Batch;
+      try {
+        batch = parseStoredBatch(entry, this.#context.ports.codecs.crc32c);
+      } catch (error) {
+        this.#hasLostSynced ||= isSynced;
+        throw error;
+      }
+      fold.add(batch);
+      return true;
+    });
   }
 
   /** The apparent log end, used only in the report. */
@@ -559,6 +579,7 @@ class LogLoader {
       cleanEnd: end,
       cut: null,
       journalId: undefined,
+      syncsEveryWrite: undefined,
     };
     raiseEpochStart(fold.epochs, head.logStartOffset, end);
     const changes: StateChange[] = [

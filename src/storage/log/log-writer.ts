@@ -347,6 +347,12 @@ export class LogWriter {
     if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_METADATA_VERSION) {
       await directory.raiseFormat(TRANSACTIONS_METADATA_VERSION);
     }
+    // The configuration may change during any await, but this write must agree with the head.
+    const syncsAlways = isStrict(this.#state.config);
+    if (!syncsAlways && this.#state.head.syncsEveryWrite === true) {
+      this.#state.head = { ...this.#state.head, syncsEveryWrite: undefined };
+      await directory.states.commit([{ type: "head", replica: key, head: this.#state.head }]);
+    }
     this.#health.assertUsable();
     const journaled = directory.journal.batchesOf(key);
     const run = queuedBytes > 0 ? this.#queue.takeRun(queuedBytes) : [];
@@ -357,7 +363,8 @@ export class LogWriter {
       segment.onDisk = true;
     }
     const { operations, bytes, messages } = writeOf([...journaled, ...run]);
-    const sync = journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
+    const sync =
+      syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
     await pool.use(segment.path, { active: true, create: true }, (store) =>
       store.write(operations, { sync }),
@@ -451,7 +458,8 @@ export class LogWriter {
     const { directory, key } = this.#context;
     const state = this.#state;
     const inheritedProducersBelow = state.producers.inheritedBelow;
-    state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow };
+    const syncsEveryWrite = isStrict(state.config) || undefined;
+    state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow, syncsEveryWrite };
     await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
     const end = this.storedEnd;
     if (!(await this.#reads.reach(end))) {
@@ -468,7 +476,11 @@ export class LogWriter {
     // The checkpoint is taken in the same turn that finds the queue empty and the log fsynced.
     if (!this.#queue.isEmpty || this.flushedEnd !== state.logEndOffset) return;
     const { directory, key } = this.#context;
-    const head: ReplicaHead = { ...state.head, cleanEnd: state.logEndOffset };
+    const head: ReplicaHead = {
+      ...state.head,
+      cleanEnd: state.logEndOffset,
+      syncsEveryWrite: undefined,
+    };
     const changes = state.storing(state.takeCheckpoint());
     state.head = head;
     await directory.states.commit([...changes, { type: "head", replica: key, head }]);

@@ -154,6 +154,9 @@ export class RaftLog {
         const contents = await readContents(store, ports);
         const found = typeof contents === "string" ? contents : joinSnapshot(contents, newest);
         if (typeof found === "string") reason = found;
+        // The mark covers only the log's end. A lost write may have replaced entries before it, which
+        // cannot happen to a sole voter.
+        else if (store.hasLostWrites === true && !options.soleVoter) reason = "a write is missing";
         else if (mark === undefined && isEmpty(found)) {
           const fresh = freshMark(ports, options.brokerId, { renewed: false });
           await markFile.write(encodeMark(fresh));
@@ -294,7 +297,8 @@ export class RaftLog {
   }
 
   /**
-   * Deletes the entries up to `upTo`, which a durable snapshot covers. The deletion is not synced.
+   * Deletes the entries up to `upTo`, which a durable snapshot covers. Like every write it is synced,
+   * so that a power loss cannot leave a missing write before an intact one.
    */
   async compact(upTo: EntryId): Promise<void> {
     await this.#run(async () => {
@@ -308,7 +312,7 @@ export class RaftLog {
       for (let index = this.#base.index + 1; index <= upTo.index; index++) {
         operations.push({ type: "delete", key: entryKey(index) });
       }
-      await this.#store.write(operations, { sync: false });
+      await this.#store.write(operations, { sync: true });
       this.#base = upTo;
     });
   }

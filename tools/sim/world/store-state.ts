@@ -70,6 +70,8 @@ export class StoreState {
   #lostFrom: number | undefined;
   /** Writes that were handed over and have not settled. */
   #inFlight: (readonly WriteOperation[])[] = [];
+  /** A synced write syncs its values before LevelDB gets their positions, even if it then fails. */
+  readonly #valuesSynced = new WeakSet<readonly WriteOperation[]>();
   readonly #versions: Version[] = [];
   #appendOnly = false;
   /** What it says of syncs is not true. */
@@ -146,8 +148,9 @@ export class StoreState {
     return this.#entries.slice(from, Math.min(to, from + bound));
   }
 
-  begin(operations: readonly WriteOperation[]): void {
+  begin(operations: readonly WriteOperation[], sync = false): void {
     this.#inFlight.push(operations);
+    if (sync && !this.lying) this.#valuesSynced.add(operations);
   }
 
   /** The oldest write in flight takes effect. */
@@ -226,6 +229,7 @@ export class StoreState {
         if (this.#entries[at]?.value !== value || !prng.chance(1, 4)) continue;
         const left = prng.below(value.length);
         const damaged = prng.chance(1, 2) ? value.slice(0, left) : value.slice().fill(0, left);
+        if (this.#valuesSynced.has(operations)) continue;
         this.#entries[at] = { key, value: damaged };
         this.#sizeBytes += damaged.length - value.length;
         // Whoever watches what the disk has of a log: this is not there any more.

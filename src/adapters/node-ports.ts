@@ -5,7 +5,7 @@ import type { Ports } from "../ports/ports.ts";
 import { MemoryBudget } from "../scheduling/memory-budget.ts";
 import { cleanerThreads } from "./cleaner-threads.ts";
 import { GrpcPeerNetwork } from "./grpc-peer-network.ts";
-import { levelStores } from "./level-stores.ts";
+import { unmappedLevelStores } from "./level-mappings.ts";
 import { createNativeCodecs } from "./native-codecs.ts";
 import { nodeFiles } from "./node-files.ts";
 import { NODE_HASHES } from "./node-hashes.ts";
@@ -47,7 +47,12 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     clock: systemClock,
     timers: systemTimers,
     random: systemRandom,
-    stores: levelStores,
+    stores: unmappedLevelStores((reason) =>
+      logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
+        reason,
+        action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
+      }),
+    ),
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,

@@ -99,7 +99,7 @@ class SimStore implements KeyValueStore {
     const { node } = incarnation;
     const kind = options.sync ? "sync" : "write";
     const sizeBytes = bytesOf(copies);
-    this.#state.begin(copies);
+    this.#state.begin(copies, options.sync);
     incarnation.queueToDisk(sizeBytes);
     node.reach(kind, "issued", this.#path);
     return new Promise((resolve, reject) => {

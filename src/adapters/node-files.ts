@@ -9,6 +9,7 @@ import {
   storageError,
   syncDirectory,
 } from "./durable-directory.ts";
+import { holdSpace } from "./held-space.ts";
 import { createJournalFile } from "./journal-file.ts";
 import { openSlotFile } from "./slot-file.ts";
 
@@ -114,6 +115,10 @@ class NodeFiles implements Files {
     } catch (thrown) {
       throw storageError(thrown, `cannot read the size of the file system of ${path}`);
     }
+  }
+
+  holdSpace(path: string, sizeBytes: number): Promise<void> {
+    return holdSpace(path, sizeBytes);
   }
 
   lock(path: string): Promise<FileLock> {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { existingAncestor, isMissing } from "../adapters/durable-directory.ts";
 import { type ErrorCode, OttlaError } from "../model/errors.ts";
 import { FREE_SPACE_RESERVE_BYTES } from "../storage/directory/data-directory.ts";
+import { RESERVE_NAME } from "../storage/directory/disk-reserve.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -15,8 +16,8 @@ const MIB = 1024 * 1024;
  * consumer reading everything back, a broker uses about 360 MiB, and does not survive on 256 MiB.
  */
 export const MEMORY_LEAST_BYTES = 384 * MIB;
-/** Opening a LevelDB writes a little. A broker that has data needs only enough to read and delete it. */
-const FREE_LEAST_BYTES = 16 * MIB;
+/** A broker that has data needs only enough to start and delete some, and may use its reserve. */
+const FREE_LEAST_BYTES = MIB;
 
 /** Exists in the root of many file systems, with access for root only. A log directory may be one. */
 const OF_FILE_SYSTEM = "lost+found";
@@ -75,13 +76,15 @@ export async function checkMachine(
 /** Returns whether a broker has used the directory. */
 async function checkContents(directory: string, place: string, machine: Machine): Promise<boolean> {
   let used = false;
+  let reserveBytes = 0;
   for (const name of place === directory ? await readdir(place) : []) {
     if (name === OF_FILE_SYSTEM) continue;
     // The directory may be writable but contain data written by another user's broker.
     await checkWritable(directory, join(place, name), machine);
     used ||= name === "meta.json";
+    if (name === RESERVE_NAME) reserveBytes = (await stat(join(place, name))).size;
   }
-  const freeBytes = await machine.freeBytes(place);
+  const freeBytes = (await machine.freeBytes(place)) + reserveBytes;
   const leastBytes = used ? FREE_LEAST_BYTES : FREE_SPACE_RESERVE_BYTES;
   if (freeBytes >= leastBytes) return used;
   throw new OttlaError(

@@ -26,6 +26,12 @@ export interface Files {
   freeBytes(path: string): Promise<number>;
   /** Size of the file system of `path`. */
   totalBytes(path: string): Promise<number>;
+  /**
+   * Grows or shrinks a file that only occupies space, and creates it if necessary. Shrinking frees
+   * the space at once, even on a full disk. After a rejection or a crash the size may be anywhere
+   * between the old and the new one.
+   */
+  holdSpace(path: string, sizeBytes: number): Promise<void>;
   /** Locks the directory for this process. Rejects with DIRECTORY_LOCKED. */
   lock(path: string): Promise<FileLock>;
   openSlotFile(path: string): Promise<SlotFile>;

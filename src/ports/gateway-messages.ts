@@ -35,4 +35,6 @@ export interface TrafficTotals {
   readonly recordsIn: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
+  /** The log directories that are full. They come along because the same callers need them. */
+  readonly fullDirectories?: readonly string[];
 }

@@ -28,6 +28,8 @@ import type { AbortedIndex } from "../replica/transaction-index.ts";
 export interface Logs {
   /** The paths of the directories whose drive was dead at the start, or is failing. */
   readonly offlineDirectories: readonly string[];
+  /** The paths of the directories that refuse appends for lack of space. */
+  readonly fullDirectories: readonly string[];
   /** Identity of each `log.dirs` entry that could be opened, in order. */
   readonly directories: readonly DirectoryId[];
   /** Undefined in an empty directory; written once by `adoptCluster`. */
@@ -84,7 +86,10 @@ export interface Logs {
 
 export interface DirectorySpace {
   readonly directory: string;
+  /** Includes `reserveBytes`. */
   readonly freeBytes: number;
+  /** The space that the directory holds for metadata. */
+  readonly reserveBytes: number;
   readonly totalBytes: number;
 }
 
@@ -133,6 +138,8 @@ export interface PartitionLog {
   readonly queuedBytes: number;
   /** The error that took the replica offline. Undefined while it is online. */
   readonly failure: OttlaError | undefined;
+  /** The error that `append` throws while the disk is full. */
+  readonly diskFull: OttlaError | undefined;
 
   /** Called after `durableEndOffset` has advanced. */
   onDurable: () => void;
@@ -168,7 +175,7 @@ export interface PartitionLog {
   resetTo(offset: Offset, producers?: readonly ProducerState[]): Promise<void>;
   /**
    * Advances the log start, for DeleteRecords or to follow the leader, and drops the segments below
-   * it.
+   * it. The part of a segment that is below it is freed in the background, if it is large enough.
    */
   raiseLogStart(offset: Offset): Promise<void>;
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */

@@ -23,6 +23,15 @@ export function filesSuite(name: string, make: () => FilesSubject): void {
       expect(await files.list(root)).toEqual(["a", "empty"]);
     });
 
+    test("holds space in a file that grows and shrinks", async () => {
+      const { files, fresh } = make();
+      const path = `${await fresh()}/reserve`;
+      for (const sizeBytes of [1_500_000, 1_600_000, 4_096, 4_096, 0]) {
+        await files.holdSpace(path, sizeBytes);
+        expect(await files.sizeBytes(path)).toBe(sizeBytes);
+      }
+    });
+
     test("lists sorted names, of a missing directory none", async () => {
       const { files, fresh } = make();
       const root = await fresh();

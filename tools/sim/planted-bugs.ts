@@ -71,6 +71,7 @@ function withoutMarks(ports: Ports): Ports {
       freeBytes: (path) => files.freeBytes(path),
       totalBytes: (path) => files.totalBytes(path),
       lock: (path) => files.lock(path),
+      holdSpace: (path, sizeBytes) => files.holdSpace(path, sizeBytes),
       openSlotFile,
       createJournalFile: (path, sizeBytes) => files.createJournalFile(path, sizeBytes),
     },

@@ -40,7 +40,8 @@ export async function describeLogDirectories(
   replicas: Pick<ReplicaManager, "hosts">,
 ): Promise<readonly DescribedLogDirectory[]> {
   const spaces = await logs.spaces();
-  const online = spaces.map(({ directory, freeBytes, totalBytes }): DescribedLogDirectory => {
+  const online = spaces.map((space): DescribedLogDirectory => {
+    const { directory, totalBytes } = space;
     const held: DescribedLogDirectory["replicas"][number][] = [];
     for (const { name, log, follower } of replicas.hosts()) {
       if (log === undefined || logs.pathOf(name) !== directory) continue;
@@ -48,7 +49,8 @@ export async function describeLogDirectories(
       const offsetLag = Math.max(0, (follower?.highWatermark ?? 0) - log.logEndOffset);
       held.push({ topic, partition, sizeBytes: log.sizeBytes, offsetLag });
     }
-    return { path: directory, replicas: held, totalBytes, usableBytes: freeBytes };
+    const usableBytes = space.freeBytes - space.reserveBytes;
+    return { path: directory, replicas: held, totalBytes, usableBytes };
   });
   const offline = logs.offlineDirectories.map((path) => {
     return { path, replicas: [], totalBytes: NONE, usableBytes: NONE, offline: true };

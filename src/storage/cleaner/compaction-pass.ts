@@ -12,7 +12,6 @@ import type { TopicConfig } from "../../config/topic-config.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { Offset } from "../../model/ids.ts";
 import type { BackgroundCleaner } from "../../ports/batch-cleaners.ts";
-import type { WriteOperation } from "../../ports/key-value-store.ts";
 import {
   asNonTransactional,
   BATCH_HEADER_BYTES,
@@ -34,8 +33,8 @@ import type { CleanedState } from "../directory/replica-states.ts";
 import { emptySegmentSummary } from "../log/checkpoint.ts";
 import type { LogContext } from "../log/log-context.ts";
 import { openBatch } from "../open-batch.ts";
-import { batchKey } from "../segments/keys.ts";
-import { barrier, Segment, timeIndexEntry } from "../segments/segment.ts";
+import { CleanedWriter } from "../segments/cleaned-writer.ts";
+import { Segment } from "../segments/segment.ts";
 import { cleanedPath } from "../segments/swap.ts";
 import type { Cleanable } from "./cleanable.ts";
 import type { CleanerPace } from "./pace.ts";
@@ -437,56 +436,4 @@ function openOf(batches: readonly ReadBatch[]): readonly OpenBatch[] {
   return batches.flatMap(({ batch: { header }, section }) =>
     section === undefined ? [] : [{ header, section }],
   );
-}
-
-/** Fills the database of a cleaned segment. */
-class CleanedWriter {
-  readonly #context: LogContext;
-  readonly #segment: Segment;
-  readonly #path: string;
-  #operations: WriteOperation[] = [];
-  #pendingBytes = 0;
-
-  constructor(context: LogContext, segment: Segment, path: string) {
-    this.#context = context;
-    this.#segment = segment;
-    this.#path = path;
-  }
-
-  get pendingBytes(): number {
-    return this.#pendingBytes;
-  }
-
-  /** The segment's size so far, including the bytes already written. */
-  get draftBytes(): number {
-    return this.#segment.sizeBytes;
-  }
-
-  add(batch: Batch): void {
-    const offset = lastOffset(batch.header);
-    const timeIndex = this.#segment.add(batch, this.#segment.createdMs);
-    this.#operations.push({ type: "put", key: batchKey(offset), value: batch.bytes });
-    if (timeIndex !== undefined) this.#operations.push(timeIndexEntry(offset, timeIndex));
-    this.#pendingBytes += batch.bytes.length;
-  }
-
-  async write(): Promise<void> {
-    const operations = this.#operations;
-    if (operations.length === 0) return;
-    this.#operations = [];
-    this.#context.directory.noteWritten(this.#pendingBytes);
-    this.#pendingBytes = 0;
-    await this.#use(operations, false);
-  }
-
-  /** Makes all that was written durable. */
-  async sync(): Promise<void> {
-    await this.#use([barrier(this.#segment.endOffset)], true);
-  }
-
-  async #use(operations: readonly WriteOperation[], sync: boolean): Promise<void> {
-    await this.#context.pool.use(this.#path, { active: true, create: true }, (store) =>
-      store.write(operations, { sync }),
-    );
-  }
 }

@@ -113,24 +113,29 @@ export function writeOf(run: readonly Pick<QueuedBatch, "batch" | "timeIndex">[]
   return { operations: [...entries, ...batches], bytes, messages };
 }
 
+/** The error for an append while the log's directory is full. */
+export function diskFullError({ directory, replica }: LogContext): OttlaError | undefined {
+  if (!directory.full) return undefined;
+  return new OttlaError(
+    "DISK_FULL",
+    `${replica.topic}-${replica.partition}: the disk of ${directory.path} is full; free space there, or delete topics or records`,
+  );
+}
+
 /** Throws DISK_FULL, or THROTTLING_QUOTA_EXCEEDED if the batches would overfill the queue. */
 export function assertCapacity(
-  { directory, key }: LogContext,
+  context: LogContext,
   queue: AppendQueue,
   batches: readonly Batch[],
 ): void {
-  if (directory.full) {
-    throw new OttlaError(
-      "DISK_FULL",
-      `${key}: free space of ${directory.path} is below the reserve`,
-    );
-  }
+  const full = diskFullError(context);
+  if (full !== undefined) throw full;
   let size = queue.bytes;
   for (const { bytes } of batches) size += bytes.length;
   if (size > LIMITS.appendQueueBytes && queue.bytes > 0) {
     throw new OttlaError(
       "THROTTLING_QUOTA_EXCEEDED",
-      `${key}: ${queue.bytes} bytes are queued for the disk, the limit is ${LIMITS.appendQueueBytes}`,
+      `${context.key}: ${queue.bytes} bytes are queued for the disk, the limit is ${LIMITS.appendQueueBytes}`,
     );
   }
 }

@@ -21,6 +21,7 @@ import {
   type LogCleanerConfig,
 } from "../cleaner/log-cleaner.ts";
 import { type DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-directory.ts";
+import { DiskReserves } from "../directory/disk-reserves.ts";
 import { openDirectories } from "../directory/open-directories.ts";
 import { Quarantine } from "../directory/quarantine.ts";
 import { chooseCopy, type ReplicaCopy, type SpareCopy } from "../directory/replica-copies.ts";
@@ -65,6 +66,8 @@ const DRAINING_AT_ONCE_COUNT = 8;
 /** A replica counts as damaged after this many consecutive storage errors during verification. */
 const FAILED_VERIFICATIONS_COUNT = 3;
 const DIRECTORY_FAILURE_TIMEOUT_MS = 30_000;
+/** Verifying a log writes a barrier, and up to 512 KiB of batches from the journal. */
+const VERIFY_BYTES = 1024 * 1024;
 
 export interface LevelLogsOptions {
   readonly brokerId: BrokerId;
@@ -110,6 +113,7 @@ interface LoadReport {
 
 export class LevelLogs implements Logs {
   readonly cleanShutdownEpoch: BrokerEpoch;
+  readonly reserves: DiskReserves;
   readonly #ports: Ports;
   readonly #directories: readonly DataDirectory[];
   /** The entries of `log.dirs` that could not be opened. */
@@ -135,12 +139,14 @@ export class LevelLogs implements Logs {
   #closed = false;
 
   private constructor(
-    ports: Ports,
+    reserves: DiskReserves,
     directories: readonly DataDirectory[],
     pending: PendingOperations,
     cleanShutdownEpoch: BrokerEpoch,
     options: LevelLogsOptions,
   ) {
+    const { ports } = reserves;
+    this.reserves = reserves;
     this.#resizesJournals = options.journalMaxBytes === undefined;
     this.#failureTimeoutMs = options.directoryFailureTimeoutMs ?? DIRECTORY_FAILURE_TIMEOUT_MS;
     this.#ports = ports;
@@ -167,8 +173,17 @@ export class LevelLogs implements Logs {
    * DIRECTORY_DAMAGED, INCONSISTENT_CLUSTER_ID, DISK_FULL or KAFKA_STORAGE_ERROR, and then releases
    * all of them.
    */
-  static async open(ports: Ports, options: LevelLogsOptions): Promise<LevelLogs> {
+  static async open(plain: Ports, options: LevelLogsOptions): Promise<LevelLogs> {
     assert(options.logDirs.length > 0, "log.dirs names at least one directory");
+    const reserves = new DiskReserves(plain);
+    const { ports } = reserves;
+    for (const path of options.logDirs) {
+      // Opening the directory reports a dead drive.
+      await reserves
+        .of(path)
+        .measure()
+        .catch(() => undefined);
+    }
     const pending = new PendingOperations(ports.clock);
     const { directories, dead } = await openDirectories(ports, options.logDirs, {
       brokerId: options.brokerId,
@@ -182,9 +197,10 @@ export class LevelLogs implements Logs {
       for (const directory of directories) epochs.push(await directory.states.takeCleanShutdown());
       const [first] = epochs;
       const epoch = first !== undefined && epochs.every((one) => one === first) ? first : -1;
-      const logs = new LevelLogs(ports, directories, pending, epoch, options);
+      const logs = new LevelLogs(reserves, directories, pending, epoch, options);
       logs.#deadPaths = dead;
       await logs.#listReplicas();
+      for (const { path } of directories) reserves.keep(path);
       ports.meter.onCollect((set) => logs.#collect(set));
       logs.#tickTimer = ports.timers.every(TICK_MS, () => logs.#tick());
       return logs;
@@ -201,6 +217,10 @@ export class LevelLogs implements Logs {
   get offlineDirectories(): readonly string[] {
     const failing = this.#directories.filter(({ drive }) => drive.failure !== undefined);
     return [...this.#deadPaths, ...failing.map(({ path }) => path)];
+  }
+
+  get fullDirectories(): readonly string[] {
+    return this.#onlineDirectories().flatMap(({ full, path }) => (full ? [path] : []));
   }
 
   /** The entries of `log.dirs` that were opened. */
@@ -411,7 +431,9 @@ export class LevelLogs implements Logs {
     const out: DirectorySpace[] = [];
     for (const { path: directory } of this.#onlineDirectories()) {
       const freeBytes = await files.freeBytes(directory);
-      out.push({ directory, freeBytes, totalBytes: await files.totalBytes(directory) });
+      const reserveBytes = this.reserves.of(directory).heldBytes;
+      const totalBytes = await files.totalBytes(directory);
+      out.push({ directory, freeBytes, reserveBytes, totalBytes });
     }
     return out;
   }
@@ -422,6 +444,7 @@ export class LevelLogs implements Logs {
     this.#tickTimer?.cancel();
     await this.#ticking;
     await this.#relieving;
+    await this.reserves.settled();
     await this.#cleaner.close();
     await this.#drainJournals();
     let clean = true;
@@ -685,6 +708,7 @@ export class LevelLogs implements Logs {
       pool: this.#pool,
       pending: this.#pending,
       directory,
+      reserve: this.reserves.of(directory.path),
       replica: name,
       key,
       path,
@@ -778,8 +802,9 @@ export class LevelLogs implements Logs {
     mode: LoadMode,
     isRebuildable: () => boolean,
   ): ReturnType<typeof loadLog> {
-    const { states } = slot.directory;
+    const { full, path, states } = slot.directory;
     try {
+      if (full) await this.reserves.of(path).makeRoom(VERIFY_BYTES);
       const result = await loadLog(this.#context(slot), mode);
       slot.failedVerificationsCount = 0;
       return result;
@@ -879,6 +904,7 @@ export class LevelLogs implements Logs {
       this.#relieving = undefined;
     });
     if (!slow) return;
+    this.reserves.grow();
     await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
       // A failure has already taken the log offline.
       await log?.settleIfIdle().catch(() => undefined);

@@ -13,6 +13,7 @@ import type { ProducerState, ProducerStates } from "../../replica/producer-state
 import type { AbortedIndex } from "../../replica/transaction-index.ts";
 import type { PartitionLog, ReadLimits, TimestampedOffset } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
+import { diskFullError } from "./append-queue.ts";
 import { isStrict } from "./flush-policy.ts";
 import { LogCompaction } from "./log-compaction.ts";
 import type { LogContext, SharedResources } from "./log-context.ts";
@@ -82,7 +83,7 @@ export class LevelPartitionLog implements PartitionLog {
     const isTruncating = (): boolean => this.#truncation.isRunning;
     this.#writer = new LogWriter(parts, shared, () => this.onDurable());
     this.compaction = new LogCompaction(parts, this.#writer, isTruncating);
-    this.#retention = new LogRetention(parts, this.#writer, isTruncating);
+    this.#retention = new LogRetention(parts, this.#writer, this.compaction, isTruncating);
     this.#truncation = new LogTruncation(parts, this.#writer, this.compaction);
   }
 
@@ -124,6 +125,10 @@ export class LevelPartitionLog implements PartitionLog {
 
   get failure(): OttlaError | undefined {
     return this.#health.failure;
+  }
+
+  get diskFull(): OttlaError | undefined {
+    return diskFullError(this.#context);
   }
 
   get needsFullVerification(): boolean {
@@ -215,7 +220,8 @@ export class LevelPartitionLog implements PartitionLog {
   }
 
   settleIfIdle(): Promise<void> {
-    return this.#writer.settleIfIdle();
+    // A write that fails for lack of space would take the log offline.
+    return this.#context.directory.full ? Promise.resolve() : this.#writer.settleIfIdle();
   }
 
   /** Moves the log's batches from the journal to its segment. A failure takes the log offline. */

@@ -90,8 +90,10 @@ export class LogCompaction implements CleanedOffsets {
       storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),
       swapIn: async (replaced, cleaned, signal) => {
         const { baseOffset, endOffset } = cleaned;
+        // A trimmed segment starts later, and no earlier checkpoint leads up to it.
+        const from = baseOffset === replaced[0]?.baseOffset ? baseOffset : -1;
         const swapped = state.layout.swap(replaced, cleaned, {
-          changes: () => state.checkpoints.forgetting(baseOffset, endOffset),
+          changes: () => state.checkpoints.forgetting(from, endOffset),
           isAborted: () => signal.aborted || health.failure !== undefined,
           // The cache must not serve records that were removed from the segments.
           onSwapped: () => state.cache.evictBelow(endOffset),

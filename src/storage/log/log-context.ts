@@ -1,6 +1,7 @@
 /** The dependencies of one replica's log. */
 import type { Ports } from "../../ports/ports.ts";
 import type { Semaphore } from "../../scheduling/semaphore.ts";
+import type { DiskReserve } from "../directory/disk-reserve.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
 import type { Journal } from "../journal/journal.ts";
@@ -41,6 +42,7 @@ export interface LogContext {
   readonly pool: StorePool;
   readonly pending: PendingOperations;
   readonly directory: LogDirectory;
+  readonly reserve: Pick<DiskReserve, "makeRoom">;
   readonly replica: ReplicaName;
   /** `<topicId>-<partition>`: the replica's key in states and marks. */
   readonly key: string;

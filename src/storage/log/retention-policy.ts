@@ -1,5 +1,8 @@
 import type { TopicConfig } from "../../config/topic-config.ts";
+import type { BatchHeader } from "../../record/batch.ts";
 import type { Segment } from "../segments/segment.ts";
+
+const TRIM_BYTES_MIN = 1024 * 1024;
 
 export interface RetentionMoment {
   readonly nowMs: number;
@@ -44,4 +47,31 @@ export function expiredCount(
     }
   }
   return Math.max(byTime, bySize);
+}
+
+/**
+ * The same rules for one batch of the first segment. `prefixBytes` is the size of the segment up to
+ * and including the batch. A batch without timestamps expires only with its segment.
+ */
+export function isBatchExpired(
+  { maxTimestamp }: BatchHeader,
+  prefixBytes: number,
+  { retentionMs, retentionBytes }: TopicConfig,
+  { nowMs, logBytes }: RetentionMoment,
+): boolean {
+  const isOld = retentionMs >= 0 && maxTimestamp >= 0 && maxTimestamp < nowMs - retentionMs;
+  return isOld || (retentionBytes >= 0 && logBytes - prefixBytes >= retentionBytes);
+}
+
+/**
+ * Whether freeing `bytes` of `ofBytes` is worth a copy of the segment's other batches. A log that
+ * spans several segments never has half of it expired in one, so steady load causes no copies.
+ * Deleted records are freed sooner.
+ */
+export function isWorthTrimming(
+  bytes: number,
+  ofBytes: number,
+  why: "deleted" | "expired",
+): boolean {
+  return bytes >= TRIM_BYTES_MIN && bytes * (why === "expired" ? 2 : 3) >= ofBytes;
 }

@@ -131,21 +131,46 @@ export class StoredReads {
   }
 
   /**
+   * Reads about `maxBytes` of a segment for background work. It checks the batches as `read` does,
+   * but fills no cache, and an error leaves the log online. May reject with SegmentGone.
+   */
+  async inspect(segment: Segment, from: Offset, maxBytes: number): Promise<readonly Batch[]> {
+    const { pool, ports } = this.#source.context;
+    const limits = { maxBytes, upTo: segment.endOffset };
+    try {
+      const batches = await pool.use(segment.path, useOf(segment), (store) =>
+        readSegment(store, from, limits, ports.codecs.crc32c),
+      );
+      const error = this.#epochError(batches);
+      if (error !== undefined) throw error;
+      return batches;
+    } finally {
+      segment.assertPresent();
+    }
+  }
+
+  async #checkEpochs(read: Promise<readonly Batch[]>): Promise<readonly Batch[]> {
+    const batches = await read;
+    const error = this.#epochError(batches);
+    if (error !== undefined) throw this.#source.onFailed(error);
+    return batches;
+  }
+
+  /**
    * Checks each batch's leader epoch against the log's epoch history, because the CRC does not
    * cover it. A wrong epoch would make a follower's log diverge, and would stop its replication for
    * good at the next batch with a lower epoch.
    */
-  async #checkEpochs(read: Promise<readonly Batch[]>): Promise<readonly Batch[]> {
-    const { epochAt, onFailed } = this.#source;
-    const batches = await read;
+  #epochError(batches: readonly Batch[]): OttlaError | undefined {
+    const { epochAt } = this.#source;
     for (const { header } of batches) {
       const last = lastOffset(header);
       const epoch = epochAt(last);
       if (epoch < 0 || header.leaderEpoch === epoch) continue;
       const message = `stored batch up to offset ${last} has leader epoch ${header.leaderEpoch}, expected ${epoch}`;
-      throw onFailed(new OttlaError("CORRUPT_MESSAGE", message));
+      return new OttlaError("CORRUPT_MESSAGE", message);
     }
-    return batches;
+    return undefined;
   }
 }
 

@@ -210,8 +210,8 @@ function archive(data: string, target: string, localPaths: readonly string[]): v
     statSync(join(data, file)).isFile(),
   );
   for (const file of files) {
-    // LevelDB's diagnostic logs hold paths, and are never read.
-    if (/^LOG(\.old)?$/.test(basename(file))) rmSync(join(data, file));
+    // LevelDB's diagnostic logs hold paths, and are never read. Nor is the reserve.
+    if (/^(LOG(\.old)?|reserve)$/.test(basename(file))) rmSync(join(data, file));
     else {
       const bytes = readFileSync(join(data, file));
       assert.ok(!localPaths.some((path) => bytes.includes(path)), `${file} holds a local path`);

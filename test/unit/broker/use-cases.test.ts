@@ -55,7 +55,7 @@ describe("descriptions", () => {
       offlineDirectories: ["/second"],
       pathOf: ({ partition: index }: { readonly partition: number }) =>
         index === 0 ? "/first" : "/second",
-      spaces: async () => [{ directory: "/first", freeBytes: 5, totalBytes: 8 }],
+      spaces: async () => [{ directory: "/first", freeBytes: 7, reserveBytes: 2, totalBytes: 8 }],
     };
     const [first, second] = await describeLogDirectories(logs, manager);
     const sizeBytes = fixture.cluster.log(1).sizeBytes;

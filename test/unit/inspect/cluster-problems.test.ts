@@ -28,3 +28,17 @@ test("errors come before warnings, and many topics are counted instead of named"
     "7 partitions of a, b, c, d, e and 2 more topics have replicas that are out of sync",
   ]);
 });
+
+test("a full disk is named before the problems that it causes", () => {
+  const problems = clusterProblems({
+    hasController: true,
+    brokers: [broker(1), broker(2), broker(3)],
+    topics: [topic("t", 1, [1, 3])],
+    minIsrOf: () => 2,
+    fullDirectoriesOf: (id) => (id === 2 ? ["/data"] : []),
+  });
+  expect(problems).toMatchObject([
+    { kind: "disk-full", sentence: expect.stringContaining("/data on broker 2 is full") },
+    { kind: "under-replicated" },
+  ]);
+});

@@ -44,9 +44,10 @@ describe("checkMachine", () => {
     });
     await writeFile(join(directory, "meta.json"), "{}");
     await checkMachine(config, tight);
-    await expect(checkMachine(config, machine({ freeBytes: 3 * MIB }))).rejects.toMatchObject({
-      code: "DISK_FULL",
-    });
+    const full = machine({ freeBytes: 0 });
+    await expect(checkMachine(config, full)).rejects.toMatchObject({ code: "DISK_FULL" });
+    await writeFile(join(directory, "reserve"), new Uint8Array(MIB));
+    await checkMachine(config, full);
   });
 
   it.skipIf(process.getuid?.() === 0)("takes the root of a file system", async () => {

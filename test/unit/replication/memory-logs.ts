@@ -42,6 +42,7 @@ export class MemoryLog implements PartitionLog {
   durableEndOffset: Offset = 0;
   savedHighWatermark: Offset = 0;
   failure: OttlaError | undefined;
+  diskFull: OttlaError | undefined;
   onDurable: () => void = () => undefined;
   onFailure: (error: OttlaError) => void = () => undefined;
   /** What lies before it, retention removes. */
@@ -191,6 +192,7 @@ export class MemoryLog implements PartitionLog {
 
 export class MemoryLogs implements Logs {
   readonly offlineDirectories = [];
+  readonly fullDirectories = [];
   readonly directories: readonly DirectoryId[] = ["directory"];
   clusterId: ClusterId | undefined;
   readonly cleanShutdownEpoch: BrokerEpoch = -1;

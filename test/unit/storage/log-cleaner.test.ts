@@ -13,7 +13,6 @@ import { LevelLogs } from "../../../src/storage/log/level-logs.ts";
 import type { PartitionLog, ReplicaName } from "../../../src/storage/log-api.ts";
 import { batchKey, segmentName } from "../../../src/storage/segments/keys.ts";
 import { verifyDirectory } from "../../../src/storage/verify/verify.ts";
-import type { SimDisk } from "../../../tools/sim/world/sim-disk.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../tools/support/memory-ports.ts";
 import {
   type KeyedRecord,
@@ -78,7 +77,7 @@ function fill(rounds: number, keys = 5): void {
 }
 
 /** A log of 3,500 records, of which some may go, at the beginning of a life. */
-async function dirtyAtRestart(): Promise<SimDisk> {
+async function dirtyAtRestart(): Promise<void> {
   await start({ segmentBytes: 100_000 });
   fill(1, 2_000);
   fill(1, 1_500);
@@ -86,7 +85,12 @@ async function dirtyAtRestart(): Promise<SimDisk> {
   log.saveHighWatermark(log.logEndOffset);
   await memory.ports.timers.sleep(1_000);
   memory.restart();
-  return memory.node.disk;
+}
+
+/** The broker counts the space that it holds as free. */
+function usableBytes(): number {
+  const { disk } = memory.node;
+  return disk.freeBytes + disk.sizeBytes("/data/reserve");
 }
 
 describe("cleaning", () => {
@@ -135,11 +139,11 @@ describe("cleaning", () => {
   });
 
   test("leaves the reserve of the disk alone, and says so once", async () => {
-    const disk = await dirtyAtRestart();
-    const reserveBytes = disk.freeBytes - 50_000;
-    let leastBytes = disk.freeBytes;
+    await dirtyAtRestart();
+    const reserveBytes = usableBytes() - 50_000;
+    let leastBytes = usableBytes();
     memory.ports.timers.every(10, () => {
-      leastBytes = Math.min(leastBytes, disk.freeBytes);
+      leastBytes = Math.min(leastBytes, usableBytes());
     });
     await start({ segmentBytes: 100_000 }, { bytesPerSecond: 100_000 }, reserveBytes);
     await memory.ports.timers.sleep(4 * BACKOFF_MS);
@@ -171,22 +175,22 @@ describe("cleaning", () => {
   );
 
   test("makes room on a full disk", async () => {
-    const disk = await dirtyAtRestart();
-    const { freeBytes } = disk;
+    await dirtyAtRestart();
+    const freeBytes = usableBytes();
     await start({ segmentBytes: 100_000 }, {}, freeBytes + 1_000);
     expect(() => fill(1)).toThrow(expect.objectContaining({ code: "DISK_FULL" }));
     await memory.ports.timers.sleep(4 * BACKOFF_MS);
-    expect(disk.freeBytes).toBeGreaterThan(freeBytes + 50_000);
+    expect(usableBytes()).toBeGreaterThan(freeBytes + 50_000);
   });
 
   test("gives up where others take the room that it needs, and waits until there is some", async () => {
-    const disk = await dirtyAtRestart();
+    await dirtyAtRestart();
     const roomBytes = 400_000;
-    const reserveBytes = (disk.freeBytes - roomBytes) / 1.25;
+    const reserveBytes = (usableBytes() - roomBytes) / 1.25;
     await start({ segmentBytes: 100_000 }, { bytesPerSecond: 20_000 }, reserveBytes);
     await memory.ports.timers.sleep(3_000);
     await memory.ports.files.replace("/data/others", new Uint8Array(roomBytes));
-    const { freeBytes } = disk;
+    const freeBytes = usableBytes();
     await memory.ports.timers.sleep(4 * BACKOFF_MS);
     const fields = { code: "DISK_FULL" };
     const given = {
@@ -195,10 +199,10 @@ describe("cleaning", () => {
     };
     const isGiven = expect.objectContaining(given);
     expect(memory.logs.filter((line) => isGiven.asymmetricMatch(line))).toHaveLength(1);
-    expect(disk.freeBytes).toBeGreaterThanOrEqual(freeBytes);
+    expect(usableBytes()).toBeGreaterThanOrEqual(freeBytes);
     await memory.ports.files.remove("/data/others");
     await memory.ports.timers.sleep(10 * BACKOFF_MS);
-    expect(disk.freeBytes).toBeGreaterThan(freeBytes + roomBytes);
+    expect(usableBytes()).toBeGreaterThan(freeBytes + roomBytes);
   });
 
   test("does not touch what is not committed, nor the active segment", async () => {

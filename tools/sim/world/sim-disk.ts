@@ -14,6 +14,7 @@
  *   else goes on; `stallStores(ms)`: writes of stores wait for LevelDB's one compaction thread;
  *   `stallLogs(ms)`: those of partitions' logs alone, as where they have a device of their own;
  * - `full`: writes fail as on a full disk, with LevelDB's own loss of what follows;
+ * - `fill()`: another program takes the free space; writes fail until the broker frees some;
  * - `arm(fault)`: the n-th operation that fits fails, once, some times or from then on; see
  *   `armed-faults.ts`;
  * - `powerLossShape`: what a loss of power leaves of unsynced writes; default: drawn per store;
@@ -84,6 +85,9 @@ export class SimDisk {
   readonly #locks = new Map<string, DiskUser>();
   readonly #pending = new Set<PendingOperation>();
   readonly #armed = new ArmedFaults();
+  /** The sizes of the files that only occupy space. They have no content that a fault could hit. */
+  readonly #held = new Map<string, number>();
+  #foreignBytes = 0;
   readonly #hang: DiskGate;
   readonly #storesStall: DiskGate;
   readonly #logsStall: DiskGate;
@@ -152,8 +156,27 @@ export class SimDisk {
     return how;
   }
 
+  /** Another program takes all free space. The returned function gives it back. */
+  fill(): () => void {
+    // The last write may have exceeded the free space, which a real disk would not allow.
+    const bytes = this.#capacityBytes - this.#usedBytes;
+    this.#foreignBytes += bytes;
+    return () => {
+      this.#foreignBytes -= bytes;
+    };
+  }
+
+  get refusesWrites(): boolean {
+    return this.full || (this.#foreignBytes > 0 && this.freeBytes === 0);
+  }
+
+  holdSpace(path: string, sizeBytes: number): void {
+    if (sizeBytes > (this.#held.get(path) ?? 0)) this.refuseIfFull(`write ${path}`);
+    this.#held.set(path, sizeBytes);
+  }
+
   refuseIfFull(what: string): void {
-    if (!this.full) return;
+    if (!this.refusesWrites) return;
     this.faultsCount++;
     throw new OttlaError("DISK_FULL", `${what}: no space left on the simulated disk`);
   }
@@ -293,6 +316,7 @@ export class SimDisk {
   /** Everything is gone: a new disk. */
   wipe(): void {
     this.#tree.clear();
+    this.#held.clear();
     this.onAtRest();
   }
 
@@ -422,7 +446,7 @@ export class SimDisk {
   }
 
   sizeBytes(path: string): number {
-    return this.#tree.sizeBytes(path);
+    return this.#held.get(path) ?? this.#tree.sizeBytes(path);
   }
 
   get totalBytes(): number {
@@ -430,6 +454,12 @@ export class SimDisk {
   }
 
   get freeBytes(): number {
-    return this.full ? 0 : Math.max(0, this.#capacityBytes - this.#tree.usedBytes);
+    return this.full ? 0 : Math.max(0, this.#capacityBytes - this.#usedBytes);
+  }
+
+  get #usedBytes(): number {
+    let bytes = this.#tree.usedBytes + this.#foreignBytes;
+    for (const held of this.#held.values()) bytes += held;
+    return bytes;
   }
 }

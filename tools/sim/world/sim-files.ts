@@ -56,7 +56,7 @@ export class SimFiles implements Files {
 
   makeDirectory(path: string): Promise<void> {
     const apply = (): void => {
-      this.#disk.refuseIfFull(`make directory ${path}`);
+      if (this.#disk.node(path) === undefined) this.#disk.refuseIfFull(`make directory ${path}`);
       this.#disk.makeDirectories(path);
     };
     const point = "make-directory";
@@ -100,6 +100,11 @@ export class SimFiles implements Files {
 
   totalBytes(_path: string): Promise<number> {
     return this.#read("free", () => this.#disk.totalBytes);
+  }
+
+  holdSpace(path: string, sizeBytes: number): Promise<void> {
+    const apply = (): void => this.#disk.holdSpace(path, sizeBytes);
+    return this.#operation({ latency: "writeMs", label: "hold space", path, apply });
   }
 
   lock(path: string): Promise<FileLock> {

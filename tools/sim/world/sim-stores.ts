@@ -164,7 +164,7 @@ class SimStore implements KeyValueStore {
       state.failed(operations, false);
       throw this.#storageError("an earlier sync failed");
     }
-    if (disk.full) {
+    if (disk.refusesWrites) {
       disk.faultsCount++;
       state.failed(operations, false);
       state.loseLaterWrites();

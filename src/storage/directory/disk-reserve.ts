@@ -23,7 +23,7 @@ const FIRST_STEP_BYTES = 32 * 1024;
 const STEP_FACTOR = 1.25;
 const METADATA_BYTES_MIN = 4 * MIB;
 
-/** Partition logs may use half of the reserve. The rest is kept for metadata. */
+/** Partition logs may use up to three quarters of the reserve. The rest is kept for metadata. */
 export type ReserveUse = "metadata" | "logs";
 
 export class DiskReserve {
@@ -103,7 +103,7 @@ export class DiskReserve {
   async #shareOf(use: ReserveUse): Promise<number> {
     const heldBytes = await this.measure();
     if (use === "metadata") return heldBytes;
-    return heldBytes - Math.max(METADATA_BYTES_MIN, Math.floor(this.#peakBytes / 2));
+    return heldBytes - Math.max(METADATA_BYTES_MIN, Math.floor(this.#peakBytes / 4));
   }
 
   async #release(bytes: number): Promise<void> {

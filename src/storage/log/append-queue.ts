@@ -114,11 +114,11 @@ export function writeOf(run: readonly Pick<QueuedBatch, "batch" | "timeIndex">[]
 }
 
 /** The error for an append while the log's directory is full. */
-export function diskFullError({ directory, replica }: LogContext): OttlaError | undefined {
+export function diskFullError({ directory }: LogContext): OttlaError | undefined {
   if (!directory.full) return undefined;
   return new OttlaError(
     "DISK_FULL",
-    `${replica.topic}-${replica.partition}: the disk of ${directory.path} is full; free space there, or delete topics or records`,
+    `the disk of ${directory.path} is full; free space there, or delete topics or records`,
   );
 }
 

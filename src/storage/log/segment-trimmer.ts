@@ -14,7 +14,7 @@ import type { LogParts } from "./log-writer.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 /** The space that a new database needs besides its batches. */
-const OVERHEAD_BYTES = 1024 * 1024;
+const OVERHEAD_BYTES = 256 * 1024;
 
 /** The leading batches of a segment, up to `end`. */
 export interface Prefix {
@@ -72,10 +72,11 @@ export async function trimSegment(
   { segment, deleted }: { readonly segment: Segment; readonly deleted: Prefix },
 ): Promise<void> {
   const { directory, pool, ports, reserve } = context;
-  const neededBytes = segment.sizeBytes - deleted.sizeBytes + OVERHEAD_BYTES;
+  const keptBytes = segment.sizeBytes - deleted.sizeBytes;
+  const neededBytes = keptBytes + OVERHEAD_BYTES;
   const fits =
     neededBytes <= directory.draftBytes ||
-    (directory.full && (await reserve.makeRoom(neededBytes + OVERHEAD_BYTES)));
+    (directory.full && (await reserve.makeRoom(neededBytes)));
   if (!fits) return;
   await compaction.clean(async (log, signal) => {
     const copy = new Segment(context.path, emptySegmentSummary(deleted.end), false);

@@ -2,7 +2,8 @@
  * Damaged logs that are kept for inspection, as `<replica>.quarantined-<seconds since 1970>` next
  * to the other replicas. The leader is presumed to have their records, and the replica is rebuilt
  * from it. A quarantined log is removed automatically: after a week if the replica has caught up,
- * when the replica is deleted, or as soon as the disk needs the space.
+ * when the replica is deleted, or as soon as the disk needs the space. While the replica is behind
+ * and has no leader, the quarantined log may hold the only copy of some records, and is kept.
  */
 import { toOttlaError } from "../../model/errors.ts";
 import { partitionKey } from "../../model/ids.ts";
@@ -17,6 +18,13 @@ interface QuarantinedLog {
   readonly directory: DataDirectory;
   readonly path: string;
   readonly sinceSeconds: number;
+}
+
+export interface ReplicaProgress {
+  /** Whether the replica has caught up, or is no longer here. */
+  isReplaced(key: string, directory: DataDirectory): boolean;
+  /** Whether the replica has a leader to copy from. */
+  isRebuildable(key: string): boolean;
 }
 
 export class Quarantine {
@@ -55,17 +63,14 @@ export class Quarantine {
     this.#logs = this.#logs.filter((one) => one.key !== key);
   }
 
-  /**
-   * Starts removing the oldest log that is due, unless a removal is in progress. `isReplaced`
-   * returns whether the replica has caught up or is no longer here.
-   */
-  tidy(isReplaced: (key: string, directory: DataDirectory) => boolean): void {
+  /** Starts removing the oldest log that is due, unless a removal is in progress. */
+  tidy({ isReplaced, isRebuildable }: ReplicaProgress): void {
     if (this.#removing !== undefined) return;
     const nowSeconds = this.#ports.clock.wallMs() / 1_000;
-    const due = this.#logs.find(
-      ({ key, directory, sinceSeconds }) =>
-        directory.isShort ||
-        (nowSeconds - sinceSeconds > KEPT_SECONDS && isReplaced(key, directory)),
+    const due = this.#logs.find(({ key, directory, sinceSeconds }) =>
+      isReplaced(key, directory)
+        ? directory.isShort || nowSeconds - sinceSeconds > KEPT_SECONDS
+        : directory.isShort && isRebuildable(key),
     );
     if (due === undefined) return;
     const { files, logger } = this.#ports;

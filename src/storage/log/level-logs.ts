@@ -104,6 +104,8 @@ interface ReplicaSlot {
   damage: string | undefined;
   /** A deletion of the replica has been started. */
   deletionStarted: boolean;
+  /** The callback of the latest `open`: whether another replica leads, and has the records. */
+  isRebuildable: () => boolean;
 }
 
 interface LoadReport {
@@ -295,6 +297,7 @@ export class LevelLogs implements Logs {
   ): Promise<PartitionLog> {
     this.#assertOpen();
     const slot = await this.#slotOf(replica);
+    slot.isRebuildable = isRebuildable;
     return slot.serial.run(async () => {
       this.#assertOpen();
       const existing = slot.log;
@@ -408,6 +411,12 @@ export class LevelLogs implements Logs {
       // The next start removes a draft that is left.
       await move.removeDraft().catch(() => undefined);
     }
+  }
+
+  /** Undefined unless the replica's log is open and online. */
+  logOf(replica: TopicPartition): LevelPartitionLog | undefined {
+    const log = this.#slots.get(partitionKey(replica.topicId, replica.partition))?.log;
+    return log?.failure === undefined ? log : undefined;
   }
 
   directoryOf(replica: TopicPartition): DirectoryId | undefined {
@@ -640,6 +649,7 @@ export class LevelLogs implements Logs {
       failedVerificationsCount: 0,
       damage: undefined,
       deletionStarted: false,
+      isRebuildable: () => false,
     };
     this.#slots.set(key, slot);
     this.#countSlots(directory, 1);
@@ -735,6 +745,10 @@ export class LevelLogs implements Logs {
       if (end >= marks.get(slot.key).end && !marks.damaged) this.#lost.delete(slot.key);
       if (end > marks.get(slot.key).end) {
         marks.set(slot.key, { end, epoch: failed.epochs.epochAt(end - 1) });
+      }
+      if (failed.knownDamage !== undefined) {
+        slot.suspicion = undefined;
+        this.#noteDamage(slot, failed.knownDamage);
       }
     }
     await slot.directory.reopenFailedStates();
@@ -910,9 +924,10 @@ export class LevelLogs implements Logs {
       await log?.settleIfIdle().catch(() => undefined);
     });
     await this.#pool.closeIdle();
-    this.#quarantine.tidy((key, { marks }) => {
-      const end = this.#slots.get(key)?.log?.durableEndOffset ?? 0;
-      return end >= marks.get(key).end;
+    this.#quarantine.tidy({
+      isReplaced: (key, { marks }) =>
+        (this.#slots.get(key)?.log?.durableEndOffset ?? 0) >= marks.get(key).end,
+      isRebuildable: (key) => this.#slots.get(key)?.isRebuildable() === true,
     });
   }
 

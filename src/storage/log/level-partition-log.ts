@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
-import type { Batch, BatchHeader } from "../../record/batch.ts";
+import { type Batch, type BatchHeader, lastOffset } from "../../record/batch.ts";
 import type { LeaderEpochs } from "../../replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../replica/producer-states.ts";
 import type { AbortedIndex } from "../../replica/transaction-index.ts";
@@ -45,6 +45,7 @@ export class LevelPartitionLog implements PartitionLog {
   readonly #writer: LogWriter;
   readonly #truncation: LogTruncation;
   readonly #retention: LogRetention;
+  #knownDamage: string | undefined;
 
   constructor(
     context: LogContext,
@@ -135,6 +136,11 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#health.needsFullVerification;
   }
 
+  /** Set if the log is offline with damage that no verification needs to confirm. */
+  get knownDamage(): string | undefined {
+    return this.#knownDamage;
+  }
+
   get isCompacted(): boolean {
     return this.#state.isCompacted;
   }
@@ -184,6 +190,26 @@ export class LevelPartitionLog implements PartitionLog {
   /** Reads the header of the segment's first batch. */
   async firstHeader(segment: Segment): Promise<BatchHeader | undefined> {
     return (await this.#reads.batches(segment, segment.baseOffset, 1))[0]?.header;
+  }
+
+  /**
+   * Verifies about `maxBytes` of the sealed segments, from `from` or the log start on. Returns
+   * undefined if no sealed segment is there. An error leaves the log online.
+   */
+  async checkSealed(
+    from: Offset,
+    maxBytes: number,
+  ): Promise<{ readonly endOffset: Offset; readonly sizeBytes: number } | undefined> {
+    return await this.#reads.retrying(async () => {
+      const offset = Math.max(from, this.logStartOffset);
+      const segment = this.#state.layout.before(offset + 1);
+      if (segment?.sealed !== true) return undefined;
+      const batches = await this.#reads.inspect(segment, offset, maxBytes);
+      return {
+        endOffset: lastOffset((batches.at(-1) as Batch).header) + 1,
+        sizeBytes: batches.reduce((sum, { bytes }) => sum + bytes.length, 0),
+      };
+    });
   }
 
   truncateTo(offset: Offset): Promise<void> {
@@ -257,6 +283,13 @@ export class LevelPartitionLog implements PartitionLog {
   /** Takes the log offline after an error in it or in its directory. */
   fail(thrown: unknown): void {
     this.#health.fail(thrown);
+  }
+
+  /** Takes the log offline as a failed read does, after `checkSealed` has failed repeatedly. */
+  failAsDamaged(error: OttlaError): void {
+    // An I/O error may still pass, so only verifying the whole log can decide.
+    if (error.code !== "KAFKA_STORAGE_ERROR") this.#knownDamage = error.message;
+    this.#health.readFailed(error);
   }
 
   #wentOffline(error: OttlaError): void {

@@ -25,7 +25,7 @@ const MARKS = "/data/marks";
 
 /** One bit of the record at `offset` is another one. */
 export function flipRecord(broker: SimBroker, offset: Offset): void {
-  const { store, entries } = lastSegment(broker);
+  const { store, entries } = lastSegment(broker, offset);
   const entry = entries.find(({ key }) => keyOffset(key) >= offset);
   if (entry === undefined) throw new Error(`there is no record at ${offset}`);
   // The last bytes of a batch are those of a value, before the count of no headers.
@@ -178,12 +178,18 @@ function put(broker: SimBroker, store: StoreState, key: Uint8Array, value: Uint8
 }
 
 /** The batches of the partition's newest segment, in order. */
-function lastSegment(broker: SimBroker): {
+/** The last segment that starts at or below `upTo`. */
+function lastSegment(
+  broker: SimBroker,
+  upTo = Number.POSITIVE_INFINITY,
+): {
   readonly store: StoreState;
   readonly entries: readonly Entry[];
 } {
   const stores = [...broker.node.disk.below(LOGS)].flatMap(([path, node]) =>
-    node.type === "store" ? [{ path, store: node.state }] : [],
+    node.type === "store" && (segmentBase(path.slice(path.lastIndexOf("/") + 1)) ?? 0) <= upTo
+      ? [{ path, store: node.state }]
+      : [],
   );
   const last = stores.sort((left, right) => (left.path < right.path ? -1 : 1)).at(-1);
   if (last === undefined) throw new Error(`broker ${broker.id} has no log`);

@@ -38,6 +38,9 @@ test("producers are told of the full disk, and their retries write no metadata",
   await cluster.until(() => ![leader, -1].includes(cluster.state(other)?.leader ?? -1));
   await cluster.run([leader]);
   for (const giveBack of fillers) giveBack();
+  await cluster.until(() =>
+    IDS.every((id) => cluster.broker(id).trafficTotals().fullDirectories?.length === 0),
+  );
   await cluster.inSync();
   await cluster.produce(1);
 });

@@ -32,8 +32,8 @@ function flip(cluster: TwoDrives, id: number, offset: number, at = -2): void {
   const { store } = segmentOf(cluster, id);
   const key = batchKey(offset);
   const entry = [...store.entries()].find((each) => each.key.join() === key.join());
-  const value = (entry?.value as Uint8Array).with(at, 77);
-  store.perform([{ type: "put", key, value }], true);
+  if (entry === undefined) throw new Error(`no batch ends at offset ${offset}`);
+  store.perform([{ type: "put", key, value: entry.value.with(at, 77) }], true);
 }
 
 const saidCount = (cluster: TwoDrives, id: number, words: string): number =>
@@ -57,6 +57,16 @@ test.each(Object.keys(DAMAGE))("a follower with %s is copied again", async (kind
   await cluster.world.runFor(4_000);
   expect([...segmentOf(cluster, id).store.entries()]).toEqual(expect.arrayContaining(before));
   expect(saidCount(cluster, id, "scrubber found")).toBe(1);
+});
+
+test("a damaged leader hands over before it is copied again", async () => {
+  const cluster = await withSealed(IDS);
+  const id = cluster.state()?.leader as number;
+  flip(cluster, id, 7);
+  await cluster.until(() => saidCount(cluster, id, "replica quarantined") === 1);
+  expect([id, -1]).not.toContain(cluster.state(id)?.leader);
+  await cluster.produce(1);
+  await cluster.inSync();
 });
 
 test("a single replica is reported and stays online until the records are deleted", async () => {

@@ -7,7 +7,7 @@ const VALUES = ["m1", "m2", "m3", "m4", "m5", "m6"];
 
 export const scrubbedDamage = scenario(
   "scrubbed-damage",
-  "a bit flips in a sealed segment of the leader; the scrubber finds it, and the replica is rebuilt",
+  "a bit flips in a sealed segment; the scrubber finds it, and the replica is rebuilt",
   {
     ...CONTROLLER_ASIDE,
     configs: { "internal.segment.bytes": "150" },
@@ -16,7 +16,9 @@ export const scrubbedDamage = scenario(
   async (story) => {
     await story.produce(...VALUES);
     await story.wait(1_000);
+    await story.stop(A);
     flipRecord(story.broker(A), 1);
+    story.start(A);
     await story.until("the log is set aside", () => story.said(/replica quarantined/).length === 1);
     await story.untilAtRest();
     story.expect("the scrubber found it", story.said(/scrubber found/).length === 1);

@@ -380,7 +380,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   trafficTotals(): TrafficTotals {
-    return this.#traffic.totals();
+    return { fullDirectories: this.#lifecycle.logs.fullDirectories, ...this.#traffic.totals() };
   }
 
   /** This broker's local view of the metadata quorum. */

@@ -41,6 +41,7 @@ import {
   missingAddress,
   ownAddressState,
 } from "./endpoints.ts";
+import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
 
 /** How long a stopping Raft leader waits for a successor. */
@@ -75,6 +76,7 @@ export class Lifecycle {
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
   onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
   readonly #ports: Ports;
+  readonly #scrubber: LogScrubber;
   readonly #discovery: VoterDiscovery;
   readonly #diskWatch: DiskWatch;
   #listener: PeerListener | undefined;
@@ -146,20 +148,29 @@ export class Lifecycle {
       request: (name, body) => this.session.request(name, body, config.requestTimeoutMs),
       onStarted: () => {
         this.#replicasStarted = true;
+        this.#scrubber.start();
         this.session.sendHeartbeats();
       },
       onLeaderStarted: (leader) => this.onLeaderStarted(leader),
+    });
+    const setting = (key: string): number =>
+      configNumber("broker", key, {
+        broker: loader.image.configs.get(configResource("broker", String(config.nodeId))),
+        allBrokers: loader.image.configs.get(configResource("broker", "")),
+        properties: config.properties,
+      });
+    this.#scrubber = new LogScrubber(ports, {
+      self: config.nodeId,
+      logs,
+      replicas: this.replicas,
+      hasController: () => this.session.activeId !== NONE,
+      setting,
     });
     this.moves = new ReplicaMoves(ports, {
       logs,
       replicas: this.replicas,
       image: () => loader.image,
-      bytesPerSecond: () =>
-        configNumber("broker", "replica.alter.log.dirs.io.max.bytes.per.second", {
-          broker: loader.image.configs.get(configResource("broker", String(config.nodeId))),
-          allBrokers: loader.image.configs.get(configResource("broker", "")),
-          properties: config.properties,
-        }),
+      bytesPerSecond: () => setting("replica.alter.log.dirs.io.max.bytes.per.second"),
     });
   }
 
@@ -387,6 +398,7 @@ export class Lifecycle {
     const { config, session, logs, metadataLog, controller } = this;
     const { logger, timers, clock } = this.#ports;
     this.#isSessionDue = false;
+    const scrubbed = this.#scrubber.close();
     await this.moves.close();
     if (controlled && config.controlledShutdownMaxMs > 0) {
       const moved = await session.requestShutdown(config.controlledShutdownMaxMs);
@@ -397,6 +409,7 @@ export class Lifecycle {
     const { brokerEpoch } = session;
     await this.replicas.close();
     await this.#diskWatch.close();
+    await scrubbed;
     await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
     if (controlled && metadataLog.status().role === "leader") {
       metadataLog.transferLeadership();
@@ -431,7 +444,8 @@ async function openMetadata(
   // Before the log opens: a sole voter leads as soon as it has.
   const controller = votes ? new Controller({ ports, config, loader, log }) : undefined;
   try {
-    metadataLog = await RaftDriver.open(ports, {
+    logs.reserves.keep(dataDirectory);
+    metadataLog = await RaftDriver.open(logs.reserves.ports, {
       brokerId: config.nodeId,
       dataDirectory,
       ...configuredVoters(config),

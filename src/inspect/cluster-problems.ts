@@ -6,6 +6,7 @@ import { count } from "./wording.ts";
 export interface ClusterProblem {
   readonly kind:
     | "no-controller"
+    | "disk-full"
     | "broker-fenced"
     | "broker-shutting-down"
     | "offline-partitions"
@@ -24,6 +25,8 @@ export interface ClusterState {
   readonly topics: readonly TopicState[];
   /** The topic's `min.insync.replicas`. */
   readonly minIsrOf: (topic: string) => number;
+  /** A broker's log directories that refuse appends. Default: none. */
+  readonly fullDirectoriesOf?: (brokerId: number) => readonly string[];
 }
 
 const NAMED_COUNT = 5;
@@ -34,6 +37,12 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     const sentence =
       "There is no active controller: leaders cannot be elected and topics cannot be changed. Start a majority of the voters.";
     problems.push({ kind: "no-controller", severity: "error", sentence, topics: [] });
+  }
+  for (const { id } of state.brokers) {
+    for (const directory of state.fullDirectoriesOf?.(id) ?? []) {
+      const sentence = `The disk of ${directory} on broker ${id} is full: its replicas take no writes. Free space, or delete topics or records.`;
+      problems.push({ kind: "disk-full", severity: "error", sentence, topics: [] });
+    }
   }
   const partitions = (
     problem: Pick<ClusterProblem, "kind" | "severity">,

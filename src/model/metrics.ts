@@ -192,6 +192,18 @@ export const COUNTERS = {
     help: "Write time in excess of 100 ms per write, caused by a slow disk or LevelDB compaction.",
     labels: [],
   },
+  ottla_storage_scrub_bytes_total: {
+    help: "Bytes of sealed segments that the scrubber has verified.",
+    labels: [],
+  },
+  ottla_storage_scrub_passes_total: {
+    help: "Completed passes of the scrubber over all sealed segments.",
+    labels: [],
+  },
+  ottla_storage_scrub_errors_total: {
+    help: "Times that the scrubber found a replica damaged.",
+    labels: [],
+  },
   ottla_storage_recoveries_total: {
     help: "Logs verified when opened, by result.",
     labels: ["result"],
@@ -583,6 +595,10 @@ export const GAUGES = {
     labels: [],
   },
   ottla_storage_open_databases: { help: "LevelDB databases that are open.", labels: [] },
+  ottla_storage_damaged_replicas: {
+    help: "Replicas that the scrubber found damaged, and whose repair has not started.",
+    labels: [],
+  },
   ottla_storage_journal_size_bytes: {
     help: "Bytes in the files of a log directory's journal.",
     labels: ["directory"],
@@ -608,7 +624,7 @@ export const GAUGES = {
     labels: ["directory"],
   },
   ottla_storage_free_bytes: {
-    help: "Free bytes of the file system of a log directory.",
+    help: "Free bytes of the file system of a log directory, including the broker's reserve.",
     labels: ["directory"],
   },
 } as const satisfies Record<string, MetricRow>;

@@ -134,6 +134,15 @@ export class ReplicaHost {
   get lossUnreported(): boolean {
     return this.#leadsFromIndex === Number.POSITIVE_INFINITY;
   }
+  /**
+   * Whether the replica stays out of the ISR until its disk has space. If all disks are full, the
+   * replicas would otherwise take turns in leaving and joining, and each turn writes metadata.
+   */
+  get waitsForSpace(): boolean {
+    if (this.#log?.diskFull === undefined || this.lossUnreported) return false;
+    const { isr, leader } = this.#assignment.state;
+    return leader !== NONE && !isr.includes(this.#owner.self);
+  }
   get highWatermark(): Offset {
     const role = this.#leader ?? this.#follower;
     return role?.highWatermark ?? this.#highWatermark;
@@ -196,7 +205,8 @@ export class ReplicaHost {
     if (this.#closed || this.#offline) {
       throw new OttlaError("REPLICA_NOT_AVAILABLE", "the replica is offline or was removed");
     }
-    return !this.#working && !this.lossUnreported && this.#hasKnownDirectory();
+    const isReported = this.#hasKnownDirectory() || this.waitsForSpace;
+    return !this.#working && !this.lossUnreported && isReported;
   }
 
   #hasKnownDirectory(): boolean {

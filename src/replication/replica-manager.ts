@@ -60,6 +60,8 @@ export interface ReplicaManagerOptions {
 }
 
 const ISR_CHECK_MS = 500;
+/** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
+const FULL_DISK_CHECK_MS = 5_000;
 
 export class ReplicaManager implements ReplicaOwner {
   readonly self: BrokerId;
@@ -69,6 +71,8 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #options: ReplicaManagerOptions;
   readonly #hosts = new Map<TopicId, Map<PartitionIndex, ReplicaHost>>();
   readonly #removals = new Map<string, Promise<void>>();
+  /** The replicas whose directory is not reported until their disk has space. */
+  readonly #waitingForSpace = new Set<ReplicaHost>();
   readonly #fetchers: ReplicationFetchers;
   readonly #server: ReplicationServer;
   readonly #proposals: IsrProposals;
@@ -262,6 +266,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#timers.push(
       this.#ports.timers.every(ISR_CHECK_MS, () => this.#checkIsrs()),
       this.#ports.timers.every(retentionCheckIntervalMs, () => this.#startRetention()),
+      this.#ports.timers.every(FULL_DISK_CHECK_MS, () => this.#checkFullDisks()),
     );
     Promise.all([...this.hosts()].map((host) => host.firstOpened))
       .then(() => this.#options.onStarted())
@@ -306,8 +311,13 @@ export class ReplicaManager implements ReplicaOwner {
   }
 
   /** The controller clears the directory of a failed replica, so it must be reported again. */
-  #reportDirectory({ log, name, assignment, lossUnreported: lost }: ReplicaHost): void {
+  #reportDirectory(host: ReplicaHost): void {
+    const { log, name, assignment, lossUnreported: lost } = host;
     if (log === undefined) return;
+    if (host.waitsForSpace) {
+      this.#waitingForSpace.add(host);
+      return;
+    }
     const directoryId = this.logs.directoryOf(name);
     const { replicas, directories } = assignment.state;
     const known = directories[replicas.indexOf(this.self)];
@@ -410,6 +420,13 @@ export class ReplicaManager implements ReplicaOwner {
         this.#proposals.check(leader);
       }
     }
+  }
+
+  #checkFullDisks(): void {
+    if (this.logs.fullDirectories.length > 0) this.#startRetention();
+    const waiting = [...this.#waitingForSpace];
+    this.#waitingForSpace.clear();
+    for (const host of waiting) this.#reportDirectory(host);
   }
 
   #startRetention(): void {

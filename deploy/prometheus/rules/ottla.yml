@@ -151,6 +151,23 @@ groups:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are offline"
           description: A storage error took them offline. The broker retries opening them automatically.
           runbook: docs/runbook.md#ottlareplicaoffline
+      - alert: OttlaDamageFound
+        expr: increase(ottla_storage_scrub_errors_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scrubber found a damaged segment on {{ $labels.instance }}"
+          description: The broker copies the replica again from its leader. The drive may be failing.
+          runbook: docs/runbook.md#ottladamagefound
+      - alert: OttlaDamageUnrepaired
+        expr: ottla_storage_damaged_replicas > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} damaged replicas on {{ $labels.instance }} cannot be repaired"
+          description: Too few other replicas are in sync. A read of the damaged records takes the replica offline.
+          runbook: docs/runbook.md#ottladamageunrepaired
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 1m

@@ -357,6 +357,50 @@ tests:
       - eval_time: 2m30s
         alertname: OttlaDiskFilling
         exp_alerts: []
+  - name: "damage that the scrubber finds, and cannot repair for a while"
+    interval: 1m
+    input_series:
+      - series: 'ottla_storage_scrub_errors_total{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 1+0x70'
+      - series: 'ottla_storage_damaged_replicas{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 1+0x7 0+0x60'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: OttlaDamageFound
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: OttlaDamageFound
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "The scrubber found a damaged segment on broker-1:9292"
+              description: "The broker copies the replica again from its leader. The drive may be failing."
+              runbook: "docs/runbook.md#ottladamagefound"
+      - eval_time: 3m
+        alertname: OttlaDamageUnrepaired
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaDamageUnrepaired
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "1 damaged replicas on broker-1:9292 cannot be repaired"
+              description: "Too few other replicas are in sync. A read of the damaged records takes the replica offline."
+              runbook: "docs/runbook.md#ottladamageunrepaired"
+      - eval_time: 11m
+        alertname: OttlaDamageUnrepaired
+        exp_alerts: []
+      - eval_time: 70m
+        alertname: OttlaDamageFound
+        exp_alerts: []
   - name: "replicas that are offline after a storage error"
     interval: 15s
     input_series:

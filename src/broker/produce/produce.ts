@@ -336,7 +336,8 @@ export class ProduceService {
     const short = acks === -1 && leader.underMinIsr;
     const duplicate = short ? repeatedBatch(leader, one, batch) : checkSequence(leader, one, batch);
     if (duplicate !== undefined) return this.#repeated(leader, one, batch, duplicate, startedMs);
-    if (short) throw notEnoughReplicas(leader, one);
+    // If the brokers' disks fill together, that is why the followers have left the ISR.
+    if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
     this.#checkInFlight(one);
     let stamped = batch;

@@ -7,4 +7,6 @@ compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whet
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If it is not set, the limit grows to 24 KiB for each replica in the directory, up to 256 MiB. Used from metadata.version 3 on.
+log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Time between the starts of two background checks of all sealed segments. The first starts 30 s after the broker, or after this time if that is shorter.
+log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Maximum bytes per second that the background check of sealed segments reads; 0 turns it off.
 `;

@@ -57,6 +57,7 @@ import { replacedFailedDisk } from "./replaced-failed-disk.ts";
 import { retentionBelowHighWatermark } from "./retention-below-high-watermark.ts";
 import { retryAfterTruncation } from "./retry-after-truncation.ts";
 import type { Scenario } from "./scenario.ts";
+import { scrubbedDamage } from "./scrubbed-damage.ts";
 import { sdkProducer } from "./sdk-producer.ts";
 import { slowDisks } from "./slow-disks.ts";
 import { staleIsrProposal } from "./stale-isr-proposal.ts";
@@ -105,6 +106,7 @@ export const SCENARIOS: readonly Scenario[] = [
   lostMetadataTail,
   corruptedSnapshot,
   bitFlip,
+  scrubbedDamage,
   powerLossEverywhere,
   lostTail,
   fullDisk,

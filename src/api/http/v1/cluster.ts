@@ -9,6 +9,7 @@ import type { BrokerRegistration } from "../../../metadata/image.ts";
 import { configuredMinIsr } from "../../../metadata/image-configs.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { isInternalTopic } from "../../../model/internal-topics.ts";
+import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
 import { hostName } from "../browser-checks.ts";
 import { HttpError, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
@@ -93,7 +94,8 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     const message = `broker ${broker.brokerId} has no cluster metadata yet: ${context.broker.health().reason}`;
     throw new OttlaError("BROKER_NOT_AVAILABLE", message);
   }
-  const traffic = new Map(totals);
+  const reports = new Map(totals);
+  const fullDirectoriesOf = (id: number) => reports.get(id)?.fullDirectories ?? [];
   const topics = [...image.topics.values()];
   const brokers = [...image.brokers.values()].sort((left, right) => left.id - right.id);
   const counted = tally(topics);
@@ -117,7 +119,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
         leaders,
         replicas,
         inSyncReplicas: inSync,
-        traffic: traffic.get(each.id) ?? null,
+        traffic: trafficIn(reports.get(each.id)),
       };
     }),
     quorum,
@@ -128,13 +130,18 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       underMinIsrPartitions: underMinIsr(state).partitionsCount,
       offlinePartitions: counted.offlineCount,
     },
-    problems: clusterProblems(state),
+    problems: clusterProblems({ fullDirectoriesOf, ...state }),
     bootstrap: {
       kafka: addresses(exchange, brokers, "PLAINTEXT"),
       grpc: addresses(exchange, brokers, "GRPC"),
       http: addresses(exchange, brokers, "HTTP"),
     },
   };
+}
+
+function trafficIn(totals: TrafficTotals | undefined) {
+  if (totals === undefined) return null;
+  return { recordsIn: totals.recordsIn, bytesIn: totals.bytesIn, bytesOut: totals.bytesOut };
 }
 
 /** Null if no controller answers in time. */

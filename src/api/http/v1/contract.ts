@@ -91,6 +91,7 @@ export const Problem = z.object({
     "offline-partitions",
     "under-min-isr",
     "under-replicated",
+    "disk-full",
   ]),
   severity: z.enum(["error", "warning"]),
   sentence: z.string(),

@@ -380,7 +380,9 @@ export class Broker implements ListenerApi, BrokerAccess {
   }
 
   trafficTotals(): TrafficTotals {
-    return { fullDirectories: this.#lifecycle.logs.fullDirectories, ...this.#traffic.totals() };
+    const { logs, replicas } = this.#lifecycle;
+    const divergedCount = [...replicas.hosts()].filter((host) => host.follower?.isDiverged).length;
+    return { fullDirectories: logs.fullDirectories, divergedCount, ...this.#traffic.totals() };
   }
 
   /** This broker's local view of the metadata quorum. */

@@ -7,6 +7,7 @@ export interface ClusterProblem {
   readonly kind:
     | "no-controller"
     | "disk-full"
+    | "diverged-replicas"
     | "broker-fenced"
     | "broker-shutting-down"
     | "offline-partitions"
@@ -25,8 +26,14 @@ export interface ClusterState {
   readonly topics: readonly TopicState[];
   /** The topic's `min.insync.replicas`. */
   readonly minIsrOf: (topic: string) => number;
-  /** A broker's log directories that refuse appends. Default: none. */
-  readonly fullDirectoriesOf?: (brokerId: number) => readonly string[];
+  /** What each broker says about itself. Default: nothing. */
+  readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
+}
+
+interface BrokerReport {
+  /** The log directories that refuse appends. */
+  readonly fullDirectories?: readonly string[];
+  readonly divergedCount?: number;
 }
 
 const NAMED_COUNT = 5;
@@ -39,7 +46,12 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     problems.push({ kind: "no-controller", severity: "error", sentence, topics: [] });
   }
   for (const { id } of state.brokers) {
-    for (const directory of state.fullDirectoriesOf?.(id) ?? []) {
+    const { divergedCount = 0, fullDirectories = [] } = state.reports?.get(id) ?? {};
+    if (divergedCount > 0) {
+      const sentence = `Broker ${id} holds committed records of ${count(divergedCount, "partition")} that the leader lacks, and may have the only copy. Keep its disk, and see OttlaDivergedReplica in the runbook.`;
+      problems.push({ kind: "diverged-replicas", severity: "error", sentence, topics: [] });
+    }
+    for (const directory of fullDirectories) {
       const sentence = `The disk of ${directory} on broker ${id} is full: its replicas take no writes. Free space, or delete topics or records.`;
       problems.push({ kind: "disk-full", severity: "error", sentence, topics: [] });
     }

@@ -37,4 +37,6 @@ export interface TrafficTotals {
   readonly bytesOut: number;
   /** The log directories that are full. They come along because the same callers need them. */
   readonly fullDirectories?: readonly string[];
+  /** The followers that hold committed records which their leader lacks. */
+  readonly divergedCount?: number;
 }

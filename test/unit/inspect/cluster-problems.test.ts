@@ -29,15 +29,19 @@ test("errors come before warnings, and many topics are counted instead of named"
   ]);
 });
 
-test("a full disk is named before the problems that it causes", () => {
+test("diverged replicas and a full disk are named before the problems that they cause", () => {
   const problems = clusterProblems({
     hasController: true,
     brokers: [broker(1), broker(2), broker(3)],
     topics: [topic("t", 1, [1, 3])],
     minIsrOf: () => 2,
-    fullDirectoriesOf: (id) => (id === 2 ? ["/data"] : []),
+    reports: new Map([
+      [1, { divergedCount: 2 }],
+      [2, { fullDirectories: ["/data"] }],
+    ]),
   });
   expect(problems).toMatchObject([
+    { kind: "diverged-replicas", sentence: expect.stringMatching(/^Broker 1 .* 2 partitions /) },
     { kind: "disk-full", sentence: expect.stringContaining("/data on broker 2 is full") },
     { kind: "under-replicated" },
   ]);

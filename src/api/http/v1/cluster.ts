@@ -95,7 +95,6 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     throw new OttlaError("BROKER_NOT_AVAILABLE", message);
   }
   const reports = new Map(totals);
-  const fullDirectoriesOf = (id: number) => reports.get(id)?.fullDirectories ?? [];
   const topics = [...image.topics.values()];
   const brokers = [...image.brokers.values()].sort((left, right) => left.id - right.id);
   const counted = tally(topics);
@@ -130,7 +129,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       underMinIsrPartitions: underMinIsr(state).partitionsCount,
       offlinePartitions: counted.offlineCount,
     },
-    problems: clusterProblems({ fullDirectoriesOf, ...state }),
+    problems: clusterProblems({ reports, ...state }),
     bootstrap: {
       kafka: addresses(exchange, brokers, "PLAINTEXT"),
       grpc: addresses(exchange, brokers, "GRPC"),

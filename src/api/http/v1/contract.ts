@@ -92,6 +92,7 @@ export const Problem = z.object({
     "under-min-isr",
     "under-replicated",
     "disk-full",
+    "diverged-replicas",
   ]),
   severity: z.enum(["error", "warning"]),
   sentence: z.string(),

@@ -48,6 +48,10 @@ export function sint64(reader) {
 export function packed(reader, read, list) {
   const end = reader.uint32() + reader.pos;
   if (end > reader.len) throw new RangeError("a list runs over the end of its message");
-  while (reader.pos < end) list.push(read(reader));
+  while (reader.pos < end) {
+    // The reader of a broker's listener limits the fields of a request.
+    reader.countFields?.(1);
+    list.push(read(reader));
+  }
   if (reader.pos > end) throw new RangeError("a 64-bit integer runs over the end of its list");
 }

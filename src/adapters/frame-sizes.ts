@@ -20,6 +20,17 @@ export function checkSize(bytes: number, maxBytes: number): void {
   }
 }
 
+/** Each block or frame costs an object, or a call to the codec. Clients write blocks of 32 KiB or more. */
+const PARTS_COUNT = 65_536;
+
+function checkParts(parts: readonly unknown[], what: string): void {
+  if (parts.length < PARTS_COUNT) return;
+  throw new OttlaError(
+    "LIMIT_EXCEEDED",
+    `a batch has more than ${PARTS_COUNT} ${what}, which is the limit`,
+  );
+}
+
 /** The uncompressed length that a raw Snappy block begins with. */
 function snappyBlockSize(block: Uint8Array): number {
   let size = 0;
@@ -63,6 +74,7 @@ export function checkLz4Frame(frame: Uint8Array, maxBytes: number): void {
     if (end > frame.length) throw corrupt("an LZ4 block that is cut off");
     if (stored) size += length;
     else {
+      checkParts(blocks, "LZ4 blocks");
       blocks.push(frame.subarray(at, end));
       bound += blockBytesMax;
     }
@@ -136,6 +148,7 @@ export function zstdFrames(bytes: Uint8Array, maxBytes: number): readonly ZstdFr
       const frame = readZstdFrame(bytes, at, maxBytes);
       declared += frame.declaredBytes ?? 0;
       checkSize(declared, maxBytes);
+      checkParts(frames, "zstd frames");
       frames.push(frame);
       at += frame.bytes.length;
     }
@@ -213,6 +226,7 @@ export function snappyBlocks(bytes: Uint8Array, maxBytes: number): readonly Uint
       if (at + 4 > bytes.length) throw corrupt("a Snappy frame that is cut off");
       const end = at + 4 + readUint32(bytes, at);
       if (end > bytes.length) throw corrupt("a Snappy frame that is cut off");
+      checkParts(blocks, "Snappy blocks");
       blocks.push(bytes.subarray(at + 4, end));
       at = end;
     }

@@ -2,6 +2,7 @@
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type { BrokerId } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
+import { FairTurns } from "../scheduling/fair-turns.ts";
 import { MemoryBudget } from "../scheduling/memory-budget.ts";
 import { cleanerThreads } from "./cleaner-threads.ts";
 import { GrpcPeerNetwork } from "./grpc-peer-network.ts";
@@ -37,6 +38,9 @@ export interface NodePorts extends Ports {
  */
 export const FATAL_EXIT_CODE = 70;
 
+/** The brokers of an embedded cluster share one event loop. */
+const TURNS = new FairTurns({ clock: systemClock, timers: systemTimers });
+
 export function createNodePorts(options: NodePortsOptions): NodePorts {
   // gRPC's important messages also arrive as errors, which are logged as JSON lines.
   setLogVerbosity(logVerbosity.NONE);
@@ -46,6 +50,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
   return {
     clock: systemClock,
     timers: systemTimers,
+    turns: TURNS,
     random: systemRandom,
     stores: unmappedLevelStores((reason) =>
       logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {

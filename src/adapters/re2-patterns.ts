@@ -3,15 +3,30 @@ import type * as Re2 from "re2js";
 import { OttlaError } from "../model/errors.ts";
 import type { Patterns } from "../ports/patterns.ts";
 import { loadPackage } from "./load-package.ts";
+import { patternCost } from "./pattern-cost.ts";
 
 /** Matching takes time in proportion to the compiled size, which counted repetitions multiply. */
 const PATTERN_CHARACTERS = 1_000;
 const PROGRAM_INSTRUCTIONS_COUNT = 5_000;
+/** The estimate may be too high, so only a pattern far above the limit is refused uncompiled. */
+const EXPANDED_COUNT = 2 * PROGRAM_INSTRUCTIONS_COUNT;
+const FOLDED_RANGES_COUNT = 4;
 
 export const re2Patterns: Patterns = {
   compile(pattern) {
     if (pattern.length > PATTERN_CHARACTERS) {
       throw invalid(`has ${pattern.length} characters; the limit is ${PATTERN_CHARACTERS}`);
+    }
+    const { expandedCount, foldedRangesCount } = patternCost(pattern);
+    if (expandedCount > EXPANDED_COUNT) {
+      throw invalid(
+        `compiles to about ${expandedCount} instructions; the limit is ${PROGRAM_INSTRUCTIONS_COUNT}`,
+      );
+    }
+    if (foldedRangesCount > FOLDED_RANGES_COUNT) {
+      throw invalid(
+        `ignores case in ${foldedRangesCount} ranges beyond ASCII; the limit is ${FOLDED_RANGES_COUNT}`,
+      );
     }
     const { RE2JS, RE2JSException } = loadPackage<typeof Re2>("re2js");
     let compiled: Re2.RE2JS;

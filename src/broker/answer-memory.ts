@@ -11,18 +11,39 @@ import type { FetchMemory } from "./fetch/fetch-api.ts";
 const SHARE = 4;
 const UNREAD_AGE_MS = 50;
 
+/** Above the limit, a client that has left a response unread for this long is disconnected. */
+const STALLED_MS = 1_000;
+/** Above this multiple of the limit, clients are disconnected however short their wait was. */
+const MOST_FACTOR = 2;
+/** The readers are checked after this part of the limit was queued. */
+const CHECK_SHARE = 16;
+
+/** A connection or stream to which responses are written. */
+export interface AnswerReader {
+  readonly unreadBytes: number;
+  /** When the client last had nothing to read, or was last seen reading. */
+  readonly unreadSinceMs: number;
+  /** Disconnects the client, and frees its responses. */
+  evict(): void;
+}
+
 export class AnswerMemory implements FetchMemory {
   readonly #clock: Clock;
-  readonly #countUnread: () => number;
+  readonly #readers: () => Iterable<AnswerReader>;
   readonly #limitBytes: number;
   /** Read for answers that are not written yet. */
   #heldBytes = 0;
   #unreadBytes = 0;
   #unreadAtMs = Number.NEGATIVE_INFINITY;
+  #uncheckedBytes = 0;
 
-  constructor(clock: Clock, countUnread: () => number, limitBytes: number = LIMITS.answersBytes) {
+  constructor(
+    clock: Clock,
+    readers: () => Iterable<AnswerReader>,
+    limitBytes: number = LIMITS.answersBytes,
+  ) {
     this.#clock = clock;
-    this.#countUnread = countUnread;
+    this.#readers = readers;
     this.#limitBytes = limitBytes;
   }
 
@@ -52,6 +73,33 @@ export class AnswerMemory implements FetchMemory {
 
   hold(bytes: number): void {
     this.#heldBytes += bytes;
+  }
+
+  /**
+   * Called after a response was queued. Each client may have one response of any size, so only
+   * disconnecting clients bounds the sum.
+   */
+  onQueued(bytes: number): void {
+    this.#uncheckedBytes += bytes;
+    if (this.#uncheckedBytes < this.#limitBytes / CHECK_SHARE) return;
+    this.#uncheckedBytes = 0;
+    let unreadBytes = this.#countUnread();
+    if (unreadBytes <= this.#limitBytes) return;
+    const stalledBeforeMs = this.#clock.monotonicMs() - STALLED_MS;
+    const behind = [...this.#readers()].filter((reader) => reader.unreadBytes > 0);
+    for (const reader of behind.sort((left, right) => left.unreadSinceMs - right.unreadSinceMs)) {
+      const factor = reader.unreadSinceMs <= stalledBeforeMs ? 1 : MOST_FACTOR;
+      if (unreadBytes <= factor * this.#limitBytes) break;
+      unreadBytes -= reader.unreadBytes;
+      reader.evict();
+    }
+    this.#unreadBytes = unreadBytes;
+  }
+
+  #countUnread(): number {
+    let bytes = 0;
+    for (const { unreadBytes } of this.#readers()) bytes += unreadBytes;
+    return bytes;
   }
 
   handOver(bytes: number): void {

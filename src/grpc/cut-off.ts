@@ -8,11 +8,28 @@ import type { ServerDuplexStream } from "@grpc/grpc-js";
 /** ENHANCE_YOUR_CALM of RFC 9113: the peer may cause excessive load. */
 export const ENHANCE_YOUR_CALM = 11;
 
-interface Below {
-  readonly call: { readonly stream: { close(code: number): void } };
+interface Http2Stream {
+  readonly session?: { readonly socket?: object };
+  readonly destroyed: boolean;
+  close(code: number): void;
+  once(event: "close", listener: () => void): void;
+}
+
+/** The internals of grpc-js that lead from a call, through any interceptors, to its HTTP/2 stream. */
+interface CallLayer {
+  readonly call?: CallLayer;
+  readonly nextCall?: CallLayer;
+  readonly stream?: Http2Stream;
+}
+
+/** `call` is the call of a handler or of an interceptor. */
+export function streamOf(call: object): Http2Stream {
+  let layer: CallLayer = call;
+  while (layer.stream === undefined) layer = (layer.call ?? layer.nextCall) as CallLayer;
+  return layer.stream;
 }
 
 export function cutOff<Request, Response>(call: ServerDuplexStream<Request, Response>): void {
-  (call as unknown as Below).call.stream.close(ENHANCE_YOUR_CALM);
+  streamOf(call).close(ENHANCE_YOUR_CALM);
   call.destroy();
 }

@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import { OttlaError } from "../model/errors.ts";
+import { streamOf } from "./cut-off.ts";
 
 export interface HostPort {
   readonly host: string;
@@ -109,21 +110,12 @@ export function closeServer(server: Server): Promise<void> {
   });
 }
 
-/** The internals of grpc-js that lead from a call, through any interceptors, to its socket. */
-interface CallLayer {
-  readonly call?: CallLayer;
-  readonly nextCall?: CallLayer;
-  readonly stream?: { readonly session?: { readonly socket?: object } };
-}
-
 /**
  * What the client proved in its TLS handshake. `call` is the call of a handler or of an interceptor.
  * Ask when the call begins: a closed connection has no certificate.
  */
 export function certificateOfCall(call: object): VerifiedCertificate | undefined {
-  let layer: CallLayer | undefined = call;
-  while (layer !== undefined && layer.stream === undefined) layer = layer.call ?? layer.nextCall;
-  return certificateOf(layer?.stream?.session?.socket);
+  return certificateOf(streamOf(call).session?.socket);
 }
 
 export function formatAddress({ host, port }: HostPort): string {

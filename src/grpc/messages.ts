@@ -4,7 +4,10 @@ import $protobuf from "protobufjs/minimal.js";
 
 /** A generated message class, as far as it is used. */
 export interface MessageType<Message> {
-  encode(message: Message): { readonly len: number; finish(): Uint8Array };
+  encode(
+    message: Message,
+    writer?: $protobuf.Writer,
+  ): { readonly len: number; finish(): Uint8Array };
   decode(reader: $protobuf.Reader): Message;
 }
 
@@ -17,15 +20,32 @@ export function encodeMessage<Message>(type: MessageType<Message>, message: Mess
   return asBuffer(type.encode(message).finish());
 }
 
-/** Returns undefined, without allocating, if the message would exceed `mostBytes`. */
+/** Returns undefined, and stops encoding, as soon as the message exceeds `mostBytes`. */
 export function encodeWithin<Message>(
   type: MessageType<Message>,
   message: Message,
   mostBytes: number,
 ): Buffer | undefined {
-  const writer = type.encode(message);
+  const writer = $protobuf.Writer.create() as $protobuf.Writer & Reserving;
+  const reserve = writer._reserve;
+  writer._reserve = (bytes) => {
+    if (writer.len > mostBytes) throw TOO_LARGE;
+    reserve.call(writer, bytes);
+  };
+  try {
+    type.encode(message, writer);
+  } catch (thrown) {
+    if (thrown !== TOO_LARGE) throw thrown;
+  }
   return writer.len <= mostBytes ? asBuffer(writer.finish()) : undefined;
 }
+
+/** protobufjs calls this before each write. */
+interface Reserving {
+  _reserve(bytes: number): void;
+}
+
+const TOO_LARGE = new RangeError("the message is too large");
 
 /**
  * Fields of bytes are views of `bytes`, and plain `Uint8Array`s: the `slice` of a `Buffer` shares

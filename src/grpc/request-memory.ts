@@ -1,23 +1,32 @@
 /**
- * Limits the memory that grpc-js uses for requests before a handler is called. grpc-js buffers each
- * message until it is complete, up to 16 MB per stream and with no total limit. It also keeps the
- * chunks until the next message begins, so an idle producer would hold its last request. No public
- * API prevents either, so this uses its internals.
+ * Limits the memory that requests take before a handler has them. grpc-js buffers each message until
+ * it is complete, up to 16 MB per stream and with no total limit. Node buffers a whole flow-control
+ * window for each paused stream. grpc-js also keeps the chunks until the next message begins, so an
+ * idle producer would hold its last request. No public API prevents any of this, so this uses their
+ * internals.
  */
 import type { Readable } from "node:stream";
 import type { ServerInterceptingCall, ServerInterceptor } from "@grpc/grpc-js";
-import { ENHANCE_YOUR_CALM } from "./cut-off.ts";
+import { ENHANCE_YOUR_CALM, streamOf } from "./cut-off.ts";
+
+/** The memory of one received chunk or queued message, besides its bytes. */
+const PIECE_BYTES = 256;
+/** A call that holds less of the limit is never reset. A listener has too few calls to fill it so. */
+const SPARED_SHARE = 1 / 16_384;
 
 interface Stream {
   readonly closed: boolean;
-  on(event: "data", listener: (piece: Buffer) => void): void;
-  once(event: "end" | "close", listener: () => void): void;
+  readonly readableLength: number;
+  readonly _readableState: { readonly buffer: { readonly length: number } };
+  push(piece: Buffer | null): boolean;
+  once(event: "close", listener: () => void): void;
   close(code: number): void;
 }
 
 interface Below {
   incomingEncoding: string;
   readonly stream: Stream;
+  readonly readQueue: readonly unknown[];
   readonly decoder: {
     readonly readMessageSize: number;
     readonly readMessageRemaining: number;
@@ -25,58 +34,105 @@ interface Below {
     readPartialMessage: readonly Buffer[];
     /** A view of the chunk in which the message began. */
     readCompressFlag: Buffer;
+    /** Returns the messages that the piece completes. */
+    write(piece: Buffer): readonly Buffer[];
   };
 }
 
 /**
- * A server interceptor. When incomplete requests exceed `limitBytes`, it resets the oldest ones,
- * because a well-behaved client completes its request quickly.
+ * When received requests exceed `limitBytes`, the calls that have waited longest are reset. A
+ * well-behaved client completes its request quickly, and its handler takes it.
  */
-export function boundRequests(limitBytes: number, onCutOff: () => void): ServerInterceptor {
-  /** In the order in which they began. */
-  const unfinished = new Map<Stream, number>();
-  let heldBytes = 0;
-  const note = (stream: Stream, bytes: number): void => {
-    heldBytes += bytes - (unfinished.get(stream) ?? 0);
-    if (bytes === 0) unfinished.delete(stream);
-    else unfinished.set(stream, bytes);
-  };
-  return ({ requestStream }, call) => {
+export class RequestMemory {
+  readonly #limitBytes: number;
+  readonly #onCutOff: () => void;
+  /** In the order of their last progress. */
+  readonly #holders = new Map<Stream, number>();
+  readonly #releases = new WeakMap<object, () => void>();
+  readonly #counting = new WeakSet<object>();
+  #heldBytes = 0;
+
+  constructor(limitBytes: number, onCutOff: () => void) {
+    this.#limitBytes = limitBytes;
+    this.#onCutOff = onCutOff;
+  }
+
+  /**
+   * From now on a complete message of the call counts too. The returned function ends that for the
+   * oldest one.
+   */
+  countMessages(call: object): () => void {
+    const stream = streamOf(call);
+    this.#counting.add(stream);
+    return this.#releases.get(stream) as () => void;
+  }
+
+  readonly interceptor: ServerInterceptor = ({ requestStream }, call) => {
     const below = call as unknown as Below;
-    const { decoder, stream } = below;
+    const { decoder, readQueue, stream } = below;
     // Refuses gRPC compression, with which 16 KB could expand to 16 MB outside any limit; batches
     // have their own compression. grpc-js rejects an encoding that it does not know.
     below.incomingEncoding = `${below.incomingEncoding} (none is served)`;
-    let message = decoder.readPartialMessage;
-    let singleBytes = 0;
-    // This listener runs after the one that grpc-js has already added.
-    stream.on("data", ({ length }) => {
+    const complete: number[] = [];
+    let completeBytes = 0;
+    const recount = (): void => {
+      if (stream.closed) return;
       const missingBytes = decoder.readMessageRemaining;
-      if (missingBytes === 0 && decoder.readPartialMessage.length > 0) {
+      const partialBytes = missingBytes > 0 ? decoder.readMessageSize - missingBytes : 0;
+      const piecesCount =
+        stream._readableState.buffer.length + decoder.readPartialMessage.length + readQueue.length;
+      const bytes = stream.readableLength + partialBytes + completeBytes;
+      this.#note(stream, bytes === 0 ? 0 : bytes + piecesCount * PIECE_BYTES);
+    };
+    this.#releases.set(stream, () => {
+      completeBytes -= complete.shift() ?? 0;
+      this.#note(stream, 0);
+      recount();
+    });
+    const write = decoder.write.bind(decoder);
+    decoder.write = (piece) => {
+      const messages = write(piece);
+      if (decoder.readMessageRemaining === 0 && decoder.readPartialMessage.length > 0) {
         decoder.readPartialMessage = [];
         decoder.readCompressFlag = decoder.readPartialSize;
       }
-      if (stream.closed) return;
-      if (!requestStream) {
-        // A unary request is delivered only when the client has half-closed.
-        singleBytes += length;
-        note(stream, singleBytes);
-      } else {
-        // The end of one message and the beginning of the next may come in one piece.
-        if (decoder.readPartialMessage !== message) note(stream, 0);
-        message = decoder.readPartialMessage;
-        note(stream, missingBytes > 0 ? decoder.readMessageSize - missingBytes : 0);
-      }
-      for (const [oldest] of unfinished) {
-        if (heldBytes <= limitBytes) break;
-        note(oldest, 0);
-        oldest.close(ENHANCE_YOUR_CALM);
-        onCutOff();
-      }
-    });
-    for (const event of ["end", "close"] as const) stream.once(event, () => note(stream, 0));
+      // A unary request is delivered only when the client has half-closed.
+      if (!requestStream || this.#counting.has(stream)) {
+        for (const { length } of messages) {
+          complete.push(length);
+          completeBytes += length;
+        }
+      } else if (messages.length > 0) this.#note(stream, 0);
+      recount();
+      return messages;
+    };
+    // A paused stream emits nothing for what it receives.
+    const push = stream.push.bind(stream);
+    stream.push = (piece) => {
+      const hasSpace = push(piece);
+      recount();
+      if (this.#heldBytes > this.#limitBytes) this.#cutOffOldest();
+      return hasSpace;
+    };
+    stream.once("close", () => this.#note(stream, 0));
     return call as ServerInterceptingCall;
   };
+
+  #note(stream: Stream, bytes: number): void {
+    this.#heldBytes += bytes - (this.#holders.get(stream) ?? 0);
+    if (bytes === 0) this.#holders.delete(stream);
+    else this.#holders.set(stream, bytes);
+  }
+
+  #cutOffOldest(): void {
+    for (const [oldest, bytes] of this.#holders) {
+      if (this.#heldBytes <= this.#limitBytes) return;
+      if (bytes < this.#limitBytes * SPARED_SHARE) continue;
+      this.#note(oldest, 0);
+      oldest.close(ENHANCE_YOUR_CALM);
+      this.#onCutOff();
+    }
+  }
 }
 
 /** By default Node reads 16 messages ahead on a paused stream, and each may have 16 MB. */

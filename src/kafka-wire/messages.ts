@@ -18,12 +18,14 @@ import {
   type Responses,
 } from "../gen/kafka/messages.ts";
 import { APIS, type ApiName, apiOfKey, hasVersion, isFlexible } from "./api-keys.ts";
-import { MalformedFrame, WireReader } from "./reader.ts";
+import { MalformedFrame, type WireLimits, WireReader, WireUsage } from "./reader.ts";
 import { WireWriter } from "./writer.ts";
 
 /** A response begins with its size and the id of its request. */
 const CORRELATION_AT = 4;
 const HEAD_BYTES = 8;
+/** No request header has a tagged field yet. */
+const HEADER_LIMITS: WireLimits = { elementsCount: 1_000, textBytes: Infinity };
 
 export type { RequestInputs, Requests, ResponseInputs, Responses };
 
@@ -66,7 +68,7 @@ export interface ResponseFrame<Name extends ApiName> {
 /** The header alone: what an answer to a request that cannot be read needs. */
 export function decodeRequestHeader(frame: Uint8Array): Decoded<RequestHeader> {
   return attempt(() => {
-    const reader = new WireReader(frame);
+    const reader = new WireReader(frame, 0, new WireUsage(HEADER_LIMITS));
     const apiKey = reader.int16();
     const apiVersion = reader.int16();
     const correlationId = reader.int32();
@@ -88,20 +90,18 @@ export function decodeRequest<Name extends ApiName>(
   version: number,
   frame: Uint8Array,
   bodyAt: number,
+  usage?: WireUsage,
 ): Decoded<Requests[Name]> {
   if (!hasVersion(api, version)) return { ok: false, reason: `${api} has no version ${version}` };
-  return attempt(() => REQUEST_READERS[api](new WireReader(frame, bodyAt), version));
+  return attempt(() => REQUEST_READERS[api](new WireReader(frame, bodyAt, usage), version));
 }
 
 /** The whole frame, its size first, in pieces; records are the views that were given. */
-export function encodeResponse<Name extends ApiName>({
-  api,
-  version,
-  correlationId,
-  body,
-}: ResponseFrame<Name>): Uint8Array[] {
+export function encodeResponse<Name extends ApiName>(
+  { api, version, correlationId, body }: ResponseFrame<Name>,
+  writer: WireWriter = new WireWriter(),
+): Uint8Array[] {
   checkVersion(api, version);
-  const writer = new WireWriter();
   writer.beginFrame();
   writer.int32(correlationId);
   if (hasTaggedHeader(api, version)) writer.uvarint(0);

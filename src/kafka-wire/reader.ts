@@ -30,16 +30,56 @@ export const STRING_MAX_BYTES = 0x7fff;
 /** Up to here a loop beats the decoder's call. */
 const SHORT_TEXT_BYTES = 48;
 
+export interface WireLimits {
+  /** List elements and tagged fields, nested ones included. */
+  readonly elementsCount: number;
+  /** All strings together. */
+  readonly textBytes: number;
+}
+
+/** Counts what a reader has decoded, and stops it at the limits. */
+export class WireUsage {
+  readonly #limits: WireLimits;
+  elementsCount = 0;
+  textBytes = 0;
+  isExceeded = false;
+
+  constructor(limits: WireLimits) {
+    this.#limits = limits;
+  }
+
+  addElements(count: number): void {
+    this.elementsCount += count;
+    const most = this.#limits.elementsCount;
+    if (this.elementsCount > most) this.#exceed(`${most} list elements`);
+  }
+
+  addText(bytes: number): void {
+    this.textBytes += bytes;
+    const most = this.#limits.textBytes;
+    if (this.textBytes > most) this.#exceed(`${most} bytes of strings`);
+  }
+
+  #exceed(limit: string): never {
+    this.isExceeded = true;
+    throw new MalformedFrame(`more than ${limit} in one frame`);
+  }
+}
+
+/** For stored records and responses. Requests have lower limits. */
+const WIDEST: WireLimits = { elementsCount: LIMITS.frameElementsCount, textBytes: Infinity };
+
 export class WireReader {
   readonly #bytes: Uint8Array;
   #at: number;
-  #elements = 0;
+  readonly #usage: WireUsage;
   /** What each element of the next list counts for: more than 1 after an over-long topic name. */
   #weight = 1;
 
   /** @param at where to begin in `bytes`. */
-  constructor(bytes: Uint8Array, at = 0) {
+  constructor(bytes: Uint8Array, at = 0, usage: WireUsage = new WireUsage(WIDEST)) {
     this.#bytes = bytes;
+    this.#usage = usage;
     this.#at = at;
   }
 
@@ -202,6 +242,7 @@ export class WireReader {
 
   /** Where the tagged field ends whose size follows. */
   tagEnd(): number {
+    this.#usage.addElements(1);
     const size = this.uvarint();
     if (size > this.remaining) {
       throw new MalformedFrame(`a tagged field of ${size} bytes where ${this.remaining} are left`);
@@ -261,16 +302,13 @@ export class WireReader {
         `a list of ${count} elements where ${this.remaining} bytes are left`,
       );
     }
-    this.#elements += count * this.#weight;
+    this.#usage.addElements(count * this.#weight);
     this.#weight = 1;
-    if (this.#elements > LIMITS.frameElementsCount) {
-      throw new MalformedFrame(`more than ${LIMITS.frameElementsCount} list elements in one frame`);
-    }
     return count;
   }
 
   #named(topic: string): string {
-    // Squared, so that the longest name cannot bring more than about a hundred partitions.
+    // Squared, so that the longest name cannot bring more than a few partitions.
     this.#weight = Math.max(1, Math.ceil(topic.length / LIMITS.topicNameCharacters)) ** 2;
     return topic;
   }
@@ -287,6 +325,7 @@ export class WireReader {
     if (size < 0 || size > STRING_MAX_BYTES) throw new MalformedFrame(`a text of ${size} bytes`);
     if (size === 0) return "";
     const at = this.#take(size);
+    this.#usage.addText(size);
     const bytes = this.#bytes.subarray(at, at + size);
     if (size > SHORT_TEXT_BYTES) return text(bytes);
     for (let index = 0; index < size; index++) if (bytes[index]! >= 0x80) return text(bytes);

@@ -23,12 +23,32 @@ const VALUES: Uint8Array = (() => {
   return values;
 })();
 
+export class FrameTooLarge extends Error {
+  override readonly name = "FrameTooLarge";
+}
+
 export class WireWriter {
+  readonly #limitBytes: number;
   #bytes = new Uint8Array(FIRST_BYTES);
   #at = 0;
   /** Views to stand before the byte of the buffer at their place, in order. */
   readonly #views: { readonly at: number; readonly bytes: Uint8Array }[] = [];
   #viewsBytes = 0;
+
+  /** Writing more than `limitBytes`, not counting views, throws `FrameTooLarge`. */
+  constructor(limitBytes: number = Infinity) {
+    this.#limitBytes = limitBytes;
+  }
+
+  /** The bytes written so far, not counting views. */
+  get position(): number {
+    return this.#at;
+  }
+
+  /** Adds bytes that are encoded already, without a copy. */
+  encoded(bytes: Uint8Array): void {
+    this.#piece(bytes);
+  }
 
   /** All that was written, in pieces, with no copy of what was handed on as views. */
   finish(): Uint8Array[] {
@@ -286,6 +306,7 @@ export class WireWriter {
     const at = this.#at;
     const end = at + size;
     if (end > this.#bytes.length) {
+      if (end > this.#limitBytes) throw new FrameTooLarge();
       const grown = new Uint8Array(Math.max(end, this.#bytes.length * 2));
       grown.set(this.#bytes);
       this.#bytes = grown;

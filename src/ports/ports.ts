@@ -9,6 +9,7 @@ import type { Meter } from "./meter.ts";
 import type { Patterns } from "./patterns.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 import type { Random } from "./random.ts";
+import type { Turns } from "./turns.ts";
 import type { WorkMemory } from "./work-memory.ts";
 
 /**
@@ -18,6 +19,7 @@ import type { WorkMemory } from "./work-memory.ts";
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly turns: Turns;
   readonly random: Random;
   readonly stores: KeyValueStores;
   readonly files: Files;

@@ -12,6 +12,8 @@ export const NO_TIMESTAMP = -1;
 /** Errors after this many share one message, so that a large batch of bad records costs little. */
 const DETAILED_ERRORS_COUNT = 100;
 const NO_KEY = "the record has no key, which a topic with cleanup.policy=compact requires";
+/** A header may have two bytes, and every reader makes an object for each. */
+export const RECORD_HEADERS_COUNT = 65_536;
 const BASE_TIMESTAMP_AT = 27;
 
 export interface RecordRules {
@@ -54,17 +56,17 @@ export class RecordScan {
   }
 
   /**
-   * Scans up to `count` records and returns whether any are left. Throws INVALID_RECORD for a
+   * Scans about `count` records and headers, and returns whether any are left. Throws INVALID_RECORD for a
    * malformed section, and `RecordsRefused` after the last record if any broke a rule.
    */
   step(count: number): boolean {
     const reader = this.#reader;
     const { baseTimestamp, recordsCount } = this.#batch.header;
     const { keysRequired, minTimestamp = -Infinity, maxTimestamp = Infinity } = this.#rules;
-    const stop = Math.min(recordsCount, this.#index + count);
+    let leftCount = count;
     let index = this.#index;
     try {
-      for (; index < stop; index++) {
+      for (; index < recordsCount && leftCount > 0; index++) {
         const size = reader.varint();
         const end = reader.position + size;
         reader.skip(1);
@@ -82,6 +84,8 @@ export class RecordScan {
         }
         skipField(reader);
         const headersCount = reader.varint();
+        if (headersCount > RECORD_HEADERS_COUNT) throw tooManyHeaders(index, headersCount);
+        leftCount -= 1 + headersCount;
         for (let at = 0; at < headersCount; at++) {
           reader.skip(reader.varint());
           skipField(reader);
@@ -150,6 +154,11 @@ export class RecordScan {
     refused.recordErrors = this.#errors;
     throw refused;
   }
+}
+
+function tooManyHeaders(index: number, count: number): OttlaError {
+  const message = `record ${index} has ${count} headers; the limit is ${RECORD_HEADERS_COUNT}`;
+  return new OttlaError("INVALID_RECORD", message);
 }
 
 /** False if the field is null. */

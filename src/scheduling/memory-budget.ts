@@ -72,7 +72,8 @@ class Pool {
   }
 
   tryReserve(bytes: number): Reservation | undefined {
-    return this.#queues.size === 0 && this.#fits(bytes) ? this.#take(bytes) : undefined;
+    const isFree = bytes === 0 || (this.#queues.size === 0 && this.#fits(bytes));
+    return isFree ? this.#take(bytes) : undefined;
   }
 
   reserve(bytes: number, { owner, signal }: WorkOptions): Promise<Reservation> {

@@ -94,8 +94,6 @@ export interface ListTransactions {
   readonly producerIds?: readonly ProducerId[];
   /** Only transactions that began more than this long ago. Negative: no filter. */
   readonly minDurationMs?: number;
-  /** A regular expression that must match the whole transactional id. */
-  readonly transactionalIdPattern?: string;
 }
 
 export interface ListedTransactions {

@@ -6,18 +6,15 @@ export function unknownStates({ states = [] }: ListTransactions): string[] {
   return [...new Set(states)].filter((state) => !known.includes(state));
 }
 
-/** `matchesId` is the request's compiled pattern, if it has one. */
 export function listFilter(
   request: ListTransactions,
-  matchesId: ((transactionalId: string) => boolean) | undefined,
   wallMs: number,
 ): (transaction: ListedTransaction) => boolean {
   const { minDurationMs = -1 } = request;
   const states = new Set(request.states);
   const producerIds = new Set(request.producerIds);
-  return ({ producerId, startTimeMs, state, transactionalId }) =>
+  return ({ producerId, startTimeMs, state }) =>
     (states.size === 0 || states.has(state)) &&
     (producerIds.size === 0 || producerIds.has(producerId)) &&
-    (minDurationMs < 0 || (startTimeMs >= 0 && wallMs - startTimeMs > minDurationMs)) &&
-    (matchesId === undefined || matchesId(transactionalId));
+    (minDurationMs < 0 || (startTimeMs >= 0 && wallMs - startTimeMs > minDurationMs));
 }

@@ -316,6 +316,7 @@ export function startIncarnation(options: {
     },
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    turns: { isSpent: false, admits: () => true, next: () => sleep(0) },
     memory: new MemoryBudget(),
     cleaners: {
       open: () => {

@@ -10,7 +10,8 @@ import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
 import { LIMITS } from "../../model/limits.ts";
-import { checkCount, checkName, checkNumber } from "./checks.ts";
+import { inTurns } from "../../scheduling/in-turns.ts";
+import { checkCount, checkName, checkNumber, checkRepeats } from "./checks.ts";
 import {
   brokerMessages,
   clusterBrokerMessage,
@@ -25,6 +26,9 @@ import { errorMessage, invalid } from "./status.ts";
 
 const v1 = ottla.v1;
 const COORDINATOR_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC]);
+const DESCRIBED_AT_ONCE_COUNT = 50;
+/** Roughly the settings of a topic. */
+const CONFIG_ENTRIES_COUNT = 40;
 
 export { type AdminCall, type AdminMethod, method };
 
@@ -83,6 +87,10 @@ async function metadata(
   const isListing = !creates && names.every((name) => COORDINATOR_TOPICS.has(name));
   const source = isListing && names.length > 0 ? broker.forListing() : broker;
   const found = names.length > 0 ? await source.topics(names, creates) : [];
+  checkRepeats("topics", found, (topic) => [
+    topic.name,
+    "code" in topic ? 1 : topic.partitions.length,
+  ]);
   const live = broker.liveBrokers();
   const liveIds = new Set(live.map(({ id }) => id));
   const image = broker.image();
@@ -220,16 +228,20 @@ function resourceMessage({
 
 async function describeConfigs(
   request: ottla.v1.DescribeConfigsRequest.$Properties,
-  { broker }: AdminCall,
+  { broker, ports }: AdminCall,
 ): Promise<ottla.v1.DescribeConfigsResponse.$Properties> {
   const resources = checkCount("resources", request.resources).map(resourceOf);
-  return {
-    resources: broker.describeConfigs(resources).map((described) => ({
+  checkRepeats("resources", resources, ({ name, resource }) => [
+    `${resource} ${name}`,
+    CONFIG_ENTRIES_COUNT,
+  ]);
+  const describe = async (piece: readonly ConfigResourceName[]) =>
+    broker.describeConfigs(piece).map((described) => ({
       resource: resourceMessage(described),
       error: errorMessage(described.error),
       entries: described.entries.map((entry) => ({ ...entry })),
-    })),
-  };
+    }));
+  return { resources: [...(await inTurns(ports, resources, describe, DESCRIBED_AT_ONCE_COUNT))] };
 }
 
 const { Operation } = v1.ConfigOperation;
@@ -305,7 +317,7 @@ async function alterReplicaLogDirs(
 
 async function listOffsets(
   request: ottla.v1.ListOffsetsRequest.$Properties,
-  { broker }: AdminCall,
+  { broker, ports }: AdminCall,
 ): Promise<ottla.v1.ListOffsetsResponse.$Properties> {
   const isolationLevel: IsolationLevel = request.readCommitted
     ? "read_committed"
@@ -320,7 +332,7 @@ async function listOffsets(
         ? checkNumber("partitions.from_offset", item.fromOffset, 0)
         : undefined,
   }));
-  const results = await broker.listOffsets(items);
+  const results = await inTurns(ports, items, (piece) => broker.listOffsets(piece));
   return {
     partitions: results.map((result) => ({
       ...result,

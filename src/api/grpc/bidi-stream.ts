@@ -4,13 +4,17 @@
  * that stops reading is disconnected at the HTTP/2 level.
  */
 import type { ServerDuplexStream } from "@grpc/grpc-js";
+import type { AnswerReader } from "../../broker/answer-memory.ts";
 import type { FetchMemory } from "../../broker/fetch/fetch-api.ts";
 import { cutOff } from "../../grpc/cut-off.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { MALFORMED } from "./decoder.ts";
+import type { Admitted } from "../../scheduling/admission.ts";
+import { eachInTurns } from "../../scheduling/in-turns.ts";
+import { admit, type Sender } from "./admit.ts";
+import type { Received } from "./decoder.ts";
 import { serviceError, statusOf } from "./status.ts";
 
 /** Backpressure starts when more than this is queued for a client. */
@@ -19,7 +23,8 @@ const QUEUE_BYTES = 2 * 1024 * 1024;
 type Call = ServerDuplexStream<unknown, Buffer>;
 
 export interface BidiHandlers<Request> {
-  onMessage(request: Request): void;
+  /** The next message waits for a promise that this returns. See `BidiStream.each`. */
+  onMessage(request: Request): void | Promise<void>;
   /**
    * Called when the client half-closes. The stream ends when the returned promise settles. Default:
    * it ends at once.
@@ -29,21 +34,39 @@ export interface BidiHandlers<Request> {
   onEnd(): void;
 }
 
-export class BidiStream<Request> {
+/** How a stream's requests and responses count against the limits of its listener. */
+export interface StreamAccounts {
+  /** The oldest message that was received is no longer held. */
+  onTaken(): void;
+  onQueued(bytes: number): void;
+}
+
+export class BidiStream<Request> implements AnswerReader {
+  unreadSinceMs = 0;
   readonly #call: Call;
   readonly #ports: Ports;
   readonly #waiting: {
     readonly resolve: () => void;
     readonly reject: (error: OttlaError) => void;
   }[] = [];
+  readonly #accounts: StreamAccounts | undefined;
+  readonly #aborter = new AbortController();
+  readonly #sender: Sender;
   #handlers: BidiHandlers<Request> | undefined;
+  /** Settles when the messages that wait for their turn have reached the handler. */
+  #admitting: Promise<void> | undefined;
+  #paused = false;
+  /** The handler paused the stream at its last message, and may still hold it. */
+  #untakenCount = 0;
   #memory: FetchMemory | undefined;
   #queuedBytes = 0;
   #slow: Timer | undefined;
   #ended: boolean = false;
 
-  constructor(call: ServerDuplexStream<unknown, Buffer>, ports: Ports) {
+  constructor(call: ServerDuplexStream<unknown, Buffer>, ports: Ports, accounts?: StreamAccounts) {
     this.#call = call;
+    this.#accounts = accounts;
+    this.#sender = { client: call.getPeer(), isUrgent: true, signal: this.#aborter.signal };
     this.#ports = ports;
   }
 
@@ -55,7 +78,7 @@ export class BidiStream<Request> {
   handle(open: () => BidiHandlers<Request>, memory?: FetchMemory): void {
     this.#memory = memory;
     const call = this.#call;
-    call.on("data", (request: unknown) => this.#onData(request));
+    call.on("data", (received: Received<Request>) => this.#onData(received));
     call.on("end", () => this.#onClientEnd());
     call.on("cancelled", () => this.#end(() => undefined));
     call.on("close", () => {
@@ -74,6 +97,19 @@ export class BidiStream<Request> {
     return this.#queuedBytes;
   }
 
+  get unreadBytes(): number {
+    return this.#call.destroyed ? 0 : this.#queuedBytes;
+  }
+
+  evict(): void {
+    this.#ports.logger.warn("disconnected a client that does not read its responses", {
+      client: this.#sender.client,
+      queuedBytes: this.#queuedBytes,
+    });
+    if (this.#ended) cutOff(this.#call);
+    else this.#end(() => cutOff(this.#call));
+  }
+
   /** True while more than the window is queued; never if nothing is. */
   get full(): boolean {
     const freeBytes = this.#memory?.freeBytes() ?? QUEUE_BYTES;
@@ -81,19 +117,38 @@ export class BidiStream<Request> {
   }
 
   pause(): void {
+    this.#paused = true;
     this.#call.pause();
   }
 
   resume(): void {
-    if (!this.#ended) this.#call.resume();
+    this.#paused = false;
+    this.#readOn();
+  }
+
+  #readOn(): void {
+    if (this.#ended || this.#paused) return;
+    for (; this.#untakenCount > 0; this.#untakenCount--) this.#accounts?.onTaken();
+    if (this.#admitting === undefined) this.#call.resume();
+  }
+
+  /** For `onMessage`: visits the items of a message, `size` in one turn of the event loop. */
+  each<Item>(
+    items: readonly Item[],
+    visit: (item: Item) => void,
+    size?: number,
+  ): Promise<void> | undefined {
+    return eachInTurns(this.#ports, items, (item) => (this.#ended ? undefined : visit(item)), size);
   }
 
   /** Queues a message; after the end it is dropped. */
   write(message: Buffer): void {
     if (this.#ended) return;
+    if (this.#queuedBytes === 0) this.unreadSinceMs = this.#ports.clock.monotonicMs();
     this.#queuedBytes += message.length;
     this.#call.write(message, () => this.#written(message.length));
     this.checkBackpressure();
+    this.#accounts?.onQueued(message.length);
   }
 
   /** Re-evaluates backpressure, which also depends on the memory that other streams use. */
@@ -124,20 +179,54 @@ export class BidiStream<Request> {
     this.#end(() => this.#call.emit("error", serviceError(status)));
   }
 
-  #onData(request: unknown): void {
+  #onData(received: Received<Request>): void {
     if (this.#ended) return;
-    if (request === MALFORMED) {
-      this.fail(new OttlaError("INVALID_REQUEST", "a message does not follow ottla.proto"));
-      return;
-    }
+    const start = () => admit(this.#ports, received, this.#sender);
     try {
-      this.#handlers?.onMessage(request as Request);
+      const admitted = this.#admitting?.then(start) ?? start();
+      const delivered =
+        admitted instanceof Promise
+          ? admitted.then((ready) => this.#deliver(ready))
+          : this.#deliver(admitted);
+      if (delivered !== undefined) this.#waitFor(delivered);
     } catch (thrown) {
       this.fail(thrown);
     }
   }
 
+  #waitFor(delivered: Promise<void>): void {
+    this.#call.pause();
+    const admitting = delivered
+      .catch((thrown: unknown) => this.fail(thrown))
+      .then(() => {
+        if (this.#admitting === admitting) this.#admitting = undefined;
+        this.#readOn();
+      });
+    this.#admitting = admitting;
+  }
+
+  #deliver({ release, request }: Admitted<Request>): Promise<void> | undefined {
+    const done = (): void => {
+      release();
+      if (this.#paused) this.#untakenCount++;
+      else this.#accounts?.onTaken();
+    };
+    try {
+      const handling = this.#ended ? undefined : this.#handlers?.onMessage(request);
+      if (handling instanceof Promise) return handling.finally(done);
+    } catch (thrown) {
+      release();
+      throw thrown;
+    }
+    done();
+    return undefined;
+  }
+
   #onClientEnd(): void {
+    if (this.#admitting !== undefined) {
+      void this.#admitting.then(() => this.#onClientEnd());
+      return;
+    }
     const end = (): void => this.#end(() => this.#call.end());
     const answered = this.#handlers?.answered?.();
     if (answered === undefined) end();
@@ -148,6 +237,7 @@ export class BidiStream<Request> {
     this.#queuedBytes -= size;
     if (this.#ended) return;
     // The client is reading, even if slowly, so the timeout restarts.
+    this.unreadSinceMs = this.#ports.clock.monotonicMs();
     this.#slow?.cancel();
     this.#slow = undefined;
     this.checkBackpressure();
@@ -160,16 +250,13 @@ export class BidiStream<Request> {
       this.checkBackpressure();
       return;
     }
-    this.#ports.logger.warn("disconnected a client that does not read its responses", {
-      client: this.#call.getPeer(),
-      queuedBytes: this.#queuedBytes,
-    });
-    this.#end(() => cutOff(this.#call));
+    this.evict();
   };
 
   #end(how: () => void): void {
     if (this.#ended) return;
     this.#ended = true;
+    if (this.#admitting !== undefined) this.#aborter.abort();
     this.#slow?.cancel();
     for (const { reject } of this.#waiting.splice(0)) reject(closed());
     how();

@@ -3,6 +3,7 @@
  */
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
+import { GRPC_LIMITS } from "./limits.ts";
 import { invalid } from "./status.ts";
 
 export function checkNumber(
@@ -34,4 +35,26 @@ export function checkCount<Item>(
     `${field} has ${list.length} entries; one request takes at most ${most}`,
     { field },
   );
+}
+
+/**
+ * A repeated name is answered again, at a few bytes for the client. `describe` gives an item's name, and
+ * the entries of its answer.
+ */
+export function checkRepeats<Item>(
+  field: string,
+  items: readonly Item[],
+  describe: (item: Item) => readonly [name: string, entriesCount: number],
+): void {
+  const names = new Set<string>();
+  const most = GRPC_LIMITS.repeatedEntriesCount;
+  let count = 0;
+  for (const item of items) {
+    const [name, entriesCount] = describe(item);
+    if (names.has(name)) count += entriesCount;
+    names.add(name);
+  }
+  if (count <= most) return;
+  const message = `${field} repeats names, which would add ${count} entries to the response; the limit is ${most}`;
+  throw new OttlaError("LIMIT_EXCEEDED", message, { field });
 }

@@ -49,11 +49,11 @@ class FetchStream {
   }
 
   /** Stops are applied first, because a start may move the same partition to another offset. */
-  onMessage(request: Request): void {
+  onMessage(request: Request): Promise<void> | undefined {
     for (const handle of request.stop ?? []) this.#session.stop(handle);
     const isolationLevel = request.readCommitted ? "read_committed" : "read_uncommitted";
-    for (const start of request.start ?? []) this.#start(start, isolationLevel);
     if (request.creditBytes) this.#session.credit(request.creditBytes);
+    return this.#stream.each(request.start ?? [], (start) => this.#start(start, isolationLevel));
   }
 
   onEnd(): void {

@@ -67,9 +67,7 @@ export class ForwardedCalls {
 
   constructor(options: ForwardedCallsOptions) {
     this.#options = options;
-    this.#memory = new AnswerMemory(options.ports.clock, () =>
-      [...this.#streams].reduce((sum, { queuedBytes }) => sum + queuedBytes, 0),
-    );
+    this.#memory = new AnswerMemory(options.ports.clock, () => this.#streams);
   }
 
   accept(stream: Stream): void {

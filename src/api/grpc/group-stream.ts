@@ -1,6 +1,6 @@
 /**
- * The Session stream of consumer groups. A call reaches the broker in the event loop turn in which
- * it arrived, so that a member's calls keep their order. Responses are sent as they complete.
+ * The Session stream of consumer groups. Calls reach the broker in the order in which they
+ * arrived. Responses are sent as they complete.
  */
 
 import { Buffer } from "node:buffer";
@@ -48,6 +48,8 @@ interface Called {
 const ANSWERS_FIELD = 1;
 /** Responses are batched into one message up to about this size. */
 const MESSAGE_BYTES = 256 * 1024;
+/** A call of a few bytes may ask for all offsets of a large group. */
+const TURN_CALLS_COUNT = 8;
 
 export interface GroupStreamOptions {
   readonly broker: CallerApi;
@@ -80,8 +82,11 @@ class GroupStream {
     this.#stream = stream;
   }
 
-  onMessage({ calls }: Calls): void {
-    for (const request of calls ?? []) this.#onCall(request);
+  onMessage({ calls }: Calls): Promise<void> | undefined {
+    const all = calls ?? [];
+    const isCheap = all.every(({ commit, heartbeat }) => commit || heartbeat);
+    const size = isCheap ? undefined : TURN_CALLS_COUNT;
+    return this.#stream.each(all, (request) => this.#onCall(request), size);
   }
 
   async answered(): Promise<void> {
@@ -213,6 +218,7 @@ class GroupStream {
   }
 
   #write(response: Response): void {
+    if (this.#ended) return;
     const encoded = encodeMessage(v1.GroupResponse, new v1.GroupResponse(response));
     this.#outgoing.push(encoded);
     this.#outgoingBytes += encoded.length;

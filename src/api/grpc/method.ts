@@ -5,7 +5,7 @@ import type { Ports } from "../../ports/ports.ts";
 
 export interface AdminCall {
   readonly broker: CallerApi;
-  readonly ports: Pick<Ports, "hashes" | "random">;
+  readonly ports: Pick<Ports, "hashes" | "random" | "turns">;
   /** The time until the client's deadline, at most `request.timeout.ms`. */
   readonly timeoutMs: number;
 }

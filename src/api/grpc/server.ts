@@ -7,7 +7,7 @@ import {
   type ServerUnaryCall,
   type sendUnaryData,
 } from "@grpc/grpc-js";
-import { AnswerMemory } from "../../broker/answer-memory.ts";
+import { AnswerMemory, type AnswerReader } from "../../broker/answer-memory.ts";
 import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
 import { type Authenticator, loginOf } from "../../broker/login/authenticator.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
@@ -15,17 +15,19 @@ import type { Gateway } from "../../gateway/gateway.ts";
 import { ottla } from "../../gen/ottla.js";
 import { type Acceptor, closeServer, listenOn } from "../../grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../grpc/messages.ts";
-import { boundRequests, readOneAhead } from "../../grpc/request-memory.ts";
+import { RequestMemory, readOneAhead } from "../../grpc/request-memory.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { ADMIN_METHODS, type AdminMethod } from "./admin.ts";
 import { BidiStream } from "./bidi-stream.ts";
-import { decoder, type MALFORMED } from "./decoder.ts";
+import { limitCalls } from "./call-limit.ts";
+import { decoder, type Received } from "./decoder.ts";
 import { addDiagnostics, type Diagnostics } from "./diagnostics.ts";
 import { serveFetch } from "./fetch-stream.ts";
 import { serveGroups } from "./group-stream.ts";
 import { GROUP_METHODS } from "./groups.ts";
+import { GRPC_LIMITS } from "./limits.ts";
 import { Callers, type ServedCall } from "./login.ts";
 import { serveProduce } from "./produce-stream.ts";
 import { QUEUE_METHODS } from "./queues.ts";
@@ -34,6 +36,7 @@ import { serveShare } from "./share-stream.ts";
 import { serviceError, statusOf } from "./status.ts";
 import { TRANSACTION_METHODS } from "./transactions.ts";
 import { answerUnary } from "./unary.ts";
+import { UnreadResponses } from "./unread-responses.ts";
 
 const { v1 } = ottla;
 
@@ -44,6 +47,9 @@ const ANSWER_BYTES = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
 
 /** How often each stream's backpressure is re-evaluated against the shared memory. */
 const BACKPRESSURE_CHECK_MS = 2_000;
+
+/** The reason of an abort. Without one, each would make an exception of its own. */
+const CANCELLED = new OttlaError("ABORTED", "the client's call has ended");
 
 const SERVER_OPTIONS = {
   "grpc.max_receive_message_length": LIMITS.grpcMessageBytes,
@@ -100,6 +106,9 @@ class GrpcServices {
   readonly #options: GrpcServerOptions;
   readonly #callers: Callers;
   readonly #streams = new Set<BidiStream<never>>();
+  readonly #responses: UnreadResponses;
+  readonly #requestMemory: RequestMemory;
+  readonly #answerMemory: AnswerMemory;
   readonly #records: LazyRecords | undefined;
 
   constructor(options: GrpcServerOptions) {
@@ -107,15 +116,21 @@ class GrpcServices {
     const { authenticator, config, gateway, listener, ports } = options;
     const login = loginOf(authenticator, listener);
     this.#callers = new Callers({ listenerName: listener.name, logger: ports.logger, login });
-    const bound = boundRequests(LIMITS.grpcRequestsBytes, () =>
+    this.#requestMemory = new RequestMemory(LIMITS.grpcRequestsBytes, () =>
       ports.logger.warn(
-        "disconnected a client because incomplete requests exceed the memory limit",
+        "disconnected a client because incomplete and waiting requests exceed the memory limit",
       ),
     );
-    const memory = new AnswerMemory(ports.clock, () => this.#unreadBytes());
+    const memory = new AnswerMemory(ports.clock, () => this.#readers(), GRPC_LIMITS.answersBytes);
+    this.#answerMemory = memory;
+    this.#responses = new UnreadResponses(ports, memory);
     this.server = new Server({
       ...SERVER_OPTIONS,
-      interceptors: [bound, ...this.#callers.interceptors],
+      interceptors: [
+        this.#requestMemory.interceptor,
+        limitCalls(GRPC_LIMITS.callsCount, ports.logger),
+        ...this.#callers.interceptors,
+      ],
     });
     this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker) =>
       serveProduce({ broker, ports, stream }),
@@ -153,10 +168,9 @@ class GrpcServices {
     for (const stream of this.#streams) stream.checkBackpressure();
   }
 
-  #unreadBytes(): number {
-    let bytes = 0;
-    for (const { queuedBytes } of this.#streams) bytes += queuedBytes;
-    return bytes;
+  *#readers(): Iterable<AnswerReader> {
+    yield* this.#streams;
+    yield* this.#responses.all;
   }
 
   async close(diagnostics: Diagnostics): Promise<void> {
@@ -172,7 +186,10 @@ class GrpcServices {
 
   #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {
     readOneAhead(call);
-    const stream = new BidiStream<Request>(call, this.#options.ports);
+    const stream = new BidiStream<Request>(call, this.#options.ports, {
+      onTaken: this.#requestMemory.countMessages(call),
+      onQueued: (bytes) => this.#answerMemory.onQueued(bytes),
+    });
     this.#streams.add(stream);
     const unwatch = this.#callers
       .of(call)
@@ -197,7 +214,7 @@ class GrpcServices {
 
   #unary(service: string, name: string, method: AdminMethod<object, object>): void {
     const answer = (
-      call: ServerUnaryCall<object | typeof MALFORMED, object>,
+      call: ServerUnaryCall<Received<object>, object>,
       callback: sendUnaryData<Buffer>,
     ): void => {
       const { config, ports } = this.#options;
@@ -209,10 +226,28 @@ class GrpcServices {
         return;
       }
       const leftMs = Number(call.getDeadline()) - ports.clock.wallMs();
-      answerUnary(context, { name, method, request: call.request, leftMs })
-        .then((response) => encoded(method.response, response))
+      const aborter = new AbortController();
+      call.once("cancelled", () => aborter.abort(CANCELLED));
+      const onTaken = this.#requestMemory.countMessages(call);
+      answerUnary(context, {
+        name,
+        method,
+        request: call.request,
+        leftMs,
+        signal: aborter.signal,
+        check: () => this.#responses.check(call),
+      })
+        .finally(onTaken)
+        .then(async (response) => {
+          // Calls that waited for the same commit all resume in one turn.
+          if (ports.turns.isSpent) await ports.turns.next("small");
+          return encoded(method.response, response);
+        })
         .then(
-          (response) => callback(null, response),
+          (response) => {
+            callback(null, response);
+            this.#responses.add(call, response.length);
+          },
           (thrown: unknown) => callback(serviceError(statusOf(thrown, ports.logger))),
         );
     };

@@ -31,6 +31,8 @@ const RESPONSE_BYTES = LIMITS.grpcMessageBytes / 8;
 const IN_FLIGHT_COUNT = 1_024;
 /** The limit of a message's calls, of a call's partitions, and of a partition's ranges. */
 const ENTRIES_COUNT = 32_768;
+/** A fetch of a few bytes reads all partitions of the session. */
+const TURN_CALLS_COUNT = 8;
 const LAST_EPOCH = 0x7fff_ffff;
 
 export interface ShareStreamOptions {
@@ -57,15 +59,18 @@ class ShareStream {
     this.#options = options;
   }
 
-  onMessage(request: Request): void {
+  onMessage(request: Request): Promise<void> | undefined {
     this.#member ??= { groupId: request.groupId ?? "", memberId: request.memberId ?? "" };
-    for (const call of checkCount("calls", request.calls, ENTRIES_COUNT)) {
-      const id = call.correlationId ?? 0;
-      if (call.fetch) this.#respond(id, this.#startFetch(call.fetch));
-      else if (call.acknowledge) this.#respond(id, this.#acknowledge(call.acknowledge));
-      else if (call.stopFetch) this.#fetch?.finish();
-      else throw invalid("calls", id, "a call must be a fetch, an acknowledge or a stop_fetch");
-    }
+    const calls = checkCount("calls", request.calls, ENTRIES_COUNT);
+    return this.#options.stream.each(calls, (call) => this.#onCall(call), TURN_CALLS_COUNT);
+  }
+
+  #onCall(call: ottla.v1.ShareCall.$Properties): void {
+    const id = call.correlationId ?? 0;
+    if (call.fetch) this.#respond(id, this.#startFetch(call.fetch));
+    else if (call.acknowledge) this.#respond(id, this.#acknowledge(call.acknowledge));
+    else if (call.stopFetch) this.#fetch?.finish();
+    else throw invalid("calls", id, "a call must be a fetch, an acknowledge or a stop_fetch");
     const { stream } = this.#options;
     if (this.#inFlight.size >= IN_FLIGHT_COUNT || stream.full) stream.pause();
   }

@@ -13,6 +13,7 @@
  * client that produces with acks=0 or leaves its group does not wait for a response. Its other
  * requests are dropped, and no longer delay the ones behind them.
  */
+import type { AnswerReader } from "../../broker/answer-memory.ts";
 import { ANONYMOUS } from "../../broker/caller.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
@@ -24,6 +25,8 @@ import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts"
 export type Answer =
   | {
       readonly chunks: readonly Uint8Array[];
+      /** Other clients get the same bytes, so they take no memory of this connection. */
+      readonly isShared?: boolean;
       /**
        * KIP-219: the response is sent at once, then the connection is muted for this long. Default
        * 0.
@@ -50,6 +53,8 @@ export interface ConnectionHost {
   readonly serves: boolean;
   /** Reports a change in the bytes of buffered requests, complete or not. */
   onHeld(connection: Connection, bytes: number): void;
+  /** Reports a response that was written. */
+  onQueued(bytes: number): void;
   /** Whether request memory is too full to keep reading from this connection. */
   mustWait(connection: Connection): boolean;
   /** Logs a bug in a handler. The client is disconnected and the broker keeps running. */
@@ -80,7 +85,7 @@ export interface ConnectionOptions {
   readonly requestMaxBytes: number;
 }
 
-export class Connection {
+export class Connection implements AnswerReader {
   readonly stream: ByteStream;
   readonly listenerName: string;
   /** The client's name and version from ApiVersions, for the log. */
@@ -112,6 +117,8 @@ export class Connection {
   /** When the queue of unread responses last changed, and its size then. */
   #unreadSinceMs = 0;
   #unreadBytes = 0;
+  /** The size of the last response, if it is shared. */
+  #sharedBytes = 0;
 
   constructor(ports: Ports, options: ConnectionOptions) {
     const { stream, requestMaxBytes } = options;
@@ -135,6 +142,18 @@ export class Connection {
   /** Bytes of its requests that are in memory. */
   get heldBytes(): number {
     return this.#heldBytes;
+  }
+
+  get unreadBytes(): number {
+    return Math.max(0, this.stream.queuedBytes - this.#sharedBytes);
+  }
+
+  get unreadSinceMs(): number {
+    return this.#unreadSinceMs;
+  }
+
+  evict(): void {
+    this.abort("the client does not read its responses, and the memory for responses is full");
   }
 
   /** Whether a request has been received in part. */
@@ -321,9 +340,15 @@ export class Connection {
       this.abort(answer.close);
       return;
     }
-    if (answer.chunks !== undefined) this.stream.write(answer.chunks);
     const { throttleMs = 0 } = answer;
     if (throttleMs > 0) this.#mute(throttleMs);
+    if (answer.chunks === undefined) return;
+    const beforeBytes = this.stream.queuedBytes;
+    if (beforeBytes === 0) this.#unreadSinceMs = this.#ports.clock.monotonicMs();
+    this.stream.write(answer.chunks);
+    const addedBytes = this.stream.queuedBytes - beforeBytes;
+    this.#sharedBytes = answer.isShared === true ? addedBytes : 0;
+    this.#host.onQueued(addedBytes);
   }
 
   #mute(throttleMs: number): void {

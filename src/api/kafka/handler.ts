@@ -24,6 +24,11 @@ export interface RequestContext {
   readonly server: ServerState;
   readonly connection: Connection;
   readonly version: number;
+  /**
+   * A handler calls this before it waits for records, replicas or group members. It returns a large
+   * request's share of the work memory, and lets the connection's next Produce begin.
+   */
+  readonly onWaiting: () => void;
 }
 
 /**

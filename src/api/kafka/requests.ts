@@ -5,18 +5,23 @@ import { ANONYMOUS, anonymousCaller } from "../../broker/caller.ts";
 import type { BrokerAccess } from "../../broker/caller-api.ts";
 import { APIS, type ApiName } from "../../kafka-wire/api-keys.ts";
 import {
+  type Decoded,
   decodeRequest,
   decodeRequestHeader,
   encodeResponse,
   type RequestHeader,
+  type Requests,
   type ResponseInputs,
-  readdressResponse,
 } from "../../kafka-wire/messages.ts";
+import { MalformedFrame, WireReader, WireUsage } from "../../kafka-wire/reader.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { admitLarge, type Weighed } from "../../scheduling/admission.ts";
 import type { ByteRateKey } from "../../security/quota/rates.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { Disconnect, type Handler, type Handlers, type ServerState } from "./handler.ts";
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";
+import { limitsOf, smallLimitsOf, weightOf } from "./request-limits.ts";
+import { ResponseEncoder } from "./response-encoder.ts";
 
 /** The broker times Produce itself, and the duration of a Fetch is mostly its wait for data. */
 const NOT_TIMED: ReadonlySet<ApiName> = new Set(["Produce", "Fetch", "ShareFetch"]);
@@ -41,13 +46,27 @@ const QUOTAS: Partial<Record<ApiName, ByteRateKey>> = {
   ShareFetch: "consumer_byte_rate",
 };
 
+/** Clients notice when these are late, and they cost little unless they name many partitions. */
+const URGENT: ReadonlySet<ApiName> = new Set(["Produce", "Fetch", "Heartbeat", "OffsetCommit"]);
+const URGENT_ELEMENTS_COUNT = 64;
+const NOTHING = (): void => {};
+
+interface Call<Name extends ApiName> {
+  readonly api: Name;
+  readonly handler: Handler<Name>;
+  readonly header: RequestHeader;
+  readonly frame: Uint8Array;
+  readonly connection: Connection;
+}
+
 export class KafkaRequests implements RequestServer {
   readonly #ports: Ports;
   readonly #broker: BrokerAccess;
   readonly #server: ServerState;
   readonly #handlers: Handlers;
-  /** Encoded Metadata responses, keyed by the response object. */
-  readonly #encoded = new WeakMap<object, readonly Uint8Array[]>();
+  readonly #encoder: ResponseEncoder;
+  /** For a connection with deferred requests: resolves when the last one has begun. */
+  readonly #starting = new Map<Connection, Promise<void>>();
 
   constructor(
     ports: Ports,
@@ -58,6 +77,7 @@ export class KafkaRequests implements RequestServer {
     },
   ) {
     this.#ports = ports;
+    this.#encoder = new ResponseEncoder(ports.turns);
     this.#broker = options.broker;
     this.#server = options.server;
     this.#handlers = options.handlers;
@@ -88,60 +108,125 @@ export class KafkaRequests implements RequestServer {
       }
       return { close: `version ${apiVersion} of ${api} is not supported` };
     }
-    return this.#handle(api, handler as Handler<ApiName>, header.value, frame, connection);
+    return this.#admit({
+      api,
+      handler: handler as Handler<ApiName>,
+      header: header.value,
+      frame,
+      connection,
+    });
+  }
+
+  /** A small request starts at once, unless this turn of the event loop is spent. */
+  #admit(call: Call<ApiName>): Answer | Promise<Answer> {
+    const { api, connection } = call;
+    const before = this.#starting.get(connection);
+    if (before !== undefined) return this.#defer(call, before, true);
+    const { turns } = this.#ports;
+    const isUrgent = URGENT.has(api);
+    if (!isUrgent && turns.isSpent) return this.#defer(call, undefined, true);
+    const usage = new WireUsage(smallLimitsOf(api));
+    const request = decode(call, usage);
+    if (!request.ok) {
+      return usage.isExceeded
+        ? this.#defer(call, undefined, false)
+        : unreadable(api, request.reason);
+    }
+    const mayStart =
+      usage.elementsCount <= URGENT_ELEMENTS_COUNT ? turns.admits(connection) : !turns.isSpent;
+    if (isUrgent && !mayStart) return this.#defer(call, undefined, true);
+    return this.#handle(call, request.value, undefined);
+  }
+
+  /** Runs a request in a later turn, but before the connection's next one. */
+  async #defer(
+    call: Call<ApiName>,
+    before: Promise<void> | undefined,
+    mayBeSmall: boolean,
+  ): Promise<Answer> {
+    const { api, connection } = call;
+    let release = (): void => {};
+    let onWaiting = release;
+    const starting = new Promise<void>((resolve) => {
+      onWaiting = () => {
+        release();
+        if (this.#starting.get(connection) === starting) this.#starting.delete(connection);
+        resolve();
+      };
+    });
+    this.#starting.set(connection, starting);
+    try {
+      await before;
+      if (mayBeSmall) {
+        if (before === undefined || this.#ports.turns.isSpent)
+          await this.#ports.turns.next("small");
+        this.#checkWanted(call);
+        const small = decode(call, new WireUsage(smallLimitsOf(api)));
+        if (small.ok) return await this.#handle(call, small.value, onWaiting);
+      }
+      const admitted = await admitLarge(this.#ports, () => this.#weigh(call), {
+        owner: connection,
+      });
+      release = admitted.release;
+      this.#checkWanted(call);
+      return await this.#handle(call, admitted.request, onWaiting);
+    } catch (thrown) {
+      return closeOf(thrown);
+    } finally {
+      onWaiting();
+    }
+  }
+
+  #weigh(call: Call<ApiName>): Weighed<Requests[ApiName]> {
+    this.#checkWanted(call);
+    const usage = new WireUsage(limitsOf(call.api));
+    const request = decode(call, usage);
+    if (request.ok) return { request: request.value, weightBytes: weightOf(call.api, usage) };
+    if (usage.isExceeded) throw new Disconnect(`a ${call.api} request has ${request.reason}`);
+    throw new Disconnect(unreadable(call.api, request.reason).close);
+  }
+
+  #checkWanted({ connection, frame }: Call<ApiName>): void {
+    if (connection.closed && !this.changes(frame)) throw new Disconnect("the client has gone");
   }
 
   #handle<Name extends ApiName>(
-    api: Name,
-    handler: Handler<Name>,
-    header: RequestHeader,
-    frame: Uint8Array,
-    connection: Connection,
+    { api, connection, handler, header }: Call<Name>,
+    request: Requests[Name],
+    onWaiting: (() => void) | undefined,
   ): Answer | Promise<Answer> {
-    const { apiVersion: version, correlationId, clientId, bodyAt } = header;
-    const request = decodeRequest(api, version, frame, bodyAt);
-    if (!request.ok) return { close: `malformed ${api} request: ${request.reason}` };
+    const { apiVersion: version, correlationId, clientId } = header;
     const startedMs = this.#ports.clock.monotonicMs();
-    const answer = (body: ResponseInputs[Name] | undefined): Answer => {
+    const answer = (body: ResponseInputs[Name] | undefined): Answer | Promise<Answer> => {
       this.#time(api, startedMs);
       const quota = QUOTAS[api];
       const throttleMs = quota === undefined ? 0 : broker.throttleMs(quota);
       if (body === undefined) return { chunks: undefined, throttleMs };
       const sent = throttleMs === 0 ? body : { ...body, throttleTimeMs: throttleMs };
-      const chunks = this.#encode(api, version, correlationId, sent);
       const { throttleTimeMs = 0 } = sent as { readonly throttleTimeMs?: number };
-      return { chunks, throttleMs: throttleTimeMs };
+      const isShared = this.#encoder.has(sent);
+      const encoded = this.#encoder.encode({ api, version, correlationId, body: sent });
+      if (!(encoded instanceof Promise))
+        return { chunks: encoded, isShared, throttleMs: throttleTimeMs };
+      return encoded.then((chunks) => ({ chunks, throttleMs: throttleTimeMs }), closeOf);
     };
     const { listenerName, principal = ANONYMOUS, stream } = connection;
     const anonymous = anonymousCaller(listenerName, stream.remoteHost, clientId ?? "");
     const caller = principal === ANONYMOUS ? anonymous : { ...anonymous, principal };
     const broker = this.#broker.as(caller);
     try {
-      const served = handler(request.value, {
+      const served = handler(request, {
         broker,
         ports: this.#ports,
         server: this.#server,
         connection,
         version,
+        onWaiting: onWaiting ?? NOTHING,
       });
       return served instanceof Promise ? served.then(answer).catch(closeOf) : answer(served);
     } catch (thrown) {
       return closeOf(thrown);
     }
-  }
-
-  /** Metadata returns the same object to callers with the same view, and it is encoded once. */
-  #encode<Name extends ApiName>(
-    api: Name,
-    version: number,
-    correlationId: number,
-    body: ResponseInputs[Name],
-  ): readonly Uint8Array[] {
-    const known = this.#encoded.get(body);
-    if (known !== undefined) return readdressResponse(known, correlationId);
-    const chunks = encodeResponse({ api, version, correlationId, body });
-    if (api === "Metadata") this.#encoded.set(body, chunks);
-    return chunks;
   }
 
   #time(api: ApiName, startedMs: number): void {
@@ -158,11 +243,28 @@ export class KafkaRequests implements RequestServer {
  */
 function leavesGroup(frame: Uint8Array): boolean {
   const header = decodeRequestHeader(frame);
-  if (!header.ok) return false;
-  const { api, apiVersion, bodyAt } = header.value;
-  if (api !== "ConsumerGroupHeartbeat" && api !== "ShareGroupHeartbeat") return false;
-  const request = decodeRequest(api, apiVersion, frame, bodyAt);
-  return request.ok && request.value.memberEpoch < 0;
+  if (!header.ok || !header.value.supported) return false;
+  // Both heartbeats begin with the group id, the member id and the member epoch.
+  const reader = new WireReader(frame, header.value.bodyAt);
+  try {
+    reader.compactString();
+    reader.compactString();
+    return reader.int32() < 0;
+  } catch (thrown) {
+    if (thrown instanceof MalformedFrame) return false;
+    throw thrown;
+  }
+}
+
+function decode(
+  { api, frame, header }: Call<ApiName>,
+  usage: WireUsage,
+): Decoded<Requests[ApiName]> {
+  return decodeRequest(api, header.apiVersion, frame, header.bodyAt, usage);
+}
+
+function unreadable(api: ApiName, reason: string): { readonly close: string } {
+  return { close: `malformed ${api} request: ${reason}` };
 }
 
 /** Any exception other than `Disconnect` is a bug, and is rethrown. */

@@ -83,7 +83,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
     this.#authenticator = authenticator;
     this.config = kafkaServerConfig(config);
     this.fetchSessions = new FetchSessions(ports, this.config.fetchSessionsCount);
-    this.answerMemory = new AnswerMemory(ports.clock, () => this.#unreadBytes());
+    this.answerMemory = new AnswerMemory(ports.clock, () => this.#connections);
     this.#requests = new KafkaRequests(ports, { broker, server: this, handlers: HANDLERS });
   }
 
@@ -129,10 +129,8 @@ export class KafkaServer implements ConnectionHost, ServerState {
     }
   }
 
-  #unreadBytes(): number {
-    let bytes = 0;
-    for (const { stream } of this.#connections) bytes += stream.queuedBytes;
-    return bytes;
+  onQueued(bytes: number): void {
+    this.answerMemory.onQueued(bytes);
   }
 
   onHeld(connection: Connection, bytes: number): void {

@@ -37,6 +37,8 @@ const WAIT_MOST_MS = 300_000;
  * response arrives before its own deadline, which it rounds down to whole ms for the request.
  */
 const EMPTY_TAIL_GRACE_MS = 5;
+/** A response with this many batches is sent, because each takes time to encode however small it is. */
+const BATCHES_COUNT = 50_000;
 const NO_BATCHES: readonly Batch[] = [];
 
 /** The limits of one read, and the aborted transactions as of its start. */
@@ -93,6 +95,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   #bytesCount = 0;
   /** The request's `maxBytes`, lowered if memory is short. */
   #maxBytes = 0;
+  #batchesCount = 0;
   /** Bytes of the response that were read from disk. They count against `memory`. */
   #heldBytes = 0;
   #timer: Timer | undefined;
@@ -209,6 +212,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.#leftUnread = false;
     for (const part of this.#parts) {
       // KIP-74: the first batch ignores the limits, or a large one would block its consumer.
+      if (this.#batchesCount >= BATCHES_COUNT) break;
       if (freeBytes <= 0 && (this.#bytesCount > 0 || reads.length > 0)) {
         this.#leftUnread = true;
         break;
@@ -303,6 +307,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       if (limits.maxBytes >= part.one.maxBytes - part.bytesCount) part.hasBacklog = true;
       else this.#leftUnread = true;
     }
+    this.#batchesCount += batches.length;
+    if (this.#batchesCount >= BATCHES_COUNT) this.#full = true;
     part.bytesCount += bytesCount;
     this.#bytesCount += bytesCount;
   }

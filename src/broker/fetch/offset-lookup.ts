@@ -4,6 +4,7 @@ import type { LeaderEpoch } from "../../model/ids.ts";
 import { NONE } from "../../model/ids.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { nextRecord } from "../../replication/next-record.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { TimestampedOffset } from "../../storage/log-api.ts";
 import type { Partitions } from "../partitions.ts";
 import { epochRefusal, partitionError } from "../partitions.ts";
@@ -19,6 +20,17 @@ const LATEST = -1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 
+/** A lookup by time holds what it has read while it waits for the memory to decompress it. */
+const TIME_LOOKUPS_COUNT = 16;
+/** For each broker. */
+const TIME_LOOKUPS = new WeakMap<Partitions, Semaphore>();
+
+function timeLookupsOf(partitions: Partitions): Semaphore {
+  const lookups = TIME_LOOKUPS.get(partitions) ?? new Semaphore(TIME_LOOKUPS_COUNT);
+  TIME_LOOKUPS.set(partitions, lookups);
+  return lookups;
+}
+
 export async function listOffset(
   partitions: Partitions,
   item: ListOffsetOne,
@@ -27,7 +39,10 @@ export async function listOffset(
   try {
     const leader = partitions.require(topic, partition);
     checkEpoch(leader, item.currentLeaderEpoch ?? NONE);
-    const found = await lookUp(leader, item);
+    const isByTime = item.timestamp !== LATEST && item.timestamp !== EARLIEST;
+    const found = await (isByTime
+      ? timeLookupsOf(partitions).run(() => lookUp(partitions.require(topic, partition), item))
+      : lookUp(leader, item));
     return { topic, partition, ...found, error: undefined, leader: undefined };
   } catch (thrown) {
     return {

@@ -11,7 +11,7 @@ import { type Batch, lastOffset } from "../../record/batch.ts";
 import type { LeaderListener } from "../../replication/readable-replica.ts";
 import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
 import type { LeaderHint } from "../leader-hint.ts";
-import { epochRefusal, partitionError, topicRefusal } from "../partitions.ts";
+import { epochRefusal, type Partitions, partitionError, topicRefusal } from "../partitions.ts";
 import type {
   FetchMemory,
   FetchSink,
@@ -37,6 +37,11 @@ export interface StreamingFetchOptions extends FetchContext {
 /** The limit for one partition in a response, so that partitions take turns. */
 const SHARE_BYTES = 256 * 1024;
 const RESPONSE_BYTES = 1024 * 1024;
+/** Partitions in the fetch streams of one broker: some 600 bytes each. */
+const CURSORS_COUNT = 300_000;
+const CURSORS = new WeakMap<Partitions, { count: number }>();
+/** A response with more partitions or bytes waits for a turn of the event loop that has time left. */
+const URGENT = { partitionsCount: 64, bytes: 64 * 1024 } as const;
 const NO_BATCHES: readonly Batch[] = [];
 
 /** The stream's position in one partition. */
@@ -79,6 +84,8 @@ export class StreamingFetch implements FetchStreamControl {
   /** Cursors whose replica was closed by a leader change. */
   readonly #orphans = new Set<Cursor>();
   readonly #wake: OncePerTurn;
+  /** The cursors of all streams of this broker. */
+  readonly #all: { count: number };
   #refusals: StreamedPartition[] = [];
   #creditBytes = 0;
   /** Bytes that were read but not yet sent. They count against `memory`. */
@@ -89,6 +96,8 @@ export class StreamingFetch implements FetchStreamControl {
   constructor(ports: Ports, options: StreamingFetchOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#all = CURSORS.get(options.partitions) ?? { count: 0 };
+    CURSORS.set(options.partitions, this.#all);
     this.#wake = new OncePerTurn(ports, () => this.#begin());
   }
 
@@ -99,6 +108,11 @@ export class StreamingFetch implements FetchStreamControl {
     if (this.#cursors.size >= LIMITS.partitionsPerTopicCount) {
       const message = `one fetch carries at most ${LIMITS.partitionsPerTopicCount} partitions`;
       this.#refuse(handle, topic, { code: "LIMIT_EXCEEDED", message }, undefined);
+      return;
+    }
+    if (this.#all.count >= CURSORS_COUNT) {
+      const message = `the fetches of one broker carry at most ${CURSORS_COUNT} partitions`;
+      this.#refuse(handle, topic, { code: "THROTTLING_QUOTA_EXCEEDED", message }, undefined);
       return;
     }
     const reader = PartitionReader.open(this.#options, partition);
@@ -115,6 +129,7 @@ export class StreamingFetch implements FetchStreamControl {
     this.#options.traffic.of(topic).fetches++;
     const cursor = new Cursor(this, partition, reader);
     this.#cursors.set(handle, cursor);
+    this.#all.count++;
     reader.replica.addReader(cursor);
     if (!this.#hasDiverged(cursor)) this.onNews(cursor);
   }
@@ -123,6 +138,7 @@ export class StreamingFetch implements FetchStreamControl {
     const cursor = this.#cursors.get(handle);
     if (cursor === undefined) return;
     this.#cursors.delete(handle);
+    this.#all.count--;
     this.#ready.delete(cursor);
     this.#orphans.delete(cursor);
     cursor.reader.replica.removeReader(cursor);
@@ -185,9 +201,13 @@ export class StreamingFetch implements FetchStreamControl {
   }
 
   async #run(): Promise<void> {
+    const { turns } = this.#ports;
+    if (this.#ready.size > URGENT.partitionsCount && turns.isSpent) await turns.next("large");
     let gathered = this.#gather();
     for (;;) {
       const all = await gathered;
+      const isLarge = all.length > URGENT.partitionsCount || this.#heldBytes > URGENT.bytes;
+      if (isLarge && turns.isSpent) await turns.next("large");
       if (this.#closed) return;
       const fetched = all.filter((one) => this.#stillWanted(one));
       if (fetched.length === 0) return;

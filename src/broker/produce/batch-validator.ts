@@ -19,8 +19,12 @@ import {
 import { type RecordRules, RecordScan, renumberRecords } from "../../record/record-scan.ts";
 import { checkBatchSize, type ProduceRules } from "../../record/validate.ts";
 
-/** Records scanned between two yields to the event loop: about a millisecond. */
-const STEP_RECORDS_COUNT = 16_384;
+/** Records and headers scanned between two looks at the clock: a few milliseconds. */
+const STEP_COUNT = 131_072;
+/** Correcting a record's offset takes longer than scanning it. */
+const RENUMBER_STEP_COUNT = 16_384;
+/** A batch up to this size is scanned even in a turn of the event loop that is spent. */
+const TINY_BATCH_BYTES = 2_048;
 const LZ4_MAGIC = [0x04, 0x22, 0x4d, 0x18];
 const LZ4_INDEPENDENT_BLOCKS = 0x20;
 
@@ -30,9 +34,9 @@ export type ValidationConfig = Pick<
 >;
 
 export class BatchValidator {
-  readonly #ports: Pick<Ports, "codecs" | "memory" | "timers">;
+  readonly #ports: Pick<Ports, "codecs" | "memory" | "turns">;
 
-  constructor(ports: Pick<Ports, "codecs" | "memory" | "timers">) {
+  constructor(ports: Pick<Ports, "codecs" | "memory" | "turns">) {
     this.#ports = ports;
   }
 
@@ -45,25 +49,33 @@ export class BatchValidator {
     const { header } = batch;
     const source = compressionOf(header) as Compression;
     const target = config.compressionType === "producer" ? source : config.compressionType;
-    if (source === "none" && target === "none" && header.recordsCount <= STEP_RECORDS_COUNT) {
+    if (source === "none" && target === "none" && this.#mayScanNow(batch)) {
       const scan = new RecordScan(batch, recordsSection(batch), rules);
-      scan.step(header.recordsCount);
-      if (scan.hasDenseOffsets) return stampCreateTime(batch, scan.maxTimestamp, rules.crc32c);
+      if (!scan.step(STEP_COUNT) && scan.hasDenseOffsets)
+        return stampCreateTime(batch, scan.maxTimestamp, rules.crc32c);
     }
     const trusted = source !== "none" && source === target && !config.validateCompressedBatches;
     if (trusted && headerSuffices(batch, rules)) {
       return stampCreateTime(batch, header.maxTimestamp, rules.crc32c);
     }
     const job = { batch, rules, source, target, level: config.compressionLevels[target] };
-    // Every reader has the same limit, so an acknowledged batch can be read.
-    return this.#ports.memory.inflate(batch.bytes.length, (max) => this.#validate(job, max));
+    // Every reader has the same limit, so an acknowledged batch can be read. Topics take turns.
+    return this.#ports.memory.inflate(batch.bytes.length, (max) => this.#validate(job, max), {
+      owner: config,
+    });
+  }
+
+  #mayScanNow({ bytes, header }: Batch): boolean {
+    if (bytes.length <= TINY_BATCH_BYTES) return true;
+    return header.recordsCount <= STEP_COUNT && !this.#ports.turns.isSpent;
   }
 
   async #validate({ batch, rules, source, target, level }: Job, maxBytes: number): Promise<Batch> {
-    const { codecs, timers } = this.#ports;
+    const { codecs, turns } = this.#ports;
+    if (turns.isSpent) await turns.next("small");
     let section = await this.#decompress(source, recordsSection(batch), maxBytes);
     const scan = new RecordScan(batch, section, rules);
-    while (scan.step(STEP_RECORDS_COUNT)) await timers.yield();
+    while (scan.step(STEP_COUNT)) if (turns.isSpent) await turns.next("large");
     let stored = batch;
     if (!scan.hasDenseOffsets) section = await this.#renumber(batch, section);
     if (!scan.hasDenseOffsets || source !== target) {
@@ -90,9 +102,9 @@ export class BatchValidator {
   }
 
   async #renumber({ header }: Batch, section: Uint8Array): Promise<Uint8Array> {
-    const steps = renumberRecords(section, header.recordsCount, STEP_RECORDS_COUNT);
+    const steps = renumberRecords(section, header.recordsCount, RENUMBER_STEP_COUNT);
     let step = steps.next();
-    for (; step.done !== true; step = steps.next()) await this.#ports.timers.yield();
+    for (; step.done !== true; step = steps.next()) await this.#ports.turns.next("large");
     if (step.value.length <= LIMITS.decompressedBatchBytes) return step.value;
     throw new OttlaError(
       "LIMIT_EXCEEDED",

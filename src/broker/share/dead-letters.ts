@@ -3,18 +3,19 @@ import { utf8 } from "../../base/bytes.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { NONE, type Offset } from "../../model/ids.ts";
+import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { lastOffset } from "../../record/batch.ts";
 import {
   BatchBuilder,
+  decodeRecords,
   type RecordHeader,
   type StoredRecord,
-  visitRecords,
 } from "../../record/records.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { SharePartitionSettings } from "../../share/settings.ts";
 import type { DeadRange, Span } from "../../share/window.ts";
-import { openBatch } from "./log-pages.ts";
+import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
 import type { ShareStore } from "./share-store.ts";
 
 export interface DeadLettersOptions {
@@ -42,10 +43,10 @@ interface Originals {
 const NO_ORIGINALS: Originals = { records: new Map(), endOffset: Infinity };
 
 export class DeadLetters {
-  readonly #ports: Pick<Ports, "clock" | "codecs">;
+  readonly #ports: WalkPorts & Pick<Ports, "clock">;
   readonly #options: DeadLettersOptions;
 
-  constructor(ports: Pick<Ports, "clock" | "codecs">, options: DeadLettersOptions) {
+  constructor(ports: WalkPorts & Pick<Ports, "clock">, options: DeadLettersOptions) {
     this.#ports = ports;
     this.#options = options;
   }
@@ -85,16 +86,26 @@ export class DeadLetters {
       );
     }
     let at = 0;
+    let copiedBytes = 0;
+    /** The first record that one batch of letters has no space for. */
+    let endOffset: Offset | undefined;
     for (const batch of batches) {
       while ((dead[at]?.last ?? Infinity) < batch.header.baseOffset) at++;
       if ((dead[at]?.first ?? Infinity) > lastOffset(batch.header)) continue;
       try {
-        const section = await openBatch(this.#ports.codecs, batch);
-        visitRecords(batch.header, section, (offset, timestamp, key, value, headers) => {
+        await walkRecords(this.#ports, batch, ({ bytes, end, offset, start }) => {
           while ((dead[at]?.last ?? Infinity) < offset) at++;
-          if ((dead[at]?.first ?? Infinity) > offset) return;
-          records.set(offset, { offset, timestamp, key, value, headers });
+          if ((dead[at]?.first ?? Infinity) > offset) return at >= dead.length;
+          if (copiedBytes >= BATCH_BYTES) endOffset = offset;
+          // No topic takes a larger record, so its letter has no content.
+          else if (end - start <= LIMITS.batchBytes) {
+            const header = { ...batch.header, recordsCount: 1 };
+            records.set(offset, decodeRecords(header, bytes.slice(start, end))[0] as StoredRecord);
+            copiedBytes += end - start;
+          }
+          return endOffset !== undefined;
         });
+        if (endOffset !== undefined) return { records, endOffset };
       } catch (thrown) {
         // A malformed record is a likely dead letter. It gets one without its content.
         if (toOttlaError(thrown).code !== "CORRUPT_MESSAGE") throw thrown;

@@ -3,19 +3,10 @@
  * one read, and the page that it brings serves several fetches.
  */
 import type { Offset } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
-import type { Codecs } from "../../ports/codecs.ts";
-import {
-  type Batch,
-  compressionOf,
-  isCompacted,
-  isControl,
-  lastOffset,
-  recordsSection,
-} from "../../record/batch.ts";
-import { RecordCursor } from "../../record/record-cursor.ts";
+import { type Batch, isCompacted, isControl, lastOffset } from "../../record/batch.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { LogBatch, Span } from "../../share/window.ts";
+import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
 import type { FetchMemory, IsolationLevel } from "../fetch/fetch-api.ts";
 
 export interface PageBatch extends LogBatch {
@@ -23,16 +14,18 @@ export interface PageBatch extends LogBatch {
 }
 
 const PAGE_BYTES = 512 * 1024;
+/** Runs of consecutive offsets that are kept for one compacted batch. */
+const SPANS_COUNT = 65_536;
 
 export class LogPages {
-  readonly #codecs: Codecs;
+  readonly #ports: WalkPorts;
   readonly #replica: ReadableReplica;
   #page: readonly PageBatch[] = [];
   #isolationLevel: IsolationLevel | undefined;
   #reading: Promise<void> | undefined;
 
-  constructor(codecs: Codecs, replica: ReadableReplica) {
-    this.#codecs = codecs;
+  constructor(ports: WalkPorts, replica: ReadableReplica) {
+    this.#ports = ports;
     this.#replica = replica;
   }
 
@@ -94,19 +87,14 @@ export class LogPages {
   /** A compacted batch may span a million offsets, and clients make an object for each acquired one. */
   async #recordsOf(batch: Batch): Promise<Span[]> {
     const spans: { first: Offset; last: Offset }[] = [];
-    const cursor = new RecordCursor(batch.header, await openBatch(this.#codecs, batch));
-    while (cursor.next()) {
+    await walkRecords(this.#ports, batch, ({ offset }) => {
       const previous = spans.at(-1);
-      if (previous?.last === cursor.offset - 1) previous.last = cursor.offset;
-      else spans.push({ first: cursor.offset, last: cursor.offset });
-    }
+      // Beyond the limit, the last span includes the gaps, which clients acknowledge as such.
+      if (previous?.last === offset - 1 || (previous && spans.length >= SPANS_COUNT))
+        previous.last = offset;
+      else spans.push({ first: offset, last: offset });
+      return false;
+    });
     return spans;
   }
-}
-
-/** The batch's records section, decompressed. */
-export async function openBatch(codecs: Codecs, batch: Batch): Promise<Uint8Array> {
-  const compression = compressionOf(batch.header) ?? "none";
-  if (compression === "none") return recordsSection(batch);
-  return await codecs.decompress(compression, recordsSection(batch), LIMITS.decompressedBatchBytes);
 }

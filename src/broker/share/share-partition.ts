@@ -79,7 +79,7 @@ export class SharePartition implements LeaderListener {
     this.#context = context;
     this.#groupId = groupId;
     this.leader = leader;
-    this.pages = new LogPages(ports.codecs, leader);
+    this.pages = new LogPages(ports, leader);
     this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store });
     this.#wake = new OncePerTurn(ports, () => {
       for (const wake of [...this.waiting]) wake();

@@ -242,24 +242,13 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
   listTransactions(request: ListTransactions): ListedTransactions {
     const transactions: ListedTransaction[] = [];
     const listed = { unknownStates: unknownStates(request), transactions };
-    const matches = this.#checkLevel() ?? this.#listFilter(request);
-    if ("code" in matches) return { error: matches, ...listed };
+    const error = this.#checkLevel();
+    if (error !== undefined) return { error, ...listed };
+    const matches = listFilter(request, this.#ports.clock.wallMs());
     for (const shard of this.shards()) {
       for (const one of shard.list()) if (matches(one)) transactions.push(one);
     }
     return { error: this.#runtime.loadInProgress(), ...listed };
-  }
-
-  #listFilter(request: ListTransactions): ReturnType<typeof listFilter> | TransactionError {
-    const { clock, patterns } = this.#ports;
-    const { transactionalIdPattern: pattern = "" } = request;
-    try {
-      const matchesId = pattern === "" ? undefined : patterns.compile(pattern);
-      return listFilter(request, matchesId, clock.wallMs());
-    } catch (thrown) {
-      const { code, message } = toOttlaError(thrown);
-      return { code, message, field: "transactionalIdPattern" };
-    }
   }
 
   #add(

@@ -5,12 +5,10 @@
  */
 
 import type { Offset } from "../../model/ids.ts";
-import type { Codecs } from "../../ports/codecs.ts";
 import type { KeyValueStore } from "../../ports/key-value-store.ts";
-import { type Batch, lastOffset } from "../../record/batch.ts";
-import { decodeRecords } from "../../record/records.ts";
+import { type Batch, isLogAppendTime, lastOffset } from "../../record/batch.ts";
 import type { ReadLimits, TimestampedOffset } from "../log-api.ts";
-import { openBatch } from "../open-batch.ts";
+import { type WalkPorts, walkRecords } from "../open-batch.ts";
 import { batchKey, isBatchKey, isTimeKey, keyOffset, readTimeValue } from "../segments/keys.ts";
 import { type Segment, TIME_INDEX_INTERVAL_BYTES } from "../segments/segment.ts";
 
@@ -19,7 +17,7 @@ const SCAN_READ_BYTES = 1024 * 1024;
 const SEARCH_OFFSETS_COUNT = 64;
 
 export interface TimeLookupSource {
-  readonly codecs: Codecs;
+  readonly ports: WalkPorts;
   readonly segments: () => readonly Segment[];
   readonly logStartOffset: () => Offset;
   readonly read: (from: Offset, limits: ReadLimits) => readonly Batch[] | Promise<readonly Batch[]>;
@@ -54,8 +52,7 @@ export class TimeLookup {
       const end = Math.min(segment.endOffset, upTo);
       const found = await this.#scan(from, end, async (batch) => {
         if (batch.header.maxTimestamp < timestamp) return undefined;
-        const records = await this.#timestamps(batch);
-        return records.find((record) => record.timestamp >= timestamp);
+        return await this.#firstIn(batch, timestamp);
       });
       if (found !== undefined) return found;
     }
@@ -87,9 +84,7 @@ export class TimeLookup {
     let best: TimestampedOffset | undefined;
     await this.#scan(this.#source.logStartOffset(), upTo, async (batch) => {
       if (batch.header.maxTimestamp <= (best?.timestamp ?? -1)) return undefined;
-      for (const record of await this.#timestamps(batch)) {
-        if (record.timestamp > (best?.timestamp ?? -1)) best = record;
-      }
+      best = (await this.#maxIn(batch, best?.timestamp ?? -1)) ?? best;
       return undefined;
     });
     return best;
@@ -112,9 +107,7 @@ export class TimeLookup {
       if (batch.header.baseOffset >= from) maxTimestamp = batch.header.maxTimestamp;
       else {
         // The log starts inside this batch: the record with its largest timestamp may lie below.
-        for (const { timestamp } of await this.#timestamps(batch)) {
-          maxTimestamp = Math.max(maxTimestamp, timestamp);
-        }
+        maxTimestamp = (await this.#maxIn(batch, maxTimestamp))?.timestamp ?? maxTimestamp;
       }
       return undefined;
     });
@@ -156,16 +149,39 @@ export class TimeLookup {
     return undefined;
   }
 
-  /** Offset and timestamp of the batch's records, of those at or above the log start. */
-  async #timestamps(batch: Batch): Promise<TimestampedOffset[]> {
+  async #firstIn(batch: Batch, least: number): Promise<TimestampedOffset | undefined> {
+    let found: TimestampedOffset | undefined;
+    await this.#walk(batch, (offset, timestamp) => {
+      if (timestamp >= least) found = { offset, timestamp, leaderEpoch: batch.header.leaderEpoch };
+      return found !== undefined;
+    });
+    return found;
+  }
+
+  /** The first record with the batch's largest timestamp, if that is greater than `above`. */
+  async #maxIn(batch: Batch, above: number): Promise<TimestampedOffset | undefined> {
+    const best = { offset: -1, timestamp: above, leaderEpoch: batch.header.leaderEpoch };
+    await this.#walk(batch, (offset, timestamp) => {
+      if (timestamp <= best.timestamp) return false;
+      best.offset = offset;
+      best.timestamp = timestamp;
+      return false;
+    });
+    return best.offset < 0 ? undefined : best;
+  }
+
+  /** Visits the batch's records at or above the log start, until `visit` returns true. */
+  #walk(batch: Batch, visit: (offset: Offset, timestamp: number) => boolean): Promise<void> {
     const { header } = batch;
-    const section = await openBatch(batch, this.#source.codecs);
-    const start = this.#source.logStartOffset();
-    const out: TimestampedOffset[] = [];
-    for (const { offset, timestamp } of decodeRecords(header, section)) {
-      if (offset >= start) out.push({ offset, timestamp, leaderEpoch: header.leaderEpoch });
-    }
-    return out;
+    const { logStartOffset, ports } = this.#source;
+    const appendTime = isLogAppendTime(header) ? header.maxTimestamp : undefined;
+    return walkRecords(
+      ports,
+      batch,
+      ({ offset, timestampDelta }) =>
+        offset >= logStartOffset() &&
+        visit(offset, appendTime ?? header.baseTimestamp + timestampDelta),
+    );
   }
 }
 

@@ -8,6 +8,12 @@ import { batchKey, isBatchKey } from "./keys.ts";
 import { parseStoredBatch } from "./segment.ts";
 
 const READ_ENTRIES_COUNT = 2_048;
+/**
+ * The objects of a batch take about this much memory, and its bytes may be 70. So a read has at most
+ * one batch for so many bytes of its limit, unless that would be very few.
+ */
+const BATCH_MEMORY_BYTES = 512;
+const LEAST_BATCHES_COUNT = 64;
 
 /**
  * Reads the batches that `PartitionLog.read` would return, up to the end of the segment. One more
@@ -25,6 +31,8 @@ export async function readSegment(
   let bytes = known.reduce((sum, batch) => sum + batch.bytes.length, 0);
   const last = known.at(-1);
   let expected = last === undefined ? from : lastOffset(last.header) + 1;
+  const mostCount = Math.max(LEAST_BATCHES_COUNT, limits.maxBytes / BATCH_MEMORY_BYTES);
+  if (out.length >= mostCount) return out;
   const iterator = store.iterate({ gte: batchKey(expected) });
   try {
     while (expected < limits.upTo && (out.length === 0 || bytes < limits.maxBytes)) {
@@ -41,7 +49,8 @@ export async function readSegment(
         expected = lastOffset(batch.header) + 1;
         out.push(batch);
         bytes += batch.bytes.length;
-        if (expected > limits.upTo || bytes > limits.maxBytes) return out;
+        if (expected > limits.upTo || bytes > limits.maxBytes || out.length >= mostCount)
+          return out;
       }
     }
   } finally {

@@ -50,6 +50,7 @@ export async function ask<Name extends ApiName>(
     connection,
     ports,
     version,
+    onWaiting: () => {},
   } as RequestContext);
   // What the broker keeps must not be a view of the request.
   frame.fill(0xee);

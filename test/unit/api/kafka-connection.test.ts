@@ -70,6 +70,7 @@ function connect(requests: RequestServer): Connection {
       onHeld: (_connection, bytes) => {
         heldBytes += bytes;
       },
+      onQueued: () => {},
       mustWait: () => serverIsFull,
       onDefect: (_connection, error) => defects.push(error),
       onClosed: (_connection, reason) => {

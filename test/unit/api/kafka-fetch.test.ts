@@ -42,6 +42,7 @@ beforeEach(() => {
   };
   const connection = { whenClosed: () => () => undefined };
   context = {
+    onWaiting: () => {},
     broker: broker.as(CALLER),
     server,
     connection,

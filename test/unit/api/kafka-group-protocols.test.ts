@@ -186,6 +186,7 @@ describe("a share group", () => {
       broker: { ...broker.as("root"), shareFetch: () => ({ done }) },
       connection: { whenClosed: () => undefined },
       server: { config: { fetchMaxBytes: 1_000 } },
+      onWaiting: () => {},
     };
     const request = fetchOf({ shareAcquireMode: 0 });
     const errorCode = numberOf("NOT_LEADER_OR_FOLLOWER");

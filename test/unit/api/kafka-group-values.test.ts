@@ -294,7 +294,7 @@ describe("a group id", () => {
     client.groupId = "g".repeat(32_767);
     const one = { partitionIndex: 0, committedOffset: 5, committedMetadata: "" };
     const topics = [{ name: TOPIC, topicId: TOPIC_ID, partitions: Array(2_000).fill(one) }];
-    expect(await client.commit({}, { topics })).toBe(number("LIMIT_EXCEEDED"));
+    expect(await client.commit({}, { topics })).toBe(number("POLICY_VIOLATION"));
     expect(await client.offset()).toBe(-1);
   });
 });

@@ -1,6 +1,6 @@
 /** Requests that name more than anybody should: others are served meanwhile, and memory suffices. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Handlers } from "../../../src/api/kafka/handler.ts";
 import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { KafkaServer } from "../../../src/api/kafka/server.ts";
@@ -32,8 +32,9 @@ async function send<Name extends ApiName>(
   broker: Partial<ListenerApi>,
   api: Name,
   body: RequestInputs[Name],
-): Promise<{ answer(): Responses[Name]; runFor(ms: number): Promise<void> }> {
+): Promise<{ answer(): Responses[Name]; runFor(ms: number): Promise<void>; turnsCount(): number }> {
   const { ports, world } = createMemoryPorts({ auto: false });
+  const next = vi.spyOn(ports.turns, "next");
   const stream = new MemoryStream();
   let accept: ((stream: ByteStream) => void) | undefined;
   const kafka = new KafkaServer({
@@ -57,6 +58,7 @@ async function send<Name extends ApiName>(
       if (!response.ok) throw new Error(response.reason);
       return response.value.body;
     },
+    turnsCount: () => next.mock.calls.length,
     runFor: (ms) => world.runFor(ms),
   };
 }
@@ -143,8 +145,9 @@ it("a fetch of many partitions is begun in several turns, and whichever has some
     topics: [{ topic: "orders", topicId: ZERO_UUID, partitions }],
     forgottenTopicsData: [],
   });
-  expect(asked).toEqual([5_000]);
+  expect(asked).toEqual([]);
   await sent.runFor(1);
+  expect(sent.turnsCount()).toBe(6);
   expect(asked).toEqual(Array.from({ length: 6 }, () => 5_000));
   settle[3]?.();
   await sent.runFor(1);
@@ -165,11 +168,12 @@ async function turnsOf<Name extends ApiName>(
 ): Promise<{ answer: unknown; turns: number }> {
   const { ports } = createMemoryPorts();
   let turns = 0;
-  const timers = { ...ports.timers, sleep: async () => {}, yield: async () => void turns++ };
+  const timers = { ...ports.timers, sleep: async () => {} };
+  const next = async () => void turns++;
   const context = {
     broker: fakeBroker(broker).as(CALLER),
     server: { config: { requestPartitionsMaxCount: 2_000 } },
-    ports: { ...ports, timers },
+    ports: { ...ports, timers, turns: { ...ports.turns, next } },
     version: 12,
   };
   const answer = await handlers[api]?.(request as never, context as never);

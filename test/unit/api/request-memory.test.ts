@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { Server } from "@grpc/grpc-js";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { closeServer, listenOn } from "../../../src/grpc/listener.ts";
-import { boundRequests, readOneAhead } from "../../../src/grpc/request-memory.ts";
+import { RequestMemory, readOneAhead } from "../../../src/grpc/request-memory.ts";
 import { until } from "./listener-fixture.ts";
 
 const LIMIT_BYTES = 100_000;
@@ -17,7 +17,9 @@ let cutOffs: number;
 
 beforeEach(async () => {
   [taken, cutOffs] = [0, 0];
-  server = new Server({ interceptors: [boundRequests(LIMIT_BYTES, () => cutOffs++)] });
+  server = new Server({
+    interceptors: [new RequestMemory(LIMIT_BYTES, () => cutOffs++).interceptor],
+  });
   const identity = (bytes: Buffer): Buffer => bytes;
   const stream = (call: { on(event: "data", listener: () => void): void }): void => {
     call.on("data", () => taken++);
@@ -96,6 +98,13 @@ test("of a stream that is paused one message is read ahead", async () => {
   }
   // Each of the other calls took one, too.
   expect(taken - 40).toBeLessThan(4);
+});
+
+test("what paused streams have received counts too", async () => {
+  const calls = Array.from({ length: 8 }, () => open("/test/Paused"));
+  for (const call of calls) for (let id = 0; id < 40; id++) call.write(message(1_000));
+  await until(() => calls.some(({ closed }) => closed));
+  expect(cutOffs).toBeGreaterThan(0);
 });
 
 test("a request that is compressed is refused, and not opened", async () => {

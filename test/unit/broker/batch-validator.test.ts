@@ -2,6 +2,7 @@
 import { randomFillSync } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { nativeCodecs } from "../../../src/adapters/native-codecs.ts";
+import { systemClock } from "../../../src/adapters/system-clock.ts";
 import { systemTimers } from "../../../src/adapters/system-timers.ts";
 import { concatBytes, equalBytes, readInt64, writeInt64 } from "../../../src/base/bytes.ts";
 import {
@@ -20,6 +21,7 @@ import {
 } from "../../../src/record/batch.ts";
 import { BatchBuilder, decodeRecords, type NewRecord } from "../../../src/record/records.ts";
 import { type ProduceRules, validateBatchHeader } from "../../../src/record/validate.ts";
+import { FairTurns } from "../../../src/scheduling/fair-turns.ts";
 import { MemoryBudget } from "../../../src/scheduling/memory-budget.ts";
 import { openBatch } from "../../../src/storage/open-batch.ts";
 
@@ -52,7 +54,11 @@ function altered(bytes: Uint8Array, change: (view: DataView) => void): Uint8Arra
 }
 
 function validatorWith(codecs: Codecs): BatchValidator {
-  return new BatchValidator({ codecs, memory: new MemoryBudget(), timers: systemTimers });
+  return new BatchValidator({
+    codecs,
+    memory: new MemoryBudget(),
+    turns: new FairTurns({ clock: systemClock, timers: systemTimers }),
+  });
 }
 
 async function validate(bytes: Uint8Array, options: Options = {}): Promise<Batch> {

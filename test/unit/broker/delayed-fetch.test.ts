@@ -184,7 +184,7 @@ describe("a fetch that is answered once", () => {
     const log = fixture.cluster.log(1);
     log.cold = true;
     log.seek = () => fixture.ports.timers.sleep(10);
-    const memory = new AnswerMemory(fixture.ports.clock, () => 0, 16_000);
+    const memory = new AnswerMemory(fixture.ports.clock, () => [], 16_000);
     const countOf = async (fetch: DelayedFetch) => offsets((await done(fetch))[0]).length;
     const fetches = Array.from({ length: 6 }, () => fixture.fetchOnce([one()], { memory }));
     const counts = await Promise.all(fetches.map(countOf));

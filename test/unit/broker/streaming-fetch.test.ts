@@ -174,7 +174,8 @@ describe("memory that is shared", () => {
       await fixture.produce(fixture.batch("x".repeat(10_000)));
     fixture.cluster.log(1).cold = cold;
     let unreadBytes = 0;
-    const memory = new AnswerMemory(fixture.ports.clock, () => unreadBytes, LIMIT_BYTES);
+    const readers = () => [{ unreadBytes, unreadSinceMs: 0, evict: () => {} }];
+    const memory = new AnswerMemory(fixture.ports.clock, readers, LIMIT_BYTES);
     const sizes: number[] = [];
     const deaf = Array.from({ length: 20 }, () =>
       fixture.openFetch((responses) => {
@@ -218,7 +219,7 @@ describe("memory that is shared", () => {
     const log = fixture.cluster.log(1);
     log.cold = true;
     log.seek = () => fixture.ports.timers.sleep(100);
-    const memory = new AnswerMemory(fixture.ports.clock, () => 0, LIMIT_BYTES);
+    const memory = new AnswerMemory(fixture.ports.clock, () => [], LIMIT_BYTES);
     const [closed, stopped] = [0, 1].map(() => fixture.openFetch(() => undefined, memory));
     for (const session of [closed, stopped]) {
       session?.start(start(1));

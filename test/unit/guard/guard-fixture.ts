@@ -133,6 +133,7 @@ export class GuardedBroker {
       ports: this.brokers.machine(1).ports,
       server: { config, fetchSessions: this.#fetchSessions, served: [] },
       version,
+      onWaiting: () => {},
     } as unknown as RequestContext;
     const answer = await this.settle((HANDLERS[api] as Handler<Name>)(request.value, context));
     const bytes = concatBytes(encodeResponse({ api, version, correlationId: 1, body: answer }));

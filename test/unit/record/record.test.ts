@@ -30,7 +30,7 @@ const rules = { maxMessageBytes: 1_048_588, crc32c: checksum };
 function validateProducedBatch(bytes: Uint8Array, given: ProduceRules): Batch {
   const batch = validateBatchHeader(bytes, given);
   const scan = new RecordScan(batch, recordsSection(batch), given);
-  scan.step(batch.header.recordsCount);
+  scan.step(Infinity);
   return stampCreateTime(batch, scan.maxTimestamp, checksum);
 }
 

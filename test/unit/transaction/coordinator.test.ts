@@ -163,8 +163,6 @@ test("bad requests get their errors and open no transaction", async () => {
   ]);
   const own = await cluster.begin(TRANSACTION_STATE_TOPIC, 0);
   expect(own.errors).toEqual(["INVALID_TOPIC_EXCEPTION"]);
-  const listed = cluster.coordinator.listTransactions({ transactionalIdPattern: "(" });
-  expect(listed.error?.code).toBe("INVALID_REGULAR_EXPRESSION");
   expect(cluster.states()).toBe("Empty");
 });
 

@@ -258,13 +258,12 @@ test("a list is filtered by state, producer id, duration and pattern", () => {
   const f = new ShardFixture();
   f.begun();
   f.advance(500);
-  const count = (request: Parameters<typeof listFilter>[0], matches?: () => boolean) =>
-    [...f.shard.list()].filter(listFilter(request, matches, f.now.wallMs)).length;
+  const count = (request: Parameters<typeof listFilter>[0]) =>
+    [...f.shard.list()].filter(listFilter(request, f.now.wallMs)).length;
   expect(count({ states: ["Ongoing"], producerIds: [7], minDurationMs: 499 })).toBe(1);
   for (const request of [{ states: ["Open"] }, { producerIds: [8] }, { minDurationMs: 500 }]) {
     expect(count(request)).toBe(0);
   }
-  expect(count({}, () => false)).toBe(0);
   expect(unknownStates({ states: ["Open", "Dead"] })).toEqual(["Open"]);
 });
 

@@ -71,7 +71,7 @@ class SimGrpcServer {
   constructor(options: SimListenerOptions, listenerName: string) {
     this.#options = options;
     this.#broker = new CallerApi(options.broker, anonymousCaller(listenerName, PEER));
-    this.#memory = new AnswerMemory(options.ports.clock, () => 0);
+    this.#memory = new AnswerMemory(options.ports.clock, () => []);
   }
 
   /** The first message says what the stream is. */

@@ -27,9 +27,12 @@ export interface SimLife {
 export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
   const incarnation = node.start();
   const meter = new SimMeter();
+  const timers = new SimTimers(incarnation);
   const ports: Ports = {
     clock: new SimClock(incarnation),
-    timers: new SimTimers(incarnation),
+    timers,
+    // Simulated work takes no time.
+    turns: { isSpent: false, admits: () => true, next: () => timers.yield() },
     random: new SimRandom(node.prng.fork(`random ${incarnation.life}`)),
     stores: new SimStores(incarnation),
     files: new SimFiles(incarnation),

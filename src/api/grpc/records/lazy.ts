@@ -4,6 +4,7 @@ import type { Caller } from "../../../broker/caller.ts";
 import type { FetchMemory } from "../../../broker/fetch/fetch-api.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import type { BidiHandlers, BidiStream } from "../bidi-stream.ts";
+import { type Received, Undecoded } from "../decoder.ts";
 import type { RecordsMethod, RecordsService } from "./service.ts";
 
 const METHODS: readonly RecordsMethod[] = ["Send", "SendStream", "Read", "Subscribe"];
@@ -18,6 +19,18 @@ export interface LazyRecordsOptions {
   readonly open: (call: Call) => BidiStream<Buffer>;
 }
 
+/** A larger request starts only in a turn of the event loop that has time left. */
+const URGENT_BYTES = 2_048;
+
+/** The service decodes its requests itself, within its own limits and memory. */
+function received(bytes: Buffer): Received<Buffer> {
+  if (bytes.length <= URGENT_BYTES) return bytes;
+  return new Undecoded(
+    () => ({ request: bytes, weightBytes: 0 }),
+    () => bytes,
+  );
+}
+
 export class LazyRecords {
   readonly #options: LazyRecordsOptions;
   #service: Promise<RecordsService> | undefined;
@@ -28,7 +41,7 @@ export class LazyRecords {
     // On the wire every kind of call is a pair of streams, so all four get the same backpressure.
     for (const method of METHODS) {
       const accept = (call: Call): void => this.#accept(method, call);
-      server.register(`/ottla.v1.Records/${method}`, accept, unchanged, unchanged, "bidi");
+      server.register(`/ottla.v1.Records/${method}`, accept, unchanged, received, "bidi");
     }
   }
 

@@ -4,8 +4,10 @@ import type { RawRecord } from "../../../client/index.ts";
 import { bytesOf } from "../../../gateway/batch-source.ts";
 import type { PlainRecord, ProduceRequest } from "../../../gateway/produce.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { decodeMessage, type MessageType } from "../../../grpc/messages.ts";
+import type { MessageType } from "../../../grpc/messages.ts";
 import { OttlaError } from "../../../model/errors.ts";
+import { type DecodeLimits, decodeWithin, malformed } from "../decoder.ts";
+import { GRPC_LIMITS } from "../limits.ts";
 import { invalid } from "../status.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 
@@ -15,14 +17,26 @@ const RECORDS_TAG = (2 << 3) | LENGTH_DELIMITED;
 const HEADERS_TAG = (3 << 3) | LENGTH_DELIMITED;
 /** Roughly the memory of a decoded record or header, besides its bytes. */
 const ELEMENT_BYTES = 200;
+/** A cursor may fill the request. */
+const REQUEST_LIMITS: DecodeLimits = { ...GRPC_LIMITS, stringBytes: RECORDS_LIMITS.requestBytes };
+/** A record has five fields, and a header three. */
+const SEND_FIELDS_COUNT =
+  5 * RECORDS_LIMITS.sendRecordsCount + 3 * RECORDS_LIMITS.sendHeadersCount + 2;
+const SEND_LIMITS: DecodeLimits = {
+  ...GRPC_LIMITS,
+  fieldsCount: SEND_FIELDS_COUNT,
+  elementsCount: SEND_FIELDS_COUNT,
+  stringBytes: RECORDS_LIMITS.sendBytes,
+};
 
 export function decoded<Message>(
   type: MessageType<Message>,
   bytes: Buffer,
   mostBytes: number = RECORDS_LIMITS.requestBytes,
+  limits: DecodeLimits = REQUEST_LIMITS,
 ): Message {
   checkLimit(bytes.length, mostBytes, "bytes");
-  return wellFormed(() => decodeMessage(type, bytes));
+  return decodeWithin(type, bytes, limits).request;
 }
 
 /** The memory that a send request will take. It is checked undecoded, where a record may have 2 bytes. */
@@ -57,6 +71,7 @@ export function sendRequestOf(bytes: Buffer): Pick<ProduceRequest, "acks" | "rec
     ottla.v1.SendRequest,
     bytes,
     RECORDS_LIMITS.sendBytes,
+    SEND_LIMITS,
   );
   const acks = request.acks ?? -1;
   if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", acks, "expected 0, 1 or -1");
@@ -115,6 +130,6 @@ function wellFormed<Result>(read: () => Result): Result {
   try {
     return read();
   } catch {
-    throw new OttlaError("INVALID_REQUEST", "a message does not follow ottla.proto");
+    throw malformed();
   }
 }

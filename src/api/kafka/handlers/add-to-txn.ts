@@ -1,7 +1,7 @@
 /** AddPartitionsToTxn and AddOffsetsToTxn, with which the classic flow registers what it writes to. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
-import { inTurns } from "./shared/admin-requests.ts";
 import { numberInVersion } from "./shared/transaction-errors.ts";
 
 type Transaction = Requests["AddPartitionsToTxn"]["transactions"][number];

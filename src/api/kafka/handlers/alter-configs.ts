@@ -7,12 +7,12 @@ import type { AlterConfigs, ConfigOperation, ItemError } from "../../../metadata
 import { checkTopicName } from "../../../metadata/decide/topic-names.ts";
 import { withoutSecrets } from "../../../metadata/secret-configs.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { inPieces } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ErrorFields } from "./shared/admin-requests.ts";
 import {
   duplicatesOf,
   errorFields,
-  inPieces,
   invalidRequest,
   refusalOf,
   settled,

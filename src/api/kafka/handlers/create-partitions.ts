@@ -1,12 +1,12 @@
 /** CreatePartitions. Java's client requires exactly one result for each topic. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import type { ItemError } from "../../../metadata/commands.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import {
   duplicatesOf,
   errorFields,
   impossiblePartition,
-  inTurns,
   invalidRequest,
   isOverlong,
   refusalOf,

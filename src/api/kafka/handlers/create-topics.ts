@@ -8,12 +8,12 @@ import { OttlaError } from "../../../model/errors.ts";
 import type { BrokerId } from "../../../model/ids.ts";
 import { NONE } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { inPieces } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import {
   duplicatesOf,
   errorFields,
-  inPieces,
   invalidRequest,
   isOverlong,
   refusalOf,

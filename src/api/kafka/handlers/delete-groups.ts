@@ -1,8 +1,8 @@
 /** DeleteGroups. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns } from "./shared/admin-requests.ts";
 
 export async function deleteGroups(
   { groupsNames }: Requests["DeleteGroups"],

@@ -1,9 +1,10 @@
 /** DeleteRecords: raises the log start offset of partitions. */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns, waitTogether } from "./shared/admin-requests.ts";
+import { waitTogether } from "./shared/admin-requests.ts";
 
 /** As in Kafka, the last offset counts for a partition that is named twice. */
 export async function deleteRecords(

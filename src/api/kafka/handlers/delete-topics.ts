@@ -4,12 +4,12 @@ import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { DeleteTopicResult, ItemError } from "../../../metadata/commands.ts";
 import type { MetadataImage } from "../../../metadata/image.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { inPieces } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import {
   duplicatesOf,
   errorFields,
   impossiblePartition,
-  inPieces,
   isOverlong,
   settled,
   waitTogether,

@@ -3,9 +3,10 @@ import type { DescribedConfigEntry } from "../../../broker/admin/admin-api.ts";
 import type { ConfigType } from "../../../config/definitions.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../model/metadata-version.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ErrorFields } from "./shared/admin-requests.ts";
-import { errorFields, inPieces, refusalOf, withFewRepeats } from "./shared/admin-requests.ts";
+import { errorFields, refusalOf, withFewRepeats } from "./shared/admin-requests.ts";
 import { unknownOrBad } from "./shared/cluster-view.ts";
 import { CONFIG_SOURCES, CONFIG_TYPES, isShown, RESOURCE_TYPES } from "./shared/config-numbers.ts";
 import { idOf, resourceOf } from "./shared/config-resources.ts";
@@ -62,14 +63,12 @@ export async function describeConfigs(
       return { ...identity, ...errorFields(refusalOf(thrown)), configs: [] };
     }
   };
-  const results = await inPieces(
-    withFewRepeats(resources, idOf),
+  const asked = withFewRepeats(resources, idOf);
+  const results = await inTurns(
+    ports,
+    asked,
+    async (piece) => piece.map(describe),
     DESCRIBED_AT_ONCE_COUNT,
-    async (piece) => {
-      const described = piece.map(describe);
-      await ports.timers.yield();
-      return described;
-    },
   );
   return { results };
 }

@@ -4,9 +4,10 @@ import type { DescribedGroup } from "../../../group/calls.ts";
 import { REFUSED } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns, withFewRepeats } from "./shared/admin-requests.ts";
+import { withFewRepeats } from "./shared/admin-requests.ts";
 import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 import { TOO_MANY_GROUPS } from "./shared/described-groups.ts";
 

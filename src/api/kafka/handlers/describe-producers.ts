@@ -1,8 +1,9 @@
 /** DescribeProducers (KIP-664). */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
-import { errorFields, fewRepeats, inTurns } from "./shared/admin-requests.ts";
+import { errorFields, fewRepeats } from "./shared/admin-requests.ts";
 import { unknownOrBad } from "./shared/cluster-view.ts";
 
 type DescribedPartition =

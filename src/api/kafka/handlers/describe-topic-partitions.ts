@@ -6,10 +6,10 @@ import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { PartitionImage, TopicImage } from "../../../metadata/image.ts";
 import { topicByName } from "../../../metadata/image.ts";
 import { isInternalTopic } from "../../../model/internal-topics.ts";
+import { TURN_COUNT } from "../../../scheduling/in-turns.ts";
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { TURN_COUNT } from "./shared/admin-requests.ts";
 import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
 import { NULL_NAMES, TopicView, unknownOrBad } from "./shared/cluster-view.ts";
 
@@ -53,7 +53,7 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
       topics.push(
         refusal ? missing(name, errorNumber(refusal), NOT_ASKED) : unknownTopic(name, broker),
       );
-      if (++unknownCount % TURN_COUNT === 0) await ports.timers.yield();
+      if (++unknownCount % TURN_COUNT === 0) await ports.turns.next("large");
       continue;
     }
     const from = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;

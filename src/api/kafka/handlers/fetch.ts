@@ -148,7 +148,7 @@ async function read(
     maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
     memory: server.answerMemory,
     // An unknown topic id is reported without waiting.
-    maxWaitMs: ones.length < targets.length ? 0 : request.maxWaitMs,
+    maxWaitMs: ones.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
     clientRack: version >= KNOWS_NEAREST ? rackOf(request, ones) : undefined,
   });
   let next = 0;
@@ -158,16 +158,31 @@ async function read(
   });
 }
 
+/** Entries of a request that its response does not need: repeated, forgotten or without partitions. */
+const SPARE_ENTRIES_COUNT = 1_000;
+
+/** A waiting request stays in memory, so one that is far larger than its fetch does not wait. */
+function isWasteful(
+  { topics, forgottenTopicsData }: Request,
+  targets: readonly FetchTarget[],
+): boolean {
+  let count = 0;
+  for (const { partitions } of topics) count += Math.max(1, partitions.length);
+  for (const { partitions } of forgottenTopicsData) count += Math.max(1, partitions.length);
+  return count > targets.length + SPARE_ENTRIES_COUNT;
+}
+
 /** Partitions handled between two yields to the event loop, at about 5 us each. */
 const TURN_COUNT = 5_000;
 
 async function fetchAtOnce(
-  { broker, connection }: RequestContext,
+  { broker, connection, onWaiting }: RequestContext,
   ones: readonly PartitionFetch[],
   options: FetchOptions,
 ): Promise<readonly PartitionFetchResult[]> {
   const pending = broker.fetchOnce(ones, options);
   const forget = connection.whenClosed(() => pending.cancel());
+  onWaiting();
   const results = await pending.done;
   forget();
   return results;
@@ -178,7 +193,7 @@ async function fetchAtOnce(
  * wait.
  */
 async function fetchInTurns(
-  { broker, connection, ports }: RequestContext,
+  { broker, connection, onWaiting, ports }: RequestContext,
   ones: readonly PartitionFetch[],
   options: FetchOptions,
 ): Promise<readonly PartitionFetchResult[]> {
@@ -188,7 +203,7 @@ async function fetchInTurns(
   const minBytes = Math.ceil(options.minBytes / turnsCount);
   const pending: PendingFetch[] = [];
   for (let turn = 0; turn < turnsCount; turn++) {
-    if (turn > 0) await ports.timers.yield();
+    if (turn > 0) await ports.turns.next("large");
     const piece = ones.slice(turn * TURN_COUNT, (turn + 1) * TURN_COUNT);
     pending.push(broker.fetchOnce(piece, { ...options, minBytes, maxBytes }));
   }
@@ -196,6 +211,7 @@ async function fetchInTurns(
     for (const each of pending) each.cancel();
   };
   const forget = connection.whenClosed(cancel);
+  onWaiting();
   await Promise.race(pending.map(({ done }) => done));
   // Disk reads may finish. If they were cancelled, partitions with data in memory would starve the
   // others.

@@ -2,9 +2,9 @@
 import type { GroupError } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns } from "./shared/admin-requests.ts";
 
 /** The values of `FindCoordinator.keyType`. */
 const GROUP_KEY = 0;

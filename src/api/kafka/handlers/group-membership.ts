@@ -62,6 +62,7 @@ export async function joinGroup(
     requireKnownMemberId: version >= KNOWN_MEMBERS,
     canSkipAssignment: version >= SKIPS_ASSIGNMENT,
   };
+  context.onWaiting();
   const { error, protocolName, ...joined } = await joinOnceLoaded(join, context);
   return {
     ...joined,
@@ -81,7 +82,7 @@ function distinctProtocols(protocols: readonly JoinProtocol[]): readonly JoinPro
 
 export async function syncGroup(
   request: Requests["SyncGroup"],
-  { broker, version }: RequestContext,
+  { broker, onWaiting, version }: RequestContext,
 ): Promise<ResponseInputs["SyncGroup"]> {
   const { protocolName, protocolType } = request;
   if (version >= NAMES_PROTOCOL && (protocolType === null || protocolName === null)) {
@@ -90,7 +91,7 @@ export async function syncGroup(
       assignment: new Uint8Array(0),
     };
   }
-  const { error, ...synced } = await broker.syncGroup({
+  const syncing = broker.syncGroup({
     groupId: request.groupId,
     generationId: request.generationId,
     memberId: request.memberId,
@@ -102,6 +103,8 @@ export async function syncGroup(
       assignment: copy(assignment),
     })),
   });
+  onWaiting();
+  const { error, ...synced } = await syncing;
   // Java and Python clients treat a loading coordinator as fatal here. As with Kafka, they are made
   // to rejoin, and the join waits for the load.
   const loading = error?.code === "COORDINATOR_LOAD_IN_PROGRESS";

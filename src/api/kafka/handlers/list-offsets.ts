@@ -1,9 +1,10 @@
 /** ListOffsets: the offset for a timestamp, or for either end of a log. */
 import type { ListOffsetOne } from "../../../broker/fetch/offsets-api.ts";
 import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { duplicatesOf, inTurns } from "./shared/admin-requests.ts";
+import { duplicatesOf } from "./shared/admin-requests.ts";
 
 type OffsetResponse = ResponseInputs["ListOffsets"]["topics"][number]["partitions"][number];
 

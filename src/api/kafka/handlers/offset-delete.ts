@@ -2,9 +2,9 @@
 import type { GroupError, PartitionResult } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { topicByName } from "../../../metadata/image.ts";
+import { inPieces } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inPieces } from "./shared/admin-requests.ts";
 import { OFFSETS_AT_ONCE } from "./shared/committed-offsets.ts";
 
 const UNKNOWN_PARTITION = errorNumber({ code: "UNKNOWN_TOPIC_OR_PARTITION" });

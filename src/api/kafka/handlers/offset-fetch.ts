@@ -6,9 +6,10 @@ import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { MetadataImage } from "../../../metadata/image.ts";
 import type { PartitionIndex } from "../../../model/ids.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inPieces, inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { fewRepeats, inPieces, inTurns, withFewRepeats } from "./shared/admin-requests.ts";
+import { fewRepeats, withFewRepeats } from "./shared/admin-requests.ts";
 import type { NamedTopic } from "./shared/committed-offsets.ts";
 import { nameOf, OFFSETS_AT_ONCE, TOPIC_IDS, UNKNOWN_ID } from "./shared/committed-offsets.ts";
 

@@ -1,9 +1,9 @@
 /** OffsetForLeaderEpoch: where a leader epoch ends (KIP-101, KIP-320). */
 import { topicByName } from "../../../metadata/image.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns } from "./shared/admin-requests.ts";
 
 /** The replica id is ignored, as in Kafka: a client that leaves it at 0 gets the same answer. */
 export const offsetForLeaderEpoch: Handler<"OffsetForLeaderEpoch"> = async (

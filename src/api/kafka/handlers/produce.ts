@@ -9,6 +9,7 @@ import { claimsTransaction } from "../../../record/validate.ts";
 import { hintedEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
 import { Disconnect } from "../handler.ts";
+import { SMALL_DATA } from "../request-limits.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { codeInVersion } from "./shared/transaction-errors.ts";
 
@@ -27,12 +28,14 @@ const KNOWS_HINTS = 10;
 const ADDS_PARTITION = 12;
 /** How long the leader's own write may take, whatever a client says. */
 const OWN_WRITE_MS = 30_000;
+/** Batches submitted in one turn of the event loop. */
+const TURN_COUNT = SMALL_DATA.elementsCount;
 const ATTRIBUTES_LOW_BYTE_AT = 22;
 const COMPRESSION_MASK = 7;
 const ZSTD = 4;
 
-export const produce: Handler<"Produce"> = (request, context) => {
-  const { broker, version } = context;
+export const produce: Handler<"Produce"> = async (request, context) => {
+  const { broker, ports, version } = context;
   const acks = request.acks as -1 | 0 | 1;
   const { transactionalId } = request;
   const transaction: ProduceTransaction | undefined =
@@ -49,11 +52,12 @@ export const produce: Handler<"Produce"> = (request, context) => {
   for (const topic of request.topicData) {
     const name = version >= TOPIC_IDS ? nameOf(context, topic) : topic.name;
     for (const data of topic.partitionData) {
-      // All batches are submitted in one event loop turn, or the next request could overtake them.
       if (pending.length >= LIMITS.kafkaProducedPartitionsCount) {
         pending.push(TOO_MANY);
         continue;
       }
+      // Only a large request pauses, and the connection's next one waits for `onWaiting`.
+      if (pending.length > 0 && pending.length % TURN_COUNT === 0) await ports.turns.next("large");
       const refused = lacksId
         ? "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
         : refusalOf(name, data, version);
@@ -67,16 +71,16 @@ export const produce: Handler<"Produce"> = (request, context) => {
       pending.push(broker.produce(transaction === undefined ? one : { ...one, transaction }));
     }
   }
-  return Promise.all(pending).then((results) => {
-    if (acks !== 0) return respond(request, results, context);
-    const failed = results.find(({ error }) => error !== undefined);
-    // With acks=0 there is no response. As in Kafka, a disconnect makes the client refresh its
-    // metadata.
-    if (failed?.error !== undefined) {
-      throw new Disconnect(`a batch sent with acks=0 was refused: ${failed.error.code}`);
-    }
-    return undefined;
-  });
+  context.onWaiting();
+  const results = await Promise.all(pending);
+  if (acks !== 0) return respond(request, results, context);
+  const failed = results.find(({ error }) => error !== undefined);
+  // With acks=0 there is no response. As in Kafka, a disconnect makes the client refresh its
+  // metadata.
+  if (failed?.error !== undefined) {
+    throw new Disconnect(`a batch sent with acks=0 was refused: ${failed.error.code}`);
+  }
+  return undefined;
 };
 
 /** Kafka's timeout limits only the wait for followers, never the leader's own write. */

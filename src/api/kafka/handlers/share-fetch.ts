@@ -25,7 +25,9 @@ const SHARE_CONNECTIONS = new WeakMap<Connection, ShareConnection>();
 
 export const shareFetch: Handler<"ShareFetch"> = async (request, context) => {
   const refusal = refusalOf("ShareFetch", request, context, fetchProblemOf(request));
-  const result = refusal ?? (await fetchRecords(request, context));
+  const fetching = refusal ?? fetchRecords(request, context);
+  context.onWaiting();
+  const result = await fetching;
   return responseOf(withoutLeaderHints(result), context, (partition) => ({
     errorCode: fetchErrorNumber(partition.error),
     errorMessage: partition.error?.message ?? null,

@@ -3,9 +3,10 @@ import type { GroupError } from "../../../group/calls.ts";
 import type { SharePartitionResult } from "../../../group/share/calls.ts";
 import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { Handler } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns, withFewRepeats } from "./shared/admin-requests.ts";
+import { withFewRepeats } from "./shared/admin-requests.ts";
 import { TOO_MANY_GROUPS } from "./shared/described-groups.ts";
 import { groupedBy } from "./shared/grouped.ts";
 

@@ -1,9 +1,10 @@
 /** DescribeTransactions, ListTransactions and WriteTxnMarkers, which operators use (KIP-664). */
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
-import type { NamedPartition } from "../../../transaction/calls.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
+import type { ListedTransaction, NamedPartition } from "../../../transaction/calls.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inTurns, withFewRepeats } from "./shared/admin-requests.ts";
+import { settled, withFewRepeats } from "./shared/admin-requests.ts";
 
 export async function describeTransactions(
   { transactionalIds }: Requests["DescribeTransactions"],
@@ -48,25 +49,44 @@ function byTopic(named: readonly NamedPartition[]): { topic: string; partitions:
   return [...topics].map(([topic, partitions]) => ({ topic, partitions }));
 }
 
-export function listTransactions(
+export async function listTransactions(
   request: Requests["ListTransactions"],
-  { broker }: RequestContext,
-): ResponseInputs["ListTransactions"] {
+  { broker, ports }: RequestContext,
+): Promise<ResponseInputs["ListTransactions"]> {
   const { error, transactions, unknownStates } = broker.listTransactions({
     states: request.stateFilters,
     producerIds: request.producerIdFilters,
     minDurationMs: request.durationFilter,
-    transactionalIdPattern: request.transactionalIdPattern ?? "",
   });
+  const matched = await settled(
+    matching(ports, transactions, request.transactionalIdPattern ?? ""),
+  );
+  const listed = "value" in matched ? matched.value : [];
   return {
-    errorCode: errorNumber(error),
+    errorCode: errorNumber("error" in matched ? matched.error : error),
     unknownStateFilters: unknownStates,
-    transactionStates: transactions.map(({ transactionalId, producerId, state }) => ({
+    transactionStates: listed.map(({ transactionalId, producerId, state }) => ({
       transactionalId,
       producerId,
       transactionState: state,
     })),
   };
+}
+
+/** One id can take tens of milliseconds with the largest pattern. */
+async function matching(
+  { patterns, turns }: RequestContext["ports"],
+  transactions: readonly ListedTransaction[],
+  pattern: string,
+): Promise<readonly ListedTransaction[]> {
+  if (pattern === "") return transactions;
+  const matches = patterns.compile(pattern);
+  const found: ListedTransaction[] = [];
+  for (const one of transactions) {
+    if (turns.isSpent) await turns.next("large");
+    if (matches(one.transactionalId)) found.push(one);
+  }
+  return found;
 }
 
 /** Only aborts are taken. Coordinators send their markers on the internal listener. */

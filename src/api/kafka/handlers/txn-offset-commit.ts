@@ -3,9 +3,9 @@ import type { CommitOffset, GroupError } from "../../../group/calls.ts";
 import { wideOffset } from "../../../group/offsets/wide-offset.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { NONE } from "../../../model/ids.ts";
+import { inPieces } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
-import { inPieces } from "./shared/admin-requests.ts";
 import { OFFSETS_AT_ONCE } from "./shared/committed-offsets.ts";
 import { numberInVersion } from "./shared/transaction-errors.ts";
 

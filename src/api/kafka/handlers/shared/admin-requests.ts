@@ -3,7 +3,6 @@ import type { ItemError } from "../../../../metadata/commands.ts";
 import { OttlaError, toOttlaError } from "../../../../model/errors.ts";
 import { LIMITS } from "../../../../model/limits.ts";
 import type { Clock } from "../../../../ports/clock.ts";
-import type { Ports } from "../../../../ports/ports.ts";
 import { errorNumber } from "../../wire-errors.ts";
 
 /** An item's error, in the form that most responses use. */
@@ -44,41 +43,6 @@ export async function settled<Value>(
   } catch (thrown) {
     return { error: refusalOf(thrown) };
   }
-}
-
-/**
- * Calls `call` with `size` items at a time, and joins the results. The broker limits the items per
- * call, while Kafka clients put all of them in one request. An empty list makes one call.
- */
-export async function inPieces<Item, Result>(
-  items: readonly Item[],
-  size: number,
-  call: (piece: readonly Item[]) => Promise<readonly Result[]>,
-): Promise<readonly Result[]> {
-  const results = [...(await call(items.slice(0, size)))];
-  for (let at = size; at < items.length; at += size) {
-    results.push(...(await call(items.slice(at, at + size))));
-  }
-  return results;
-}
-
-/** Items handled between two yields to the event loop, at 10 to 40 us each. */
-export const TURN_COUNT = 500;
-
-/**
- * Like `inPieces`, but yields to the event loop between calls. Hundreds of thousands of items in
- * one turn would delay the broker's heartbeats beyond its session timeout.
- */
-export function inTurns<Item, Result>(
-  { timers }: Pick<Ports, "timers">,
-  items: readonly Item[],
-  call: (piece: readonly Item[]) => Promise<readonly Result[]>,
-): Promise<readonly Result[]> {
-  return inPieces(items, TURN_COUNT, async (piece) => {
-    const results = await call(piece);
-    if (items.length > TURN_COUNT) await timers.yield();
-    return results;
-  });
 }
 
 const REPEATS_COUNT = 10;

@@ -2,9 +2,10 @@
 import type { GroupError } from "../../../../group/calls.ts";
 import type { NamedTopicPartitions } from "../../../../group/consumer/calls.ts";
 import { LIMITS } from "../../../../model/limits.ts";
+import { inTurns } from "../../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { inTurns, withFewRepeats } from "./admin-requests.ts";
+import { withFewRepeats } from "./admin-requests.ts";
 import { authorizedOperations, NOT_ASKED } from "./authorized-operations.ts";
 
 interface Group<Member> {

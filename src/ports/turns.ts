@@ -1,0 +1,18 @@
+/**
+ * Shares the event loop between requests. Work that is short by itself still stalls a broker when a
+ * thousand clients ask for it in the same turn, and `Timers.yield` resumes all of its callers at once.
+ */
+export interface Turns {
+  /** Whether this turn has run so long that work which can wait should call `next`. */
+  readonly isSpent: boolean;
+  /**
+   * Whether a small request that is sensitive to latency may start now. Each client may start a few
+   * in a spent turn.
+   */
+  admits(client: unknown): boolean;
+  /**
+   * Resolves in a later turn that has time left. Small work goes first, and each turn has at least one
+   * piece of large work.
+   */
+  next(size: "small" | "large"): Promise<void>;
+}

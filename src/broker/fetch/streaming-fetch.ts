@@ -90,6 +90,8 @@ export class StreamingFetch implements FetchStreamControl {
   #creditBytes = 0;
   /** Bytes that were read but not yet sent. They count against `memory`. */
   #heldBytes = 0;
+  /** The last response predicts the next. */
+  #wasLarge = true;
   #running = false;
   #closed = false;
 
@@ -201,21 +203,28 @@ export class StreamingFetch implements FetchStreamControl {
   }
 
   async #run(): Promise<void> {
-    const { turns } = this.#ports;
-    if (this.#ready.size > URGENT.partitionsCount && turns.isSpent) await turns.next("large");
-    let gathered = this.#gather();
+    let gathered = this.#gatherInTurn();
     for (;;) {
       const all = await gathered;
-      const isLarge = all.length > URGENT.partitionsCount || this.#heldBytes > URGENT.bytes;
-      if (isLarge && turns.isSpent) await turns.next("large");
       if (this.#closed) return;
       const fetched = all.filter((one) => this.#stillWanted(one));
       if (fetched.length === 0) return;
-      // The next reads run while this response is sent.
-      gathered = this.#gather();
+      this.#wasLarge = this.#heldBytes > URGENT.bytes;
+      // The next reads run while this response is sent, unless a stalled client would keep scarce memory.
+      const isShort = (this.#options.memory?.freeBytes() ?? Infinity) < RESPONSE_BYTES;
+      const next = isShort ? undefined : this.#gather();
       this.#handOver(fetched);
       await this.#options.sink(fetched);
+      gathered = next ?? this.#gatherInTurn();
     }
+  }
+
+  /** Waits before it reads, because a response that waited would hold memory that nothing can free. */
+  #gatherInTurn(): Promise<readonly StreamedPartition[]> {
+    const { turns } = this.#ports;
+    const isLarge = this.#wasLarge || this.#ready.size > URGENT.partitionsCount;
+    if (!isLarge || !turns.isSpent) return this.#gather();
+    return turns.next("large").then(() => this.#gather());
   }
 
   /**

@@ -8,6 +8,7 @@
  */
 import type { Offset } from "../../model/ids.ts";
 import { type Batch, lastOffset } from "../../record/batch.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { ReadLimits } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
 import { cost } from "./tail-cache.ts";
@@ -24,6 +25,11 @@ const RUN_BYTES_MAX = 4 * 1024 * 1024;
 const LONG_RUN_FACTOR = 2;
 /** What a cursor without batches counts against the budget. */
 const CURSOR_BYTES = 1_024;
+/**
+ * Disk reads for waiting readers at a time. Each returns at least one batch whatever its limit, so a
+ * thousand at once could take a gigabyte.
+ */
+const READS_COUNT = 32;
 
 /** Both functions behave like `readSegment`. */
 export interface RunSource {
@@ -50,6 +56,7 @@ export class ReadAhead {
   readonly #limitBytes: number;
   /** By segment and the offset of the next read. */
   readonly #parked = new Map<Segment, Map<Offset, Cursor>>();
+  readonly #reads = new Semaphore(READS_COUNT);
   #bytes = 0;
 
   constructor(limitBytes: number = BUDGET_BYTES) {
@@ -74,7 +81,7 @@ export class ReadAhead {
       await cursor.loading;
     }
     if (!suffices(cursor.ready, limits.maxBytes, end)) {
-      cursor.ready = await source.read(from, limits, cursor.ready);
+      cursor.ready = await this.#reads.run(() => source.read(from, limits, cursor.ready));
     }
     const batches = cursor.ready.slice(0, countWithin(cursor.ready, limits));
     cursor.ready = cursor.ready.slice(batches.length);

@@ -74,7 +74,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.#state = state;
     this.#reads = reads;
     this.#times = new TimeLookup({
-      codecs: context.ports.codecs,
+      ports: context.ports,
       search: (segment, work) => reads.search(segment, work),
       segments: () => state.layout.segments,
       logStartOffset: () => state.logStartOffset,

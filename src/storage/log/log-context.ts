@@ -14,7 +14,16 @@ import type { TailBudget } from "./tail-cache.ts";
 
 export type LogPorts = Pick<
   Ports,
-  "clock" | "timers" | "files" | "codecs" | "cleaners" | "logger" | "meter" | "fatal"
+  | "clock"
+  | "timers"
+  | "files"
+  | "codecs"
+  | "cleaners"
+  | "logger"
+  | "meter"
+  | "fatal"
+  | "memory"
+  | "turns"
 >;
 
 /** The parts of a log directory that a replica's log uses. */

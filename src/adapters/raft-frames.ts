@@ -4,6 +4,7 @@ import { ottla } from "../gen/internal.js";
 import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
 import { OttlaError } from "../model/errors.ts";
 import type {
+  CommittedDigest,
   EntryKind,
   RaftEntry,
   RaftMessage,
@@ -27,9 +28,18 @@ export function encodeRaftFrame(message: RaftStreamMessage): Buffer {
 
 function frameOf(message: RaftStreamMessage): Frame {
   if (message.type === "hello") {
-    const { node, clusterId, empty, formation, observer } = message;
+    const {
+      node,
+      clusterId,
+      empty,
+      formation,
+      observer,
+      recoveries = [],
+      committed = null,
+    } = message;
+    const lists = { formation: [...formation], recoveries: [...recoveries] };
     return {
-      hello: { node, clusterId: clusterId ?? null, empty, formation: [...formation], observer },
+      hello: { node, clusterId: clusterId ?? null, empty, observer, committed, ...lists },
     };
   }
   const { type, from, to, term, ...body } = message;
@@ -71,6 +81,8 @@ export function decodeRaftFrame(bytes: Buffer): RaftStreamMessage {
       empty: hello.empty ?? false,
       formation: (hello.formation ?? []).map(node),
       observer: hello.observer ?? false,
+      ...(hello.recoveries?.length ? { recoveries: hello.recoveries } : {}),
+      ...(hello.committed ? { committed: digest(hello.committed) } : {}),
     };
   }
   return raftMessage(frame);
@@ -170,6 +182,10 @@ function envelope(message: {
 
 function node(message: ottla.internal.v1.RaftNode.$Properties | null | undefined): RaftNode {
   return { id: message?.id ?? 0, directoryId: message?.directoryId ?? "" };
+}
+
+function digest(message: ottla.internal.v1.CommittedDigest.$Properties): CommittedDigest {
+  return { after: message.after ?? 0, upTo: message.upTo ?? 0, crc: message.crc ?? 0 };
 }
 
 function entry(message: ottla.internal.v1.RaftEntry.$Properties): RaftEntry {

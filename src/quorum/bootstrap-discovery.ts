@@ -60,17 +60,7 @@ export class BootstrapDiscovery {
   }
 
   #probe(server: ServerAddress, retryMs: number): void {
-    const { network, timers } = this.#ports;
-    const stream = network.open(server, "raft");
-    let isOpen = true;
-    const cancel = (): void => {
-      isOpen = false;
-      timeout.cancel();
-      stream.close();
-    };
-    const finish = (hello: RaftHello | undefined): void => {
-      if (!isOpen) return;
-      cancel();
+    const cancel = probeHello(this.#ports, server, (hello) => {
       const problem = hello === undefined ? "no answer" : this.#problemWith(hello);
       if (hello !== undefined && problem === undefined) {
         if (this.#formation.length === 0) this.#formation = hello.formation;
@@ -79,13 +69,10 @@ export class BootstrapDiscovery {
       }
       this.#pending.set(server, problem ?? "no answer");
       const next = Math.min(2 * retryMs, RETRY_MAX_MS);
-      const retry = timers.after(retryMs, () => this.#probe(server, next));
+      const retry = this.#ports.timers.after(retryMs, () => this.#probe(server, next));
       this.#cancels.set(server, () => retry.cancel());
-    };
-    const timeout = timers.after(PROBE_TIMEOUT_MS, () => finish(undefined));
+    });
     this.#cancels.set(server, cancel);
-    stream.onMessage = (message) => finish(message.type === "hello" ? message : undefined);
-    stream.onEnd = () => finish(undefined);
   }
 
   /** Why the node that answered cannot count as the voter at its address. */
@@ -150,4 +137,28 @@ export class BootstrapDiscovery {
       this.#reportAfter(REPORT_INTERVAL_MS);
     });
   }
+}
+
+/** Reports the hello of the node at `address`, or undefined if none arrives. Returns a function that cancels. */
+export function probeHello(
+  { network, timers }: Ports,
+  address: ServerAddress,
+  onDone: (hello: RaftHello | undefined) => void,
+): () => void {
+  const stream = network.open(address, "raft");
+  let isOpen = true;
+  const cancel = (): void => {
+    isOpen = false;
+    timeout.cancel();
+    stream.close();
+  };
+  const finish = (hello: RaftHello | undefined): void => {
+    if (!isOpen) return;
+    cancel();
+    onDone(hello);
+  };
+  const timeout = timers.after(PROBE_TIMEOUT_MS, () => finish(undefined));
+  stream.onMessage = (message) => finish(message.type === "hello" ? message : undefined);
+  stream.onEnd = () => finish(undefined);
+  return cancel;
 }

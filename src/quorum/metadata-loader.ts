@@ -7,10 +7,12 @@ import { concatBytes, utf8 } from "../base/bytes.ts";
 import { imageToRecords, MetadataDelta, recordsToImage } from "../metadata/delta.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../metadata/image.ts";
 import { decodeRecords, textOfRecords } from "../metadata/record-codec.ts";
+import { isRecoveryBetween, recoveriesOf } from "../metadata/recoveries.ts";
 import type { BrokerId, DirectoryId, LogIndex, Term } from "../model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
 import { TimeSlices } from "../scheduling/time-slices.ts";
 import type { CommittedEntry, MetadataStateMachine } from "./metadata-log.ts";
+import type { ReplicaHistory } from "./replica-history.ts";
 
 type LoaderPorts = Pick<Ports, "clock" | "fatal" | "logger" | "timers">;
 
@@ -28,13 +30,20 @@ export interface LeadershipListener {
 export type MetadataPublisher = (delta: MetadataDelta, image: MetadataImage) => void;
 
 export class MetadataLoader implements MetadataStateMachine {
+  /** Sees every record before its image is published. */
+  readonly history: ReplicaHistory | undefined;
   readonly #ports: LoaderPorts;
   readonly #publishers: MetadataPublisher[] = [];
   #listener: LeadershipListener | undefined;
   #image: MetadataImage = EMPTY_IMAGE;
 
-  constructor(options: { readonly ports: LoaderPorts }) {
+  constructor(options: { readonly ports: LoaderPorts; readonly history?: ReplicaHistory }) {
     this.#ports = options.ports;
+    this.history = options.history;
+  }
+
+  get recoveries(): readonly string[] {
+    return recoveriesOf(this.#image);
   }
 
   get image(): MetadataImage {
@@ -57,7 +66,9 @@ export class MetadataLoader implements MetadataStateMachine {
     const delta = new MetadataDelta(this.#image);
     this.#guarded(`failed to apply metadata log entries up to ${last.index}`, () => {
       for (const { payload } of entries) {
-        if (payload.length > 0) delta.replayAll(decodeRecords(payload));
+        const records = payload.length > 0 ? decodeRecords(payload) : [];
+        delta.replayAll(records);
+        this.history?.replay(records);
       }
       this.#publish(delta, delta.apply(last.index, last.term));
     });
@@ -70,7 +81,11 @@ export class MetadataLoader implements MetadataStateMachine {
   }): void {
     const { index, term, bytes } = snapshot;
     this.#guarded(`failed to load the metadata snapshot at index ${index}`, () => {
-      const image = recordsToImage(decodeRecords(bytes), index, term);
+      const records = decodeRecords(bytes);
+      const image = recordsToImage(records, index, term);
+      // The recovered metadata may never have known what the old metadata assigned.
+      if (isRecoveryBetween(this.#image, image)) this.history?.reset();
+      this.history?.replay(records);
       this.#publish(MetadataDelta.between(this.#image, image), image);
     });
   }

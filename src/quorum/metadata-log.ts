@@ -51,6 +51,8 @@ export interface CommittedEntry {
 
 /** The replicated state machine. Calls arrive in log order, and only `save` is asynchronous. */
 export interface MetadataStateMachine {
+  /** See `lineage.ts`. Only `load` changes them. Default: none. */
+  readonly recoveries?: readonly string[];
   /** Applies committed entries. Each is applied once per incarnation, after any `load`. */
   apply(entries: readonly CommittedEntry[]): void;
   /** Replaces the state with a snapshot, at startup or when this node has fallen too far behind. */

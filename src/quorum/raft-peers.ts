@@ -6,11 +6,13 @@
  */
 import type { VoterAddress } from "../config/broker-config.ts";
 import type { ErrorCode } from "../model/errors.ts";
+import type { BrokerId, LogIndex } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { PeerStream } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import {
+  type CommittedDigest,
   type RaftMessage,
   type RaftNode,
   type RaftStreamMessage,
@@ -18,6 +20,7 @@ import {
 } from "../raft/messages.ts";
 import { compareNodes, nodeKey } from "../raft/node.ts";
 import type { RaftHello } from "./cluster-formation.ts";
+import { type Lineage, lineageOf, mayStep } from "./lineage.ts";
 
 export type RaftStream = PeerStream<RaftStreamMessage, RaftStreamMessage>;
 
@@ -43,6 +46,10 @@ export interface RaftPeersOptions {
   readonly voters: readonly VoterAddress[];
   /** Returns this node's current hello. */
   readonly hello: () => RaftHello;
+  /** Those of the hello, which costs more to build. Default: none. */
+  readonly recoveries?: () => readonly string[] | undefined;
+  /** Whether this node has committed other entries than a peer. Default: false. */
+  readonly contradicts?: (digest: CommittedDigest) => boolean;
   readonly onHello: () => void;
   readonly onMessage: (message: RaftMessage) => void;
   /** The last stream with the node ended. */
@@ -59,7 +66,11 @@ export class RaftPeers {
   readonly #reconnects = new Map<number, { timer: Timer | undefined; delayMs: number }>();
   /** Refusal reasons that were already logged, so that a reconnecting peer is logged only once. */
   readonly #reported = new Set<string>();
+  /** Voters that were refused, or have not joined the last recovery, when they last said hello. */
+  readonly #foreign = new Set<BrokerId>();
   #heardCount = 0;
+  /** The recoveries of a peer whose log replaces this node's. */
+  #newerRecoveries: readonly string[] | undefined;
   #phase: "open" | "closed" = "open";
 
   constructor(ports: Ports, options: RaftPeersOptions) {
@@ -87,6 +98,32 @@ export class RaftPeers {
       return;
     }
     this.#attach(stream, undefined);
+  }
+
+  /** Whether the cluster was recovered without this node, which has not received the new log yet. */
+  get isSuperseded(): boolean {
+    if (this.#newerRecoveries === undefined) return false;
+    return this.#lineageOf(this.#newerRecoveries) === "newer";
+  }
+
+  /** Whether the voter's controller, if active, would lead another metadata log than this node's. */
+  isForeign(id: BrokerId): boolean {
+    return this.#foreign.has(id);
+  }
+
+  /**
+   * Whether a log that ends at `lastIndex` lacks entries that a connected peer has committed. Only
+   * voters that were restored from old copies could elect it.
+   */
+  lacksCommitted(lastIndex: LogIndex): boolean {
+    return this.hellos().some(
+      ({ committed, recoveries }) =>
+        (committed?.upTo ?? 0) > lastIndex && this.#lineageOf(recoveries) === "same",
+    );
+  }
+
+  #lineageOf(recoveries: readonly string[] | undefined): Lineage {
+    return lineageOf(recoveries, this.#options.recoveries?.());
   }
 
   /** Returns the connected nodes, sorted. */
@@ -207,13 +244,31 @@ export class RaftPeers {
     // A peer must send its hello first, and may only send messages under its own identity.
     if (link.hello !== undefined && sameNode(link.hello.node, message.from)) {
       this.#heardMs.set(nodeKey(message.from), this.#ports.clock.monotonicMs());
-      this.#options.onMessage(message);
+      if (message.type === "vote-request" && this.lacksCommitted(message.lastIndex)) {
+        this.#reportShortLog(message.from);
+        return;
+      }
+      const lineage = this.#lineageOf(link.hello.recoveries);
+      if (mayStep(message, lineage, this.isSuperseded)) this.#options.onMessage(message);
     }
   }
 
   #receiveHello(link: Link, hello: RaftHello): void {
-    if (this.#refusal(link, hello) !== undefined) {
+    const isRefused = this.#refusal(link, hello) !== undefined;
+    if (link.voter?.id === hello.node.id) {
+      const isOlder = this.#lineageOf(hello.recoveries) === "older";
+      if (isRefused || isOlder) this.#foreign.add(hello.node.id);
+      else this.#foreign.delete(hello.node.id);
+    }
+    if (isRefused) {
       this.#refuse(link, hello);
+      return;
+    }
+    if (link.voter !== undefined) this.#noteLineage(hello);
+    else if (this.#lineageOf(hello.recoveries) === "newer" && !this.isSuperseded) {
+      // Only a node at a voter's address can supersede this one. Any other may be a recovered copy
+      // of a broker, from which an operator is reading records.
+      this.#drop(link);
       return;
     }
     link.helloTimer?.cancel();
@@ -225,6 +280,23 @@ export class RaftPeers {
     if (link.hello === undefined) this.#register(link, hello);
     else link.hello = { ...hello, node: link.hello.node };
     this.#options.onHello();
+  }
+
+  #reportShortLog({ id }: RaftNode): void {
+    const message =
+      "Refusing to vote for a node that lacks committed metadata. If no controller is elected, voters were restored from old copies: see ottla cluster recover";
+    if (!this.#reported.has(message)) this.#ports.logger.warn(message, { candidate: id });
+    this.#reported.add(message);
+  }
+
+  #noteLineage({ node, recoveries }: RaftHello): void {
+    if (this.isSuperseded || this.#lineageOf(recoveries) !== "newer") return;
+    this.#newerRecoveries = recoveries;
+    if (this.#options.hello().empty) return;
+    this.#ports.logger.warn(
+      "The cluster was recovered without this node. It leaves its old quorum and takes the recovered metadata",
+      { from: node.id },
+    );
   }
 
   #register(link: Link, hello: RaftHello): void {
@@ -262,11 +334,24 @@ export class RaftPeers {
         reason: `Broker ${id} belongs to cluster ${clusterId}, this broker to ${own.clusterId}`,
       };
     }
+    const lineage = this.#lineageOf(hello.recoveries);
+    if (lineage === "rival") {
+      return {
+        code: "INCONSISTENT_VOTER_SET",
+        reason: `Broker ${id} and this broker come from separate runs of ottla cluster recover. Stop the one that is to join the other, and move its raft, raft-mark and snapshots away`,
+      };
+    }
     const formed = hello.formation.length > 0 && own.formation.length > 0;
     if (formed && hello.formation.map(nodeKey).join() !== own.formation.map(nodeKey).join()) {
       return {
         code: "INCONSISTENT_VOTER_SET",
         reason: `Broker ${id} formed its cluster with a different voter set than this broker`,
+      };
+    }
+    if (lineage === "same" && hello.committed && this.#options.contradicts?.(hello.committed)) {
+      return {
+        code: "INCONSISTENT_VOTER_SET",
+        reason: `Broker ${id} and this broker have committed different metadata, as happens when voters are restored from old copies. Stop every node, and run ottla cluster recover on the voter whose metadata is to be kept`,
       };
     }
     return undefined;

@@ -5,7 +5,7 @@
  * majority would report a higher term.
  */
 import type { QuorumDescription } from "../metadata/commands.ts";
-import type { LogIndex, Term } from "../model/ids.ts";
+import type { BrokerId, LogIndex, Term } from "../model/ids.ts";
 import type { VoterLink } from "./voter-link.ts";
 
 /**
@@ -18,17 +18,19 @@ export function readIndex(
   votersCount: number = links.length,
 ): Promise<LogIndex | undefined> {
   return new Promise((resolve, reject) => {
-    const terms: (Term | undefined)[] = [];
+    const terms = new Map<BrokerId, Term | undefined>();
     const claims: QuorumDescription[] = [];
-    const hasMajority = (claim: QuorumDescription): boolean =>
-      2 * terms.filter((term) => term === claim.term).length > votersCount;
+    // After a recovery, the quorum has fewer voters than the configuration lists.
+    const hasMajority = ({ term, voters }: QuorumDescription): boolean =>
+      2 * [...terms.values()].filter((each) => each === term).length > votersCount ||
+      2 * voters.filter(({ id }) => terms.get(id) === term).length > voters.length;
     const ask = async (link: VoterLink): Promise<void> => {
       // The heartbeat response carries the voter's term. It arrives before the response to the
       // request, whether or not the request is refused.
       link.sendHeartbeat();
       const outcome = await link.request("describe-quorum", {}, timeoutMs);
       if (outcome.kind === "broken" || outcome.kind === "timeout") return;
-      terms.push(link.status?.term);
+      terms.set(link.voter.id, link.status?.term);
       if (outcome.kind === "reply") claims.push(outcome.body as QuorumDescription);
       const vouched = claims.find(hasMajority);
       if (vouched !== undefined) resolve(vouched.commitIndex);

@@ -32,6 +32,13 @@ export interface SnapshotHead {
   readonly sizeBytes: number;
 }
 
+/** A checksum of the entries above `after`, up to the commit index `upTo`. */
+export interface CommittedDigest {
+  readonly after: LogIndex;
+  readonly upTo: LogIndex;
+  readonly crc: number;
+}
+
 interface Envelope {
   readonly from: RaftNode;
   readonly to: RaftNode;
@@ -130,5 +137,9 @@ export type RaftStreamMessage =
       readonly formation: readonly RaftNode[];
       /** Whether the node's own configuration does not name it as a voter. */
       readonly observer: boolean;
+      /** The ids of the recoveries that the node's log has been through, oldest first. Default: none. */
+      readonly recoveries?: readonly string[];
+      /** As of this message. An older release sends none. */
+      readonly committed?: CommittedDigest;
     }
   | RaftMessage;

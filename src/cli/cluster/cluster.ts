@@ -12,6 +12,7 @@ import {
 import { writeJson, writeLine } from "../output.ts";
 import { registerClusterJobs } from "../reassign/cluster-jobs.ts";
 import { watch } from "../watch.ts";
+import { registerRecover } from "./cluster-recover.ts";
 import { registerUpgrade } from "./cluster-upgrade.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { printCluster, withLag } from "./print-cluster.ts";
@@ -30,7 +31,7 @@ const WATCH_MS = 500;
 export function registerCluster(program: Command): void {
   const cluster = program
     .command("cluster")
-    .description("describe, rebalance or upgrade the cluster, and remove brokers");
+    .description("describe, rebalance, upgrade or recover the cluster, and remove brokers");
   withOutput(
     withCluster(
       cluster
@@ -64,6 +65,7 @@ Examples:
   registerClusterJobs(cluster);
   registerUpgrade(cluster);
   registerUnregister(cluster);
+  registerRecover(cluster);
 }
 
 function registerUnregister(cluster: Command): void {

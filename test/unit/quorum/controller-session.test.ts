@@ -300,7 +300,8 @@ describe("the read index", () => {
 
   beforeEach(async () => {
     await registered();
-    voter(1).answer = () => ({ body: { term: 1, commitIndex: 42 } });
+    const voters = [{ id: 1 }, { id: 2 }, { id: 3 }];
+    voter(1).answer = () => ({ body: { term: 1, commitIndex: 42, voters } });
     voter(2).answer = () => ({ error: "NOT_CONTROLLER" });
     voter(3).answer = () => undefined;
   });
@@ -316,7 +317,13 @@ describe("the read index", () => {
     expect(await read()).toBeUndefined();
   });
 
-  test("nor from one that others have left since they last spoke", async () => {
+  test("is taken from a controller that is the only voter, whatever the configuration lists", async () => {
+    voter(1).answer = () => ({ body: { term: 1, commitIndex: 42, voters: [{ id: 1 }] } });
+    voter(2).answer = () => undefined;
+    expect(await read()).toBe(42);
+  });
+
+  test("is not taken from one that others have left since they last spoke", async () => {
     voter(2).term = 2;
     expect(await read()).toBeUndefined();
   });

@@ -57,6 +57,7 @@ export interface SimBroker {
 }
 
 const RESTART_MS = [200, 2_000] as const;
+const KEEPS_UNKNOWN = "keeping a replica that the metadata does not know";
 
 export class Cluster implements RunContext {
   readonly world: World;
@@ -76,6 +77,8 @@ export class Cluster implements RunContext {
   readonly #startBroker: StartBroker;
   readonly #prng;
   readonly #wiped = new Set<string>();
+  /** Replicas whose deletion a snapshot hid from a restarted broker. It keeps them, and warns. */
+  readonly #keptUnknown = new Set<string>();
   /** Where acknowledged batches lie: see `tappedBroker`. */
   readonly #placed = new PlaceMap<number>();
   readonly #observation: Observation;
@@ -294,6 +297,7 @@ export class Cluster implements RunContext {
       for (const name of node.disk.list(`${LOG_DIR}/logs`)) {
         const replica = parseDirectoryName(name);
         if (replica === undefined) continue;
+        if (this.#keptUnknown.has(`${id} ${replica.topicId}-${replica.partition}`)) continue;
         const topic = this.newestImage().topics.get(replica.topicId);
         const partition = topic?.partitions[replica.partition];
         if (partition?.replicas.includes(id) !== true) found.push(`${node.name} ${name}`);
@@ -354,7 +358,11 @@ export class Cluster implements RunContext {
       broker.listeners = undefined;
       broker.image = undefined;
     });
-    node.onLog = (line) => this.onLog(line);
+    node.onLog = (line) => {
+      const { topicId, partition } = line.fields;
+      if (line.message === KEEPS_UNKNOWN) this.#keptUnknown.add(`${id} ${topicId}-${partition}`);
+      this.onLog(line);
+    };
     node.onKilled = (reason) => {
       this.world.note(`broker ${id} was killed: ${reason}`);
       this.#restartLater(broker);

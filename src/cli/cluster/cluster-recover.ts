@@ -1,0 +1,60 @@
+/** `ottla cluster recover` */
+import type { Command } from "commander";
+import { integer } from "../arguments.ts";
+import { type BrokerOptions, brokerConfig, withBrokerConfig } from "../broker/broker-options.ts";
+import { type OutputOptions, withOutput } from "../common.ts";
+import { note, writeJson, writeLine } from "../output.ts";
+import { formatRecovery, recoveryReport } from "./print-recovery.ts";
+
+interface Options extends BrokerOptions, OutputOptions {
+  readonly execute: boolean;
+  readonly surviving?: readonly number[];
+}
+
+const nodeId = integer(0, 2_147_483_647);
+
+export function registerRecover(cluster: Command): void {
+  const recover = cluster
+    .command("recover")
+    .description("make a stopped broker the only voter, after a majority of voters is lost");
+  withOutput(withBrokerConfig(recover))
+    .option(
+      "--surviving <id,...>",
+      "other voters that still have their data; default: none",
+      (text: string, earlier: readonly number[] = []) => [
+        ...earlier,
+        ...text.split(",").map((id) => nodeId(id.trim())),
+      ],
+    )
+    .option("--execute", "carry out the recovery; without it, nothing is changed", false)
+    .addHelpText(
+      "after",
+      `
+Run it on one surviving voter, while that broker is stopped. It reads the same options and environment
+as ottla broker, and prints what the broker holds and what may be lost. After --execute, start the
+broker with the same settings: it forms a quorum alone. Then start the other brokers, empty or with
+their old data. Records that only the lost brokers had are lost.
+
+The exit code is 3 if the broker is running, or if the cluster still has a majority.
+
+Examples:
+  $ ottla cluster recover --config broker.properties
+  $ ottla cluster recover --config broker.properties --execute`,
+    )
+    .action(async (options: Options) => {
+      const given = await brokerConfig(options);
+      const { placeData } = await import("../../main/data-location.ts");
+      const { withContainerHost } = await import("../../main/container-host.ts");
+      const { recoverCluster } = await import("../../main/recover-cluster.ts");
+      const { config } = await placeData(withContainerHost(given.config), given);
+      const { execute, surviving: survivingVoters = [] } = options;
+      const recovery = await recoverCluster(config, { execute, survivingVoters });
+      const { objection } = recovery.plan;
+      if (objection !== undefined && execute) throw objection;
+      const report = recoveryReport(recovery);
+      if (options.output === "json") await writeJson(report);
+      else await writeLine(formatRecovery(report));
+      if (objection !== undefined)
+        note(`warning: --execute would be refused: ${objection.message}`);
+    });
+}

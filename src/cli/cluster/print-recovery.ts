@@ -1,0 +1,133 @@
+/** The output of `ottla cluster recover`. */
+import type { PartitionOutcome } from "../../broker/recovery/recovered-image.ts";
+import type { Recovery } from "../../main/recover-cluster.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
+import { count, formatTable, printable, styledIf } from "../output.ts";
+
+type Report = ReturnType<typeof recoveryReport>;
+type Partition = Report["partitions"][number];
+
+/** What an incomplete internal topic means for applications. */
+const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
+  [OFFSETS_TOPIC, "Groups may go back to older committed offsets, or lose them."],
+  [TRANSACTION_STATE_TOPIC, "Transactions may hang, or be complete in only some partitions."],
+  ["_schemas", "The newest schemas may be missing, and their ids would be given out again."],
+]);
+
+export function recoveryReport({ plan, backup }: Recovery) {
+  const { directory, image, missingCount, self, uncommittedCount, voters } = plan.before;
+  return {
+    nodeId: self.id,
+    clusterId: image.clusterId,
+    executed: backup !== undefined,
+    alreadyRecovered: plan.isDone,
+    backup: backup ?? null,
+    metadata: {
+      directory,
+      lastIndex: image.index,
+      lastTerm: image.term,
+      uncommittedCount,
+      missingCount,
+      voters: voters.map(({ id }) => id),
+    },
+    lost: plan.lost,
+    surviving: plan.surviving,
+    partitions: plan.partitions
+      .map(({ stored, ...partition }) => ({
+        ...partition,
+        logStartOffset: stored?.logStartOffset ?? null,
+        logEndOffset: stored?.logEndOffset ?? null,
+      }))
+      .sort((left, right) => left.topic.localeCompare(right.topic, "en")),
+    restoredTopics: plan.restoredTopics,
+    unassigned: plan.unassigned.map(({ topic, partition, topicId }) => ({
+      topic,
+      partition,
+      topicId,
+    })),
+  };
+}
+
+export function formatRecovery(report: Report): string {
+  const { nodeId, metadata, partitions } = report;
+  const start = `Start node ${nodeId} with the same settings. Once it is ready, start the other nodes.`;
+  if (report.alreadyRecovered)
+    return `Node ${nodeId} is already recovered. Nothing was changed.\n${start}`;
+  const list = (ids: readonly number[]): string => ids.join(", ") || "none";
+  const atRisk = partitions.filter(({ outcome }) => outcome === "behind" || outcome === "offline");
+  return [
+    `Node ${nodeId} of cluster ${report.clusterId}, with voters ${list(metadata.voters)}`,
+    `Metadata log: term ${metadata.lastTerm}, index ${metadata.lastIndex}, in ${metadata.directory}`,
+    `Lost nodes: ${list(report.lost)}. Other nodes, expected back with their data: ${list(report.surviving)}.`,
+    "",
+    partitions.length === 0 ? "There are no topics." : topicsTable(partitions),
+    ...(atRisk.length === 0 ? [] : ["", riskTable(atRisk)]),
+    "",
+    "What may be lost:",
+    ...losses(report, atRisk).map((line) => `- ${printable(line)}`),
+    "",
+    report.executed
+      ? `Node ${nodeId} is now the only voter. Its old metadata log is in ${report.backup}.\n${start}`
+      : `Nothing was changed. Add --execute to make node ${nodeId} the only voter.`,
+  ].join("\n");
+}
+
+function topicsTable(partitions: readonly Partition[]): string {
+  const topics = new Map<string, Partition[]>();
+  for (const each of partitions) {
+    if (!topics.has(each.topic)) topics.set(each.topic, []);
+    topics.get(each.topic)?.push(each);
+  }
+  const rows = [...topics].map(([topic, all]) => {
+    const countOf = (wanted: PartitionOutcome): number =>
+      all.filter(({ outcome }) => outcome === wanted).length;
+    return [
+      topic,
+      all.length,
+      countOf("in-sync"),
+      countOf("elsewhere"),
+      styledIf(countOf("behind") > 0, "warning", countOf("behind")),
+      styledIf(countOf("offline") > 0, "bad", countOf("offline")),
+      all.reduce((sum, each) => sum + (each.logEndOffset ?? 0) - (each.logStartOffset ?? 0), 0),
+    ];
+  });
+  const head = ["Topic", "Partitions", "InSync", "Elsewhere", "Behind", "Offline", "RecordsHere"];
+  return formatTable(head, rows);
+}
+
+function riskTable(partitions: readonly Partition[]): string {
+  return formatTable(
+    ["Topic", "Partition", "State", "Replicas", "WasInSync", "LogEndOffset"],
+    partitions.map((each) => [
+      each.topic,
+      each.partition,
+      each.outcome,
+      each.replicas.join(),
+      each.inSync.join() || "unknown",
+      each.logEndOffset ?? "no copy",
+    ]),
+  );
+}
+
+function losses(report: Report, atRisk: readonly Partition[]): readonly string[] {
+  const { metadata, restoredTopics, unassigned } = report;
+  const behind = atRisk.filter(({ outcome }) => outcome === "behind").length;
+  const offline = atRisk.length - behind;
+  const unassignedNames = unassigned.map(({ topic, partition }) => `${topic}-${partition}`);
+  return [
+    "Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs.",
+    metadata.missingCount > 0 &&
+      `The metadata log is damaged: it ends at index ${metadata.lastIndex}, not at ${metadata.lastIndex + metadata.missingCount}.`,
+    behind > 0 &&
+      `The newest records of ${count(behind, "partition")} (behind). This node was not in sync, and leads with what it has.`,
+    offline > 0 &&
+      `All records of ${count(offline, "partition")} (offline). These wait for a lost broker's disk, or for an unclean election.`,
+    ...[...CONSEQUENCES].map(
+      ([name, consequence]) => atRisk.some(({ topic }) => topic === name) && consequence,
+    ),
+    restoredTopics.length > 0 &&
+      `The settings and other replicas of ${restoredTopics.join(", ")}. The metadata lacks these partitions, so they are restored from the disk with one replica.`,
+    unassigned.length > 0 &&
+      `Access to replicas that the metadata does not assign to this node. They stay on disk: ${unassignedNames.join(", ")}.`,
+  ].filter((line) => line !== false);
+}

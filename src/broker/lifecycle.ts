@@ -25,6 +25,7 @@ import type { Ports } from "../ports/ports.ts";
 import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
 import { MetadataLoader } from "../quorum/metadata-loader.ts";
 import { RaftDriver } from "../quorum/raft-driver.ts";
+import { ReplicaHistory } from "../quorum/replica-history.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import { logEndsOf } from "../replication/log-ends.ts";
 import { ReplicaManager } from "../replication/replica-manager.ts";
@@ -121,6 +122,7 @@ export class Lifecycle {
       registration: () => this.#registration(),
       condition: () => this.#condition(),
       onProbeWanted: () => this.#diskWatch.probe(),
+      isForeign: (id) => this.metadataLog.isForeign(id),
       onRegistered: (brokerEpoch, index) => {
         this.#registeredBefore = true;
         ports.logger.info("registered with the controller", { brokerEpoch, index });
@@ -143,6 +145,7 @@ export class Lifecycle {
       retentionCheckIntervalMs: config.retentionCheckIntervalMs,
       producerIdExpirationMs: config.producerIdExpirationMs,
       brokerEpoch: () => this.session.brokerEpoch,
+      wasAssigned: (replica) => loader.history?.wasAssigned(replica) === true,
       topicConfig: (image, topic) => this.configs.topic(image, topic),
       replicationRate: (side, brokerId) => this.configs.replicationRate(side, brokerId),
       request: (name, body) => this.session.request(name, body, config.requestTimeoutMs),
@@ -431,7 +434,8 @@ async function openMetadata(
   config: BrokerConfig,
   logs: LevelLogs,
 ): Promise<Pick<Opened, "loader" | "metadataLog" | "controller">> {
-  const loader = new MetadataLoader({ ports });
+  const history = new ReplicaHistory(config.nodeId, () => logs.replicas);
+  const loader = new MetadataLoader({ ports, history });
   const dataDirectory = await openRaftDirectory(ports, { ...config, logDirs: logs.paths });
   const { voters, undiscoveredCount } = configuredVoters(config);
   // Any of several bootstrap servers may turn out to be this broker.

@@ -39,6 +39,8 @@ export interface ControllerSessionOptions {
   readonly condition: () => Pick<Heartbeat, "appliedIndex" | "wantFence" | "disk" | "logEnds">;
   /** Called for each status in which a voter asks for a test write. */
   readonly onProbeWanted?: () => void;
+  /** Whether the voter keeps another metadata log than this broker. Default: false. */
+  readonly isForeign?: (id: BrokerId) => boolean;
   /** Called after each registration. `index` is its entry in the metadata log. */
   readonly onRegistered: (brokerEpoch: BrokerEpoch, index: LogIndex) => void;
 }
@@ -280,6 +282,7 @@ export class ControllerSession {
     let best: VoterLink | undefined;
     for (const link of this.#links) {
       if (link.status?.active !== true) continue;
+      if (this.#options.isForeign?.(link.voter.id) === true) continue;
       if (best?.status === undefined || link.status.term > best.status.term) best = link;
     }
     return best;

@@ -28,6 +28,7 @@ import type { PersistedState, RaftWrite, SnapshotInstall } from "../raft/state.t
 import { OncePerTurn } from "../scheduling/once-per-turn.ts";
 import { RaftLog } from "../storage/raft/raft-log.ts";
 import { nextFormationStep } from "./cluster-formation.ts";
+import { committedDigest, contradicts } from "./committed-digest.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
@@ -146,7 +147,11 @@ export class RaftDriver implements MetadataLog {
         empty: log.isPristine && this.#clusterId === undefined,
         formation: log.formation,
         observer: !this.#mayVote,
+        recoveries: options.stateMachine.recoveries ?? [],
+        committed: committedDigest(this.#raft, ports.codecs.crc32c),
       }),
+      recoveries: () => options.stateMachine.recoveries,
+      contradicts: (digest) => contradicts(this.#raft, digest, ports.codecs.crc32c),
       onHello: () => this.#onHello(),
       onMessage: (message) => this.#onMessage(message),
       onLost: (node) => this.#onLost(node),
@@ -182,11 +187,12 @@ export class RaftDriver implements MetadataLog {
       );
     }
     const driver = new RaftDriver(ports, options, { log, persisted });
-    if (undiscoveredCount > 0 && driver.#isClusterOfOne()) {
+    if (snapshot !== undefined) driver.#load(snapshot);
+    const isRecovered = Boolean(options.stateMachine.recoveries?.length);
+    if (undiscoveredCount > 0 && !isRecovered && driver.#isClusterOfOne()) {
       await driver.close();
       throw clusterOfOne(options);
     }
-    if (snapshot !== undefined) driver.#load(snapshot);
     driver.#peers.start();
     driver.#maybeForm();
     driver.#turns.schedule();
@@ -220,6 +226,11 @@ export class RaftDriver implements MetadataLog {
   #isClusterOfOne(): boolean {
     const { self, voters } = this.#raft;
     return this.#log.formation.length === 1 && voters.length === 1 && includesNode(voters, self);
+  }
+
+  /** See `RaftPeers.isForeign`. */
+  isForeign(id: BrokerId): boolean {
+    return this.#peers.isForeign(id);
   }
 
   /** Accepts a Raft stream that another broker opened. */
@@ -346,6 +357,9 @@ export class RaftDriver implements MetadataLog {
 
   #onHello(): void {
     this.#raft.setContacts(this.#peers.connected());
+    if (this.#peers.isSuperseded || this.#peers.lacksCommitted(this.#raft.lastIndex)) {
+      this.#raft.resign();
+    }
     if (this.#membership === "joined") this.#maybeCampaignAtStart();
     else this.#maybeForm();
   }
@@ -687,6 +701,7 @@ export class RaftDriver implements MetadataLog {
 
   #load({ head, bytes }: SnapshotInstall): void {
     this.#options.stateMachine.load({ index: head.index, term: head.term, bytes });
+    this.#peers.sayHelloAgain();
     this.#appliedVoters = head.voters;
     this.#bytesSinceSnapshot = 0;
   }

@@ -247,6 +247,8 @@ function onConflict(state: RaftState, progress: Progress, message: AppendRespons
       break;
     case "probe":
       if (message.previousIndex !== progress.nextIndex - 1) return;
+      // The node lacks an entry that it had acknowledged: it was restored from an old copy.
+      if (message.previousIndex <= progress.matchIndex) progress.matchIndex = 0;
       break;
   }
   const meet = state.log.findByTerm(message.matchIndex, message.conflictTerm);

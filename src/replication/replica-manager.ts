@@ -7,7 +7,8 @@
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { ControllerRequestName, ControllerRequests } from "../metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../metadata/image.ts";
-import { type OttlaError, toOttlaError } from "../model/errors.ts";
+import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../metadata/recoveries.ts";
+import { OttlaError, toOttlaError } from "../model/errors.ts";
 import {
   type BrokerEpoch,
   type BrokerId,
@@ -46,6 +47,8 @@ export interface ReplicaManagerOptions {
   readonly retentionCheckIntervalMs: number;
   readonly producerIdExpirationMs: number;
   readonly brokerEpoch: () => BrokerEpoch;
+  /** Whether the metadata has ever assigned a replica on disk to this broker. Default: true. */
+  readonly wasAssigned?: (replica: TopicPartition) => boolean;
   readonly topicConfig: (image: MetadataImage, topic: string) => TopicConfig;
   /** `leader.` or `follower.replication.throttled.rate`, in bytes per second. */
   readonly replicationRate: (side: "leader" | "follower", brokerId: BrokerId) => number;
@@ -155,6 +158,12 @@ export class ReplicaManager implements ReplicaOwner {
       this.#begin(image);
       return;
     }
+    if (isRecoveryBetween(before, image)) {
+      // The new image may lack topics that were never deleted, and roles cannot move backwards.
+      const message = "the cluster was recovered while this broker ran; start the broker again";
+      this.#ports.fatal(message, new OttlaError("STALE_BROKER_EPOCH", message));
+      return;
+    }
     this.#image = image;
     this.#producerHistory.onMetadata(before, image);
     if (image.topics !== before.topics) {
@@ -249,7 +258,11 @@ export class ReplicaManager implements ReplicaOwner {
   }
 
   mayLoseCommitted(host: ReplicaHost): boolean {
-    const { config } = host.assignment;
+    const { config, state } = host.assignment;
+    // A broker that returns after a recovery may hold the only copy of what the survivor lacked.
+    if (isRecoveryBetweenEpochs(host.log?.epochs.latest ?? NONE, state.leaderEpoch)) {
+      return config.uncleanLeaderElectionEnable;
+    }
     const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;
     return unclean || config.uncleanLeaderElectionEnable || config.flushMessages !== 1;
   }
@@ -343,6 +356,15 @@ export class ReplicaManager implements ReplicaOwner {
       const { topic, partition, topicId } = name;
       if (this.get(topicId, partition) !== undefined) continue;
       if (this.#removals.has(partitionKey(topicId, partition))) continue;
+      if (this.#options.wasAssigned?.(name) === false) {
+        this.#ports.logger.warn("keeping a replica that the metadata does not know", {
+          topic,
+          partition,
+          topicId,
+          directory: this.logs.pathOf(name),
+        });
+        continue;
+      }
       this.#ports.logger.info("deleting a replica that is not assigned to this broker", {
         topic,
         partition,

@@ -7,6 +7,7 @@ import { electableIn } from "../partition-change.ts";
 import { placeReplicas } from "../placement.ts";
 import { drainingBroker } from "../reassignment-job.ts";
 import type { PartitionRecord } from "../records.ts";
+import { isLostBroker } from "../recoveries.ts";
 
 /** The brokers that may get new replicas. */
 export function placeableBrokers(image: MetadataImage): readonly BrokerRegistration[] {
@@ -91,6 +92,9 @@ export function newPartition(
   const electable = electableIn(image);
   const good = replicas.filter((id) => electable(id) === "yes");
   const isr = good.length > 0 ? good : replicas.filter((id) => electable(id) !== "no");
+  // As for the partitions that a recovery found, lost brokers do not count until they are back.
+  const adding = replicas.filter((id) => isLostBroker(image, id));
+  const counted = replicas.filter((id) => !adding.includes(id));
   return {
     type: "partition",
     topicId,
@@ -98,9 +102,9 @@ export function newPartition(
     replicas,
     directories: replicas.map(() => ""),
     isr,
-    elr: isr.length < minIsr ? replicas.filter((id) => !isr.includes(id)) : [],
+    elr: isr.length < minIsr ? counted.filter((id) => !isr.includes(id)) : [],
     lastKnownLeader: NONE,
-    adding: [],
+    adding,
     removing: [],
     leader: isr[0] ?? NONE,
     leaderEpoch: 0,

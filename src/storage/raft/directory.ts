@@ -93,7 +93,7 @@ function describe({ path, mark }: MarkedDirectory): string {
 }
 
 /** Checks that the file exists first, because opening a mark creates it. */
-async function markIn(files: Files, path: string): Promise<RaftMark | undefined> {
+export async function markIn(files: Files, path: string): Promise<RaftMark | undefined> {
   if (!(await files.list(path)).includes(MARK_NAME)) return undefined;
   const file = await files.openSlotFile(`${path}/${MARK_NAME}`);
   try {

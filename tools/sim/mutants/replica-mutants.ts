@@ -62,7 +62,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "too-few-replicas-not-refused",
     file: "src/broker/produce/produce.ts",
-    find: "if (short) throw notEnoughReplicas(leader, one);",
+    find: "if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);",
     replace: "",
     scenario: "leader-without-followers",
     seeds: "cluster",

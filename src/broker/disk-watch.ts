@@ -8,6 +8,8 @@ import { STUCK_MS } from "../model/slow-disk.ts";
 import type { Ports } from "../ports/ports.ts";
 
 export interface DiskWatchOptions {
+  /** `report` is called at least this often, unless the event loop is late. */
+  readonly intervalMs: number;
   readonly directories: () => readonly string[];
   /** The age of the oldest operation in progress, by the name of each part of the storage. */
   readonly pendingMs: () => Readonly<Record<string, number>>;
@@ -18,6 +20,12 @@ const PROBE_PAUSE_MS = 500;
 const PROOF_MS = 1_500;
 /** A slow operation is remembered for one to two windows, because a busy disk has quick moments. */
 const WINDOW_MS = 10_000;
+/** A later report shows that the process lacks CPU. */
+const LATE_MS = 50;
+/** An operation is many steps, and each waits for the CPU. A report shows only the longest wait. */
+const LATE_WEIGHT = 4;
+/** From this age on, a lack of CPU no longer explains an operation. */
+const EXCUSED_MS = 30_000;
 
 export class DiskWatch {
   readonly #ports: Ports;
@@ -25,6 +33,8 @@ export class DiskWatch {
   #probe: { readonly sinceMs: number; readonly done: Promise<void> } | undefined;
   #probed = { atMs: Number.NEGATIVE_INFINITY, succeeded: false };
   #window = { number: 0, slowestMs: 0, slowestBeforeMs: 0 };
+  #reportedMs: number | undefined;
+  #delays: { readonly atMs: number; readonly lateMs: number }[] = [];
   #warnedMs = Number.NEGATIVE_INFINITY;
   #closed = false;
 
@@ -35,17 +45,18 @@ export class DiskWatch {
 
   report(): DiskReport {
     const nowMs = this.#ports.clock.monotonicMs();
-    let [slowest, pendingMs] = ["", 0];
+    let [slowest, ageMs] = ["", 0];
     for (const [part, ms] of Object.entries(this.#options.pendingMs())) {
-      if (ms > pendingMs) [slowest, pendingMs] = [part, Math.ceil(ms)];
+      if (ms > ageMs) [slowest, ageMs] = [part, ms];
     }
+    const pendingMs = Math.ceil(this.#withoutCpuWaits(ageMs, nowMs));
     const stuck = pendingMs > STUCK_MS ? slowest : "";
     if (stuck !== "" && nowMs - this.#warnedMs >= WINDOW_MS) {
       this.#warnedMs = nowMs;
       this.#ports.logger.warn("a storage operation is slow", { storage: stuck, pendingMs });
     }
     const probingMs = nowMs - (this.#probe?.sinceMs ?? nowMs);
-    const slowestMs = this.#remember(Math.max(pendingMs, probingMs));
+    const slowestMs = this.#remember(Math.max(ageMs, probingMs));
     const isProven = this.#probed.succeeded && nowMs - this.#probed.atMs <= PROOF_MS;
     return { pendingMs, stuck, slowestMs: isProven ? slowestMs : undefined };
   }
@@ -71,6 +82,17 @@ export class DiskWatch {
   async close(): Promise<void> {
     this.#closed = true;
     await this.#probe?.done;
+  }
+
+  /** The part of an operation's age that is due to the disk. A busy broker is not a slow disk. */
+  #withoutCpuWaits(ageMs: number, nowMs: number): number {
+    const lateMs = nowMs - (this.#reportedMs ?? nowMs) - this.#options.intervalMs;
+    this.#reportedMs = nowMs;
+    if (lateMs > LATE_MS) this.#delays.push({ atMs: nowMs, lateMs });
+    if (ageMs > EXCUSED_MS) this.#delays = [];
+    this.#delays = this.#delays.filter(({ atMs }) => atMs > nowMs - ageMs);
+    const waitedMs = this.#delays.reduce((sum, delay) => sum + delay.lateMs, 0);
+    return Math.max(0, ageMs - LATE_WEIGHT * waitedMs);
   }
 
   /** Returns the slowest recent operation, this one included. */

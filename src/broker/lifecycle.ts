@@ -103,6 +103,7 @@ export class Lifecycle {
     this.controller = opened.controller;
     this.configs = new Configs(config, () => loader.image, ports.logger);
     this.#diskWatch = new DiskWatch(ports, {
+      intervalMs: config.heartbeatIntervalMs,
       directories: () => logs.paths.filter((path) => !logs.offlineDirectories.includes(path)),
       pendingMs: () => ({
         "the partition logs": logs.oldestPendingMs(),

@@ -15,10 +15,14 @@ interface Incarnation {
   brokenSinceMs: number;
 }
 
+/** For this long after a stall of its own, a voter takes the cluster's machines to be overloaded. */
+const OVERLOADED_MS = 10_000;
+
 export class BrokerLiveness {
   readonly #incarnations = new Map<string, Incarnation>();
   readonly #sessionTimeoutMs: number;
   readonly #reconnectMs: number;
+  #stall = { atMs: Number.NEGATIVE_INFINITY, lateMs: 0 };
 
   constructor(options: { readonly sessionTimeoutMs: number; readonly reconnectMs: number }) {
     this.#sessionTimeoutMs = options.sessionTimeoutMs;
@@ -49,13 +53,24 @@ export class BrokerLiveness {
     }
   }
 
+  /** This process stalled. Brokers on equally busy machines get more time, up to twice as much. */
+  stalled(lateMs: number, nowMs: number): void {
+    if (2 * lateMs >= this.#extraMs(nowMs)) this.#stall = { atMs: nowMs, lateMs };
+  }
+
+  #extraMs(nowMs: number): number {
+    const { atMs, lateMs } = this.#stall;
+    return nowMs - atMs < OVERLOADED_MS ? Math.min(2 * lateMs, this.#sessionTimeoutMs) : 0;
+  }
+
   /** `unheard` means that the incarnation has never sent a heartbeat. The caller times that out. */
   verdict(brokerId: BrokerId, incarnationId: IncarnationId, nowMs: number): Verdict {
     const incarnation = this.#incarnations.get(`${brokerId}/${incarnationId}`);
     if (incarnation === undefined) return "unheard";
     if (incarnation.streams.size === 0 && nowMs - incarnation.brokenSinceMs >= this.#reconnectMs)
       return "broken";
-    return nowMs - incarnation.lastHeardMs > this.#sessionTimeoutMs ? "silent" : "alive";
+    const silentMs = nowMs - incarnation.lastHeardMs - this.#extraMs(nowMs);
+    return silentMs > this.#sessionTimeoutMs ? "silent" : "alive";
   }
 
   isHeardSince(brokerId: BrokerId, incarnationId: IncarnationId, sinceMs: number): boolean {

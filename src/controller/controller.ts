@@ -323,6 +323,7 @@ export class Controller implements LeadershipListener {
     const lateMs = nowMs - this.#lastTickMs - TICK_MS;
     if (lateMs <= STALL_MS) return;
     this.#ports.logger.warn("the event loop was stalled", { lateMs });
+    this.#liveness.stalled(lateMs, nowMs);
     this.#graceUntilMs = Number.POSITIVE_INFINITY;
     this.#drainInput().catch((error: unknown) => this.#failed("drain", error));
   }

@@ -93,8 +93,8 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   {
     name: "late-heartbeat-is-death",
     file: "src/controller/broker-liveness.ts",
-    find: "nowMs - incarnation.lastHeardMs > this.#sessionTimeoutMs ?",
-    replace: "nowMs - incarnation.lastHeardMs > 260 ?",
+    find: "silentMs > this.#sessionTimeoutMs ?",
+    replace: "silentMs > 260 ?",
     scenario: "all-brokers-starved",
     seeds: "cluster",
   },

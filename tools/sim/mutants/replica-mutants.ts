@@ -334,8 +334,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "stalled-leader-accuses",
     file: "src/controller/controller.ts",
-    find: "    if (nowMs < this.#graceUntilMs) return;\n",
-    replace: "",
+    find: "if (lateMs <= STALL_MS) return;",
+    replace: "if (lateMs <= 100 * STALL_MS) return;",
     scenario: "stalled-controller",
     seeds: "cluster",
   },

@@ -97,13 +97,8 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   };
 }
 
-/** A manifest of one record, which must fit one block. Each number becomes a varint. */
-export function encodeManifest(numbers: readonly number[]): Uint8Array {
-  const data: number[] = [];
-  for (let left of numbers) {
-    for (; left >= 128; left >>>= 7) data.push((left & 127) | 128);
-    data.push(left);
-  }
+/** A file of one record, which must fit one block. */
+export function encodeRecord(data: Uint8Array): Uint8Array {
   const file = Buffer.alloc(HEADER_BYTES + data.length);
   file.writeUInt16LE(data.length, 4);
   file[6] = FULL;

@@ -10,10 +10,11 @@ import { linkSync, mkdtempSync, rmSync, unlinkSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { Level } from "level";
 import type { KeyValueStores } from "../ports/key-value-store.ts";
-import { encodeManifest, fileName, TAGS } from "./level-format.ts";
+import { encodeRecord, fileName, TAGS } from "./level-format.ts";
 import { levelStores } from "./level-stores.ts";
 
 const MAPPINGS_COUNT = 1_000;
+const FIRST_NUMBER = 128;
 /** A block without entries, then a footer that names it as both the metaindex and the index. */
 const EMPTY_TABLE = Buffer.from(
   `00000000010000000000000000${"00080008".padEnd(80, "0")}57fb808b247547db`,
@@ -39,11 +40,13 @@ export function unmappedLevelStores(onFailure: (reason: string) => void): KeyVal
 async function takeMappings(parent: string): Promise<Level> {
   const path = mkdtempSync(`${parent}/ottla-mappings-`);
   try {
-    const numbers = Array.from({ length: MAPPINGS_COUNT }, (_, index) => index + 2);
-    const tables = numbers.map((number) => `${path}/${fileName(number, "ldb")}`);
+    const tables = Array.from(
+      { length: MAPPINGS_COUNT },
+      (_, index) => `${path}/${fileName(FIRST_NUMBER + index, "ldb")}`,
+    );
     writeFileSync(`${path}/table`, EMPTY_TABLE);
     for (const table of tables) linkSync(`${path}/table`, table);
-    writeFileSync(`${path}/MANIFEST-000001`, manifestOf(numbers));
+    writeFileSync(`${path}/MANIFEST-000001`, manifest());
     writeFileSync(`${path}/CURRENT`, "MANIFEST-000001\n");
     // The cache of open tables has 16 shards, and each must have room for its share.
     const level = new Level(path, { createIfMissing: false, maxOpenFiles: 16 * MAPPINGS_COUNT });
@@ -58,12 +61,18 @@ async function takeMappings(parent: string): Promise<Level> {
 }
 
 /** Puts the tables on level 1 with separate key ranges, so that LevelDB never compacts them. */
-function manifestOf(numbers: readonly number[]): Uint8Array {
-  const tables = numbers.flatMap((number) => {
-    // A length, two bytes of key, and eight bytes of sequence number and type.
-    const key = [10, number >> 7, number & 127, 0, 0, 0, 0, 0, 0, 0, 0];
-    return [TAGS.newFile, 1, number, EMPTY_TABLE.length, ...key, ...key];
-  });
-  const counters = [TAGS.logNumber, 0, TAGS.lastSequence, 0];
-  return encodeManifest([...counters, TAGS.nextFileNumber, MAPPINGS_COUNT + 2, ...tables]);
+function manifest(): Uint8Array {
+  const counters = [TAGS.logNumber, 0, TAGS.lastSequence, 0, TAGS.nextFileNumber, 0xff, 0x7f];
+  // A length, the table's number as the key, and eight bytes of sequence number and type.
+  const key = [10, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+  const table = Uint8Array.of(TAGS.newFile, 1, 0, 0, EMPTY_TABLE.length, ...key, ...key);
+  const tables = Buffer.alloc(MAPPINGS_COUNT * table.length, table);
+  for (let index = 0; index < MAPPINGS_COUNT; index++) {
+    const at = index * table.length;
+    const number = FIRST_NUMBER + index;
+    // The number as a varint of two bytes, in its own field and in both keys.
+    tables[at + 2] = tables[at + 6] = tables[at + 17] = (number & 127) | 128;
+    tables[at + 3] = tables[at + 7] = tables[at + 18] = number >> 7;
+  }
+  return encodeRecord(Buffer.concat([Uint8Array.from(counters), tables]));
 }

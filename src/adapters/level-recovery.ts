@@ -11,7 +11,9 @@
  *   <n>.log.damaged   the log has lost writes. Every opening reports that, until the next write
  *   <n>.log.kept      the same log after that write, for inspection
  */
-import { link, readdir, readFile, rename, unlink, writeFile } from "node:fs/promises";
+import { readFile as readFileWithCallback } from "node:fs";
+import { link, readdir, rename, unlink, writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
 import { OttlaError } from "../model/errors.ts";
 import { isMissing, syncDirectory } from "./durable-directory.ts";
 import {
@@ -21,6 +23,9 @@ import {
   type Manifest,
   type WriteAheadLog,
 } from "./level-format.ts";
+
+/** It costs less CPU per call than the one in `fs/promises`. */
+const readFile = promisify(readFileWithCallback);
 
 const [LOG, SAVED, DAMAGED, KEPT] = ["log", "log.saved", "log.damaged", "log.kept"];
 /** A new database creates none of these before `CURRENT`. */

@@ -3,7 +3,7 @@
  * measures its cost. A fault that could not be injected, or had nothing to disturb, is `unknown`. It
  * is retried once and then reported. A cluster that does not recover fails the run.
  */
-import type { Prng } from "../../src/base/prng.ts";
+import { Prng } from "../../src/base/prng.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import type { FaultKind, InjectedFault } from "./faults/fault-kind.ts";
 import { flush } from "./faults/network-faults.ts";
@@ -57,7 +57,8 @@ export class Nemesis {
     const { stage } = this.#options;
     const obstacle = kind.obstacle(stage.cluster.site);
     if (obstacle !== undefined) return unknown(kind, obstacle);
-    const first = await this.#try(kind, prng.fork("first"));
+    const seed = prng.uint32();
+    const first = await this.#try(kind, new Prng(seed));
     if (first.violation !== undefined) return first;
     if (first.outcome === "unknown") {
       stage.say(`${kind.name}: unknown, ${first.detail}; once more`);
@@ -67,7 +68,7 @@ export class Nemesis {
     // A busy host can stall one broker at any time, which rightly moves its leaders. A move counts
     // only if the same fault causes one again.
     stage.say(`${kind.name}: ${first.detail}; once more`);
-    const second = await this.#try(kind, prng.fork("first"));
+    const second = await this.#try(kind, new Prng(seed));
     if (second.violation !== undefined || !second.moves?.length) return second;
     return { ...second, violation: `${kind.name} moved leaders in two attempts` };
   }

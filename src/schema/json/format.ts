@@ -5,6 +5,7 @@ import { SchemaError } from "../types.ts";
 import { compareJsonSchema } from "./compare.ts";
 import type { JsonSchema } from "./model.ts";
 import { parseJsonSchema } from "./parse.ts";
+import { patternOf } from "./patterns.ts";
 import { checkAgainstDraft, validatorOf } from "./validator.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
@@ -13,7 +14,10 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
   parse: parseJsonSchema,
   compare: compareJsonSchema,
 
-  check: ({ draft, text }) => checkAgainstDraft(JSON.parse(text), draft),
+  check({ draft, patterns, text }) {
+    checkAgainstDraft(JSON.parse(text), draft);
+    for (const [pattern, path] of patterns) patternOf(pattern, path);
+  },
 
   describe({ text }) {
     const json = parseJson(text, "schema");

@@ -27,4 +27,6 @@ export interface JsonSchema {
   readonly text: string;
   readonly draft: Draft;
   readonly root: Node;
+  /** Each pattern of the schema itself, with a path where it is used. */
+  readonly patterns: ReadonlyMap<string, string>;
 }

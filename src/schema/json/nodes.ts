@@ -1,6 +1,6 @@
 /** Operations on the nodes of a JSON Schema. */
 import type { Keywords, Node } from "./model.ts";
-import { patternOf } from "./validator.ts";
+import { matches } from "./patterns.ts";
 
 const ALL_TYPES = ["null", "boolean", "number", "string", "array", "object"];
 /** The meaning of a keyword depends on the others of its group. */
@@ -34,7 +34,7 @@ export function ownOf<Value>(
 /** All the schemas that a property's value must satisfy. */
 export function schemasOfProperty(node: Keywords, name: string): Node[] {
   const matching = Object.entries(node.patternProperties ?? {}).filter(([pattern]) =>
-    patternOf(pattern).test(name),
+    matches(pattern, name),
   );
   const schemas = [ownOf(node.properties, name) ?? [], matching.map(([, each]) => each)].flat();
   return schemas.length > 0 ? schemas : [node.additionalProperties ?? true];

@@ -3,7 +3,6 @@ import { inReference } from "../format.ts";
 import { isObject, type JsonObject, parseJson, shown } from "../json-text.ts";
 import { errorAt, type ResolvedReference } from "../types.ts";
 import type { Draft, JsonSchema, Node } from "./model.ts";
-import { patternOf } from "./validator.ts";
 
 /** Relative names are resolved against this address. It is never contacted. */
 const BASE = "schema://references/";
@@ -69,10 +68,11 @@ export function parseJsonSchema(
   for (const { name, schema } of references) inReference(name, () => parser.document(name, schema));
   const { draft, root } = parser.document("", text);
   parser.link();
-  return { text, draft, root };
+  return { text, draft, root, patterns: parser.patterns };
 }
 
 class Parser {
+  readonly patterns = new Map<string, string>();
   /** Documents, `$id`s and anchors by address. */
   readonly #resources = new Map<string, Resource>();
   readonly #nodes = new Map<unknown, Node>();
@@ -153,7 +153,9 @@ class Parser {
       if (schemas.length > 0) node["dependentSchemas"] = children("dependencies", schemas);
     }
     restate(json, node);
-    checkPatterns(json, place.path);
+    // The path in a reference starts with its name.
+    for (const pattern of place.path.startsWith("#") ? patternsOf(json) : [])
+      this.patterns.set(pattern, place.path);
     return node;
   }
 
@@ -208,14 +210,9 @@ function restate(json: JsonObject, node: JsonObject): void {
   }
 }
 
-function checkPatterns(json: JsonObject, path: string): void {
+function patternsOf(json: JsonObject): string[] {
   const patterns = entriesOf(json["patternProperties"]).map(([pattern]) => pattern);
-  if (typeof json["pattern"] === "string") patterns.push(json["pattern"]);
-  try {
-    for (const pattern of patterns) patternOf(pattern);
-  } catch (thrown) {
-    throw errorAt("INVALID_SCHEMA", path, (thrown as Error).message);
-  }
+  return typeof json["pattern"] === "string" ? [...patterns, json["pattern"]] : patterns;
 }
 
 function entriesOf(value: unknown): [string, unknown][] {

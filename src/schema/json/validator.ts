@@ -4,15 +4,7 @@ import { listed, printJson } from "../json-text.ts";
 import { library } from "../library.ts";
 import { errorAt, type SchemaError } from "../types.ts";
 import type { Draft, Node } from "./model.ts";
-
-/** Patterns written for Java often have escapes, such as `\-`, that the Unicode mode refuses. */
-export function patternOf(source: string): RegExp {
-  try {
-    return new RegExp(source, "u");
-  } catch {
-    return new RegExp(source);
-  }
-}
+import { patternOf } from "./patterns.ts";
 
 const OPTIONS: Options = { strict: false, logger: false, ownProperties: true };
 const META_SCHEMAS: Record<Draft, string> = {

@@ -12,6 +12,8 @@ import { type PrintStyle, printFile } from "./print.ts";
 import { toValue } from "./to-value.ts";
 import { readFields, writeFields } from "./wire.ts";
 
+const END_OF_MINUS_ZERO = Buffer.of(0, 0, 0, 0x80);
+
 export const PROTOBUF: Format<ProtobufSchema> = {
   parse: parseProtobuf,
   compare: compareProtobuf,
@@ -71,7 +73,12 @@ export const PROTOBUF: Format<ProtobufSchema> = {
       encode,
       encodeJson: (text, options) => encode(parseJson(text, "value"), options),
       decode: (payload) => decode(payload, "js"),
-      decodeJson: (payload) => printJson(decode(payload, "json")),
+      decodeJson(payload) {
+        // `JSON.stringify` is faster, but cannot print -0.
+        const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+        const value = decode(payload, "json");
+        return bytes.includes(END_OF_MINUS_ZERO) ? printJson(value) : JSON.stringify(value);
+      },
     };
   },
 };

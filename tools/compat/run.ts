@@ -25,6 +25,7 @@ import { newGroupsSuite } from "./new-groups.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
+import { schemaRoundTrips } from "./schema-round-trips.ts";
 import { schemasSuite } from "./schemas.ts";
 import type { Suite } from "./suite.ts";
 import { TRANSACTION_SUITES } from "./transactions.ts";
@@ -41,6 +42,7 @@ const CLIENTS: readonly ClientFacts[] = [
 const SUITES: readonly Suite[] = [
   recordsSuite(reportNotRun),
   schemasSuite(reportNotRun),
+  schemaRoundTrips,
   loginsSuite(reportNotRun),
   ...TRANSACTION_SUITES,
   newGroupsSuite(reportNotRun),

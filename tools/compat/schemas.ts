@@ -24,10 +24,11 @@ import { DESCRIPTORS, MONEY, ORDER, SCHEMAS } from "./schema-samples.ts";
 import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
 
 const PYTHON_VERSION = "2.16.1";
+const PROTOC_VERSION = "1.86.0";
 const CONFLUENT_VERSION = "1.10.1";
 const KAFKAJS_VERSION = "3.9.0";
 const INSTALL_MS = 300_000;
-const SERIALIZERS = {
+export const SERIALIZERS = {
   AVRO: avroSerializer,
   JSON: jsonSchemaSerializer,
   PROTOBUF: protobufSerializer,
@@ -231,13 +232,19 @@ async function runExample(context: SuiteContext, python: string): Promise<readon
   }
 }
 
-async function installPython({ cacheDirectory }: SuiteContext): Promise<string> {
-  const directory = join(cacheDirectory, `confluent-serializers-${PYTHON_VERSION}`);
+export async function installPython({ cacheDirectory }: SuiteContext): Promise<string> {
+  const directory = join(
+    cacheDirectory,
+    `confluent-serializers-${PYTHON_VERSION}-${PROTOC_VERSION}`,
+  );
   const python = join(directory, "bin", "python");
   await once(directory, async () => {
     await run(["python3", "-m", "venv", "--clear", directory], { timeoutMs: INSTALL_MS });
-    const requirement = `confluent-kafka[avro,json,protobuf,schemaregistry]==${PYTHON_VERSION}`;
-    await run([python, "-m", "pip", "install", "--quiet", requirement], { timeoutMs: INSTALL_MS });
+    const packages = [
+      `confluent-kafka[avro,json,protobuf,schemaregistry]==${PYTHON_VERSION}`,
+      `grpcio-tools==${PROTOC_VERSION}`,
+    ];
+    await run([python, "-m", "pip", "install", "--quiet", ...packages], { timeoutMs: INSTALL_MS });
   });
   return python;
 }

@@ -95,6 +95,8 @@ async function roundTrips(
       });
       const ours = await write(sdk, { schema });
       await read(ours, "its own");
+      // Python refuses a record with nothing after the schema id, even one that it wrote.
+      if ([theirs, ours, again].every(({ length }) => length === 5)) continue;
       for (const bytes of [ours, again]) toPython.push({ ...task, data: bytes.toString("base64") });
     } catch (thrown) {
       report(task, thrown);

@@ -71,6 +71,8 @@ export class SchemaChecks {
       if (isFault(thrown) && state.versionsOf(subject).some(isStored)) return asText(state, text);
       throw thrown;
     });
+    if (normalize && submission.skipsMapEntries && description.withoutMapEntries !== undefined)
+      return await this.prepare(state, { ...submission, schema: description.withoutMapEntries });
     // Imported text is kept, because the GUID depends on it. A base64 descriptor is not text.
     const isText = !(type === "PROTOBUF" && /^[\w+/=]+$/.test(text));
     const keeps = isImport && isText && description.needsReprint !== true;

@@ -68,6 +68,8 @@ export interface Submission extends Content {
   readonly subject: string;
   /** Default: the subject's config. */
   readonly normalize?: boolean | undefined;
+  /** The client does not count the entry types of maps among nested Protobuf messages. */
+  readonly skipsMapEntries?: boolean | undefined;
   readonly id?: number | undefined;
   readonly version?: number | undefined;
   /** The GUID that an imported schema had. It is ignored without `id`. */

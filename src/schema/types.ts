@@ -32,6 +32,8 @@ export interface SchemaDescription {
   readonly needsReprint?: boolean;
   /** The full name of the Avro type or of the first Protobuf message, or JSON Schema's title. */
   readonly name: string | undefined;
+  /** Protobuf only: `normalized` without the entry types of maps, if that moves a message. */
+  readonly withoutMapEntries?: string | undefined;
   /** Protobuf only: the base64 `FileDescriptorProto`. */
   readonly serialized: string | undefined;
 }

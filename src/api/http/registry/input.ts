@@ -94,7 +94,11 @@ export async function readSubmission(exchange: Exchange, subject: string): Promi
   // Clients send normalize=false by default, which does not override the subject's config.
   const normalize = flag(exchange, "normalize") || undefined;
   const guid = rest.id === undefined ? undefined : guidIn(rest.guid);
-  return { ...rest, subject, type: schemaType, schema, references, normalize, guid };
+  // Only Confluent's Java serializer changes how it counts messages when it asks for normalization.
+  const { "confluent-client-version": client, "user-agent": agent } = exchange.request.headers;
+  const skipsMapEntries = normalize && /\bjava\//i.test(`${client} ${agent}`);
+  const type = schemaType;
+  return { ...rest, subject, type, schema, references, normalize, skipsMapEntries, guid };
 }
 
 function guidIn(given: unknown): string | undefined {

@@ -3,6 +3,7 @@
  * LevelDB rewrites a database's files whenever it opens them, so each is opened as a temporary copy.
  * Where no copy can be made, the original is opened. That changes its files, but not its content.
  */
+import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -10,7 +11,7 @@ import { OttlaError, toOttlaError } from "../model/errors.ts";
 import type { KeyValueStore, KeyValueStores, StoreOptions } from "../ports/key-value-store.ts";
 import { LOCK_NAME } from "./directory-lock.ts";
 import { isMissing } from "./durable-directory.ts";
-import { levelStores } from "./level-stores.ts";
+import { levelStores, openEmptyStore } from "./level-stores.ts";
 
 /** Tables are never modified, and the kernel's lock must be on the original file. */
 const LINKED = /^LOCK$|\.ldb$/;
@@ -20,13 +21,20 @@ export class UntouchedStores implements KeyValueStores {
   readonly #locks: KeyValueStore[] = [];
 
   async open(path: string, options?: StoreOptions): Promise<KeyValueStore> {
-    return this.#openCopy(path, () => true, options);
+    return this.#openCopy(
+      path,
+      () => true,
+      (place) => levelStores.open(place, options),
+    );
   }
 
   /** Keeps a broker from starting on the directory until `close`. Rejects with DIRECTORY_LOCKED. */
   async lock(directory: string): Promise<void> {
+    const path = join(directory, LOCK_NAME);
+    if (!existsSync(path)) return;
     try {
-      this.#locks.push(await this.#openCopy(join(directory, LOCK_NAME), (name) => name === "LOCK"));
+      const open = (place: string) => openEmptyStore(place, {});
+      this.#locks.push(await this.#openCopy(path, (name) => name === "LOCK", open));
     } catch (cause) {
       if (toOttlaError(cause).code !== "DIRECTORY_LOCKED") throw cause;
       const message = `${directory} is in use by another process: stop the broker first`;
@@ -43,14 +51,14 @@ export class UntouchedStores implements KeyValueStores {
   async #openCopy(
     path: string,
     isWanted: (name: string) => boolean,
-    options?: StoreOptions,
+    open: (path: string) => Promise<KeyValueStore>,
   ): Promise<KeyValueStore> {
     const copy = await this.#copy(path, isWanted).catch(() => path);
     try {
-      return await levelStores.open(copy, options);
+      return await open(copy);
     } catch (cause) {
       const { code, message } = toOttlaError(cause);
-      if (code === "DISK_FULL" && copy !== path) return await levelStores.open(path, options);
+      if (code === "DISK_FULL" && copy !== path) return await open(path);
       throw new OttlaError(code, message.replaceAll(copy, path), { cause });
     }
   }

@@ -1,19 +1,11 @@
 /** Wires `ottla cluster recover` to this machine's disk and network. */
-import { cp } from "node:fs/promises";
-import { join } from "node:path";
-import { storageError } from "../adapters/durable-directory.ts";
 import { createNodePorts } from "../adapters/node-ports.ts";
 import { UntouchedStores } from "../adapters/untouched-stores.ts";
 import { planRecovery, type RecoveryPlan } from "../broker/recovery/recovery.ts";
-import {
-  directoriesOf,
-  replaceStoredMetadata,
-  type StoredMetadata,
-} from "../broker/recovery/stored-metadata.ts";
+import { directoriesOf, replaceStoredMetadata } from "../broker/recovery/stored-metadata.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { BrokerId } from "../model/ids.ts";
 import { refuseNewerDirectory } from "../storage/directory/meta.ts";
-import { MARK_NAME } from "../storage/raft/mark.ts";
 import { loadTls } from "./listener-tls.ts";
 
 export interface RecoverOptions {
@@ -23,7 +15,7 @@ export interface RecoverOptions {
 
 export interface Recovery {
   readonly plan: RecoveryPlan;
-  /** The copy of the old metadata log. Undefined if nothing was changed. */
+  /** Where the old metadata log is kept. Undefined if nothing was changed. */
   readonly backup: string | undefined;
 }
 
@@ -44,23 +36,9 @@ export async function recoverCluster(
     if (!options.execute || plan.isDone || plan.objection !== undefined) {
       return { plan, backup: undefined };
     }
-    const backup = await backUp(plan.before);
-    await replaceStoredMetadata(ports, plan.before, plan.image);
-    return { plan, backup };
+    return { plan, backup: await replaceStoredMetadata(ports, plan.before, plan.image) };
   } finally {
     ports.network.close();
     await stores.close();
   }
-}
-
-async function backUp({ directory, image }: StoredMetadata): Promise<string> {
-  const backup = join(directory, `raft-before-recovery-${image.index}`);
-  try {
-    for (const part of ["raft", "snapshots", MARK_NAME]) {
-      await cp(join(directory, part), join(backup, part), { recursive: true });
-    }
-  } catch (thrown) {
-    throw storageError(thrown, `cannot copy the metadata log to ${backup}`);
-  }
-  return backup;
 }

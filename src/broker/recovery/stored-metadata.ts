@@ -74,18 +74,32 @@ export async function readStoredMetadata(
 }
 
 /**
- * Makes `image` the node's metadata, and the node its only voter. This is one atomic file write. The
- * snapshot lies beyond the log's end, so the next start discards the log.
+ * Makes `image` the node's metadata, and the node its only voter. One atomic write of a snapshot
+ * decides that, because a log that ends below its snapshot is discarded. Returns the directory that
+ * keeps the old log.
  */
 export async function replaceStoredMetadata(
   ports: Ports,
-  { directory, self }: StoredMetadata,
+  { directory, image: old, self }: StoredMetadata,
   image: MetadataImage,
-): Promise<void> {
+): Promise<string> {
+  const { files } = ports;
+  const backup = `${directory}/raft-before-recovery-${old.index}`;
+  await files.makeDirectory(`${backup}/snapshots`);
+  for (const name of await files.list(`${directory}/snapshots`)) {
+    const content = await files.read(`${directory}/snapshots/${name}`);
+    if (content !== undefined) await files.replace(`${backup}/snapshots/${name}`, content);
+  }
   const { store } = await SnapshotStore.open(ports, `${directory}/snapshots`);
   const bytes = encodeRecords([...imageToRecords(image)]);
   const head = { index: image.index, term: image.term, voters: [self], sizeBytes: bytes.length };
   await store.save({ head, bytes });
+  // If the old log is damaged, the broker would quarantine the new snapshot with it.
+  if ((await files.list(directory)).includes("raft")) {
+    await files.remove(`${backup}/raft`);
+    await files.rename(`${directory}/raft`, `${backup}/raft`);
+  }
+  return backup;
 }
 
 /** Every directory that may hold the metadata log. */

@@ -1,5 +1,6 @@
 /** `ottla cluster recover` */
 import type { Command } from "commander";
+import { exitCodeOf } from "../../main/exit-codes.ts";
 import { integer } from "../arguments.ts";
 import { type BrokerOptions, brokerConfig, withBrokerConfig } from "../broker/broker-options.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
@@ -50,7 +51,12 @@ Examples:
       const { execute, surviving: survivingVoters = [] } = options;
       const recovery = await recoverCluster(config, { execute, survivingVoters });
       const { objection } = recovery.plan;
-      if (objection !== undefined && execute) throw objection;
+      if (objection !== undefined && execute) {
+        // The message has its own advice, and the general advice of its code would mislead.
+        note(`error: ${objection.message} (${objection.code})`);
+        process.exitCode = exitCodeOf(objection.code);
+        return;
+      }
       const report = recoveryReport(recovery);
       if (options.output === "json") await writeJson(report);
       else await writeLine(formatRecovery(report));

@@ -109,6 +109,38 @@ describe("a recovered survivor", () => {
     expect(await cluster.readable(1, "gone")).toBe(3);
   });
 
+  test("starts although its metadata log had lost its tail", async () => {
+    const cluster = await LostMajority.withOrders();
+    cluster.crash(1);
+    await cluster.backUp(1, ["/data/raft"]);
+    await cluster.run([1]);
+    await cluster.produce(1, "orders", 2);
+    cluster.crash(1, 2, 3);
+    await cluster.restore(1, ["/data/raft"]);
+    expect((await cluster.recover(1)).before.missingCount).toBeGreaterThan(0);
+    await cluster.run([1]);
+    expect(await cluster.readable(1, "orders")).toBe(12);
+  });
+
+  test.each(["write-error", "remove-error"] as const)(
+    "starts after a recovery that a %s interrupted is repeated",
+    async (fault) => {
+      const cluster = await LostMajority.withOrders();
+      cluster.crash(1, 2, 3);
+      const { before } = await cluster.plan(1);
+      const backup = `/data/raft-before-recovery-${before.image.index}`;
+      const path = fault === "write-error" ? "/data/snapshots" : backup;
+      cluster.machine(1).node.disk.arm(fault, { path });
+      await expect(cluster.recover(1)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+      cluster.machine(1).restart("power loss");
+      const { isDone } = await cluster.plan(1);
+      expect(isDone).toBe(fault === "remove-error");
+      if (!isDone) await cluster.recover(1);
+      await cluster.run([1]);
+      expect(await cluster.readable(1, "orders")).toBe(10);
+    },
+  );
+
   test("can be recovered again", async () => {
     const cluster = await LostMajority.withOrders();
     cluster.crash(1, 2, 3);

@@ -254,8 +254,10 @@ export class RaftPeers {
   }
 
   #receiveHello(link: Link, hello: RaftHello): void {
-    const isRefused = this.#refusal(link, hello) !== undefined;
-    if (link.voter?.id === hello.node.id) {
+    const refusal = this.#refusal(link, hello);
+    const isRefused = refusal !== undefined;
+    // Another cluster's controller must still be asked, so that its refusal ends this broker.
+    if (link.voter?.id === hello.node.id && refusal?.code !== "INCONSISTENT_CLUSTER_ID") {
       const isOlder = this.#lineageOf(hello.recoveries) === "older";
       if (isRefused || isOlder) this.#foreign.add(hello.node.id);
       else this.#foreign.delete(hello.node.id);

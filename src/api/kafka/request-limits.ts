@@ -12,7 +12,9 @@ export const RESPONSE_BYTES = 128 * MIB;
 const USUAL: WireLimits = { elementsCount: 50_000, textBytes: TEXT_BYTES };
 /** For requests that clients fill with every partition or topic that they know. */
 const WIDE: WireLimits = { elementsCount: 120_000, textBytes: TEXT_BYTES };
-/** These hold their decoded form while they wait for other members. */
+/** These are handled in one piece. Each of 10,000 topics may still name a partition. */
+const MEDIUM: WireLimits = { elementsCount: 25_000, textBytes: TEXT_BYTES };
+/** No client puts more than a few elements into these. */
 const NARROW: WireLimits = { elementsCount: 1_000, textBytes: MIB };
 
 const LIMITS_BY_API: Partial<Record<ApiName, WireLimits>> = {
@@ -25,7 +27,12 @@ const LIMITS_BY_API: Partial<Record<ApiName, WireLimits>> = {
   ConsumerGroupHeartbeat: WIDE,
   CreateTopics: WIDE,
   AlterPartitionReassignments: WIDE,
+  ElectLeaders: MEDIUM,
+  AlterReplicaLogDirs: MEDIUM,
+  AlterShareGroupOffsets: MEDIUM,
   JoinGroup: NARROW,
+  DescribeQuorum: NARROW,
+  UpdateFeatures: NARROW,
 };
 
 export function limitsOf(api: ApiName): WireLimits {
@@ -47,6 +54,7 @@ const DESCRIBED_CONFIG_BYTES = 16_000;
 const TEXT_COPIES_COUNT = 6;
 
 export function weightOf(api: ApiName, { elementsCount, textBytes }: WireUsage): number {
-  const elementBytes = api === "DescribeConfigs" ? DESCRIBED_CONFIG_BYTES : ELEMENT_BYTES;
+  const elementBytes =
+    api === "DescribeConfigs" || api === "CreateTopics" ? DESCRIBED_CONFIG_BYTES : ELEMENT_BYTES;
   return elementsCount * elementBytes + textBytes * TEXT_COPIES_COUNT;
 }

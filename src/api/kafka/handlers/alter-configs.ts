@@ -7,7 +7,7 @@ import type { AlterConfigs, ConfigOperation, ItemError } from "../../../metadata
 import { checkTopicName } from "../../../metadata/decide/topic-names.ts";
 import { withoutSecrets } from "../../../metadata/secret-configs.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import { inPieces } from "../../../scheduling/in-turns.ts";
+import { inTurns, TURN_COUNT } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ErrorFields } from "./shared/admin-requests.ts";
 import {
@@ -48,6 +48,7 @@ async function alter<Resource extends ResourceName>(
   const changes: Change[] = [];
   const asked: Resource[] = [];
   for (const one of once) {
+    if (once.length > TURN_COUNT && ports.turns.isSpent) await ports.turns.next("large");
     try {
       if (twice.has(idOf(one)))
         throw invalidRequest(`resource ${one.resourceName} is named more than once`);
@@ -72,13 +73,18 @@ async function alter<Resource extends ResourceName>(
   if (changes.length > 0) {
     // The request has no timeout of its own.
     const leftMs = waitTogether(ports.clock, LIMITS.kafkaConfigWaitMs);
-    const errors = await inPieces(changes, LIMITS.topicsPerRequestCount, async (piece) => {
-      const request = { resources: piece, validateOnly };
-      const reply = await settled(broker.controller("alter-configs", request, leftMs()));
-      return piece.map((_, index) =>
-        "error" in reply ? reply.error : reply.value.resources[index]?.error,
-      );
-    });
+    const errors = await inTurns(
+      ports,
+      changes,
+      async (piece) => {
+        const request = { resources: piece, validateOnly };
+        const reply = await settled(broker.controller("alter-configs", request, leftMs()));
+        return piece.map((_, index) =>
+          "error" in reply ? reply.error : reply.value.resources[index]?.error,
+        );
+      },
+      LIMITS.topicsPerRequestCount,
+    );
     for (const [index, one] of asked.entries()) {
       const error = errors[index];
       if (error !== null && error !== undefined) refusals.set(one, error);

@@ -8,7 +8,7 @@ import { OttlaError } from "../../../model/errors.ts";
 import type { BrokerId } from "../../../model/ids.ts";
 import { NONE } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import { inPieces } from "../../../scheduling/in-turns.ts";
+import { inPieces, inTurns, TURN_COUNT } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import {
@@ -25,14 +25,29 @@ import { CONFIG_SOURCES, isShown } from "./shared/config-numbers.ts";
 type NewTopicAsked = Requests["CreateTopics"]["topics"][number];
 type TopicCreated = ResponseInputs["CreateTopics"]["topics"][number];
 
+/** The response has all settings of each topic. */
+const TOPICS_COUNT = 20_000;
+const DESCRIBED_AT_ONCE_COUNT = 100;
+
 export async function createTopics(
   { topics, timeoutMs, validateOnly }: Requests["CreateTopics"],
   context: RequestContext,
 ): Promise<ResponseInputs["CreateTopics"]> {
+  const { ports } = context;
+  if (topics.length > TOPICS_COUNT) {
+    const error: ItemError = {
+      code: "POLICY_VIOLATION",
+      message: `one request creates at most ${TOPICS_COUNT} topics`,
+    };
+    return {
+      topics: [...new Set(topics.map(({ name }) => name))].map((name) => notCreated(name, error)),
+    };
+  }
   const twice = duplicatesOf(topics.map(({ name }) => name));
   const results = new Map<string, TopicCreated>();
   const wanted: NewTopic[] = [];
   for (const topic of new Map(topics.map((one) => [one.name, one])).values()) {
+    if (topics.length > TURN_COUNT && ports.turns.isSpent) await ports.turns.next("large");
     try {
       if (twice.has(topic.name))
         throw invalidRequest(`topic ${topic.name} is named more than once`);
@@ -42,14 +57,15 @@ export async function createTopics(
     }
   }
   if (wanted.length > 0) {
-    const leftMs = waitTogether(context.ports.clock, timeoutMs);
+    const leftMs = waitTogether(ports.clock, timeoutMs);
     const answers = await inPieces(wanted, LIMITS.topicsPerRequestCount, async (piece) => {
       const request = { topics: piece, validateOnly };
       const reply = await settled(context.broker.controller("create-topics", request, leftMs()));
       const error = "error" in reply ? reply.error : null;
-      return piece.map((topic, index) =>
-        created(topic, "value" in reply ? reply.value.topics[index] : undefined, error, context),
-      );
+      const replies = "value" in reply ? reply.value.topics : [];
+      const describe = async (some: readonly (readonly [number, NewTopic])[]) =>
+        some.map(([index, topic]) => created(topic, replies[index], error, context));
+      return await inTurns(ports, [...piece.entries()], describe, DESCRIBED_AT_ONCE_COUNT);
     });
     for (const answer of answers) results.set(answer.name, answer);
   }

@@ -4,7 +4,7 @@ import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { DeleteTopicResult, ItemError } from "../../../metadata/commands.ts";
 import type { MetadataImage } from "../../../metadata/image.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import { inPieces } from "../../../scheduling/in-turns.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import {
   duplicatesOf,
@@ -29,22 +29,28 @@ export async function deleteTopics(
   const { asked, refused } = sortDeletions(given, broker.image());
   if (asked.length === 0 && refused.length > 0) return { responses: refused };
   const leftMs = waitTogether(ports.clock, timeoutMs);
-  const responses = await inPieces(asked, LIMITS.topicsPerRequestCount, async (piece) => {
-    const topics = piece.map(({ name, topicId }) => ({
-      ...(name === null ? {} : { name }),
-      ...(topicId === ZERO_UUID ? {} : { topicId }),
-    }));
-    const reply = await settled(broker.controller("delete-topics", { topics }, leftMs()));
-    return piece.map((topic, index) => {
-      const result = "value" in reply ? reply.value.topics[index] : undefined;
-      const error = "error" in reply ? reply.error : (result?.error ?? null);
-      const known = error?.code === "TOPIC_DELETION_DISABLED" && version < KNOWS_DELETION_DISABLED;
-      return {
-        ...identity(topic, result, version),
-        ...errorFields(known ? { ...error, code: "INVALID_REQUEST" } : error),
-      };
-    });
-  });
+  const responses = await inTurns(
+    ports,
+    asked,
+    async (piece) => {
+      const topics = piece.map(({ name, topicId }) => ({
+        ...(name === null ? {} : { name }),
+        ...(topicId === ZERO_UUID ? {} : { topicId }),
+      }));
+      const reply = await settled(broker.controller("delete-topics", { topics }, leftMs()));
+      return piece.map((topic, index) => {
+        const result = "value" in reply ? reply.value.topics[index] : undefined;
+        const error = "error" in reply ? reply.error : (result?.error ?? null);
+        const known =
+          error?.code === "TOPIC_DELETION_DISABLED" && version < KNOWS_DELETION_DISABLED;
+        return {
+          ...identity(topic, result, version),
+          ...errorFields(known ? { ...error, code: "INVALID_REQUEST" } : error),
+        };
+      });
+    },
+    LIMITS.topicsPerRequestCount,
+  );
   return { responses: [...responses, ...refused] };
 }
 

@@ -3,7 +3,7 @@ import type { CommitOffset } from "../../../group/calls.ts";
 import { wideOffset } from "../../../group/offsets/wide-offset.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { NONE } from "../../../model/ids.ts";
-import { inPieces } from "../../../scheduling/in-turns.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { nameOf, OFFSETS_AT_ONCE, UNKNOWN_ID } from "./shared/committed-offsets.ts";
@@ -36,21 +36,26 @@ export async function offsetCommit(
       });
     }
   }
-  const committed = await inPieces(offsets, OFFSETS_AT_ONCE, async (piece) => {
-    const { error, partitions } = await broker.offsetCommit({
-      groupId: request.groupId,
-      generationId: request.generationIdOrMemberEpoch,
-      memberId: request.memberId,
-      groupInstanceId: request.groupInstanceId,
-      offsets: piece,
-      acceptsAnyValue: true,
-    });
-    return piece.map((_, index) => {
-      const code = (error ?? partitions[index]?.error)?.code;
-      const isTooOld = code === "STALE_MEMBER_EPOCH" && version < MEMBER_EPOCHS;
-      return errorNumber(isTooOld ? "UNSUPPORTED_VERSION" : code);
-    });
-  });
+  const committed = await inTurns(
+    context.ports,
+    offsets,
+    async (piece) => {
+      const { error, partitions } = await broker.offsetCommit({
+        groupId: request.groupId,
+        generationId: request.generationIdOrMemberEpoch,
+        memberId: request.memberId,
+        groupInstanceId: request.groupInstanceId,
+        offsets: piece,
+        acceptsAnyValue: true,
+      });
+      return piece.map((_, index) => {
+        const code = (error ?? partitions[index]?.error)?.code;
+        const isTooOld = code === "STALE_MEMBER_EPOCH" && version < MEMBER_EPOCHS;
+        return errorNumber(isTooOld ? "UNSUPPORTED_VERSION" : code);
+      });
+    },
+    OFFSETS_AT_ONCE,
+  );
   let next = 0;
   return {
     topics: named.map(({ topic, name }) => ({

@@ -2,7 +2,7 @@
 import type { GroupError, PartitionResult } from "../../../group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { topicByName } from "../../../metadata/image.ts";
-import { inPieces } from "../../../scheduling/in-turns.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { OFFSETS_AT_ONCE } from "./shared/committed-offsets.ts";
@@ -11,7 +11,7 @@ const UNKNOWN_PARTITION = errorNumber({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
 
 export async function offsetDelete(
   { groupId, topics }: Requests["OffsetDelete"],
-  { broker }: RequestContext,
+  { broker, ports }: RequestContext,
 ): Promise<ResponseInputs["OffsetDelete"]> {
   const image = broker.image();
   // A topic that the caller may not read goes to the broker, which refuses it whether or not it exists.
@@ -24,11 +24,16 @@ export async function offsetDelete(
       .map(({ partitionIndex }) => ({ topic: topic.name, partition: partitionIndex })),
   );
   let error: GroupError | undefined;
-  const partitions = await inPieces(asked, OFFSETS_AT_ONCE, async (piece) => {
-    const result = await broker.deleteOffsets({ groupId, partitions: piece });
-    error ??= result.error;
-    return result.partitions;
-  });
+  const partitions = await inTurns(
+    ports,
+    asked,
+    async (piece) => {
+      const result = await broker.deleteOffsets({ groupId, partitions: piece });
+      error ??= result.error;
+      return result.partitions;
+    },
+    OFFSETS_AT_ONCE,
+  );
   return {
     errorCode: errorNumber(error),
     topics: error === undefined ? deleted(topics, partitions, known) : [],

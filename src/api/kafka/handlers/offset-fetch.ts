@@ -6,7 +6,7 @@ import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
 import type { MetadataImage } from "../../../metadata/image.ts";
 import type { PartitionIndex } from "../../../model/ids.ts";
 import { NONE } from "../../../model/ids.ts";
-import { inPieces, inTurns } from "../../../scheduling/in-turns.ts";
+import { inTurns } from "../../../scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { fewRepeats, withFewRepeats } from "./shared/admin-requests.ts";
@@ -90,7 +90,7 @@ async function fetchGroup(
   };
   const partitions = await (asked === undefined
     ? fetch(null)
-    : inPieces(asked, OFFSETS_AT_ONCE, fetch));
+    : inTurns(context.ports, asked, fetch, OFFSETS_AT_ONCE));
   if (error !== undefined) return { groupId, topics: [], errorCode: errorNumber(error) };
   if (named === null) {
     return { groupId, topics: byTopic(partitions, context), errorCode: 0 };

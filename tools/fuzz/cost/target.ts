@@ -102,6 +102,13 @@ export class Target {
 
   /** A topic, and a group with the longest metadata for each partition: answers worth repeating. */
   async #fill(): Promise<void> {
+    const url = `http://${HOST}:${this.httpPort}/health/ready`;
+    const isReady = () =>
+      fetch(url).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    await eventually("the broker is ready", isReady);
     const bootstrapServers = `${HOST}:${this.grpcPort}`;
     const admin = new Admin({ bootstrapServers, connectTimeoutMs: START_MS });
     try {

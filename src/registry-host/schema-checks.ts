@@ -143,6 +143,11 @@ export class SchemaChecks {
     return formOf(state, version, keys, false) === formOf(state, candidate, candidate.keys, false);
   }
 
+  /** Like `isSame`, for the schema's own text alone. */
+  async hasSameKey(state: RegistryState, candidate: Candidate, version: Version): Promise<boolean> {
+    return (await this.#keysOf(state, version)).key === candidate.keys.key;
+  }
+
   /** Returns one line for each broken rule, for the newest of the versions that has any. */
   async differences(
     state: RegistryState,

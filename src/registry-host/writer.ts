@@ -134,7 +134,12 @@ export class Writer {
     }
     if (sent.id !== undefined) return same;
     // A reference that the stored version lacks must be recorded, so it makes a new version.
-    return [...same, ...alike.filter((each) => refersWithin(candidate, each))];
+    for (const each of alike.filter((version) => refersWithin(candidate, version))) {
+      // Protobuf texts with one meaning can number their messages differently, and records depend on that.
+      if (candidate.type !== "PROTOBUF" || (await checks.hasSameKey(state, candidate, each)))
+        same.push(each);
+    }
+    return same;
   }
 
   /** An id keeps its stored text if the import only spells the schema differently. */

@@ -175,11 +175,11 @@ class Writers {
     }
     const schema = await this.#parse(given, subject);
     const options = { normalize: normalizeSchemas };
-    const id =
-      autoRegisterSchemas === false
-        ? (await this.#registry.lookUp(subject, given, options)).id
-        : await this.#registry.register(subject, given, options);
-    return { id, schema };
+    if (autoRegisterSchemas !== false)
+      return { id: await this.#registry.register(subject, given, options), schema };
+    const { id } = await this.#registry.lookUp(subject, given, options);
+    // A record names its message by position, which can differ in the text that the lookup finds.
+    return this.#type === "PROTOBUF" ? await this.#registered(id, subject) : { id, schema };
   }
 
   async #parse(given: Schema, subject = ""): Promise<ParsedSchema> {

@@ -5,6 +5,7 @@ import { Producer } from "../../src/client/index.ts";
 import { frame, frameInHeader } from "../../src/schema/framing.ts";
 import {
   avroSerializer,
+  protobufSerializer,
   type Schema,
   SchemaRegistry,
   schemaDeserializer,
@@ -78,6 +79,20 @@ describe("a registry", () => {
       await source.register("limit", limit("100.0")),
     );
     await expect(source.lookUp("limit", limit("100.1"))).rejects.toThrow("Schema not found");
+  });
+
+  it("keeps Protobuf records readable when a lookup finds a text with other positions", async () => {
+    const text = (labels: string) =>
+      `syntax = "proto3"; message Shop { ${labels} message Part { string by = 1; } Part part = 2; }`;
+    const generated = text(`repeated LabelsEntry labels = 1;
+      message LabelsEntry { option map_entry = true; string key = 1; string value = 2; }`);
+    const schema = text("map<string, string> labels = 1;");
+    await source.register("shop-value", { schemaType: "PROTOBUF", schema });
+    for (const autoRegisterSchemas of [false, true]) {
+      const options = { schema: generated, messageName: "Shop.Part", autoRegisterSchemas };
+      const bytes = await protobufSerializer(source, options)({ by: "a" }, { topic: "shop" });
+      expect(await schemaDeserializer(source)(bytes)).toEqual({ by: "a" });
+    }
   });
 
   it("applies the rules for new schemas to nothing else", async () => {

@@ -1,9 +1,9 @@
 /**
- * Runs work whose cost a client chooses in worker threads, with a limit on its heap and CPU time, so
- * that a job cannot delay heartbeats or end the broker. Threads end when they are idle.
+ * Runs work whose cost a client chooses in workers, with a limit on its memory and CPU time, so
+ * that a job cannot delay heartbeats or end the broker. Workers end when they are idle.
  *
  * One quick job and one long job run at a time, so quick jobs never wait for a long one. A job is
- * quick until it has used a tenth of its CPU time. If another long job is running then, it is stopped
+ * quick until it has used a tenth of its CPU time, or much memory. If another long job is running then, it is stopped
  * and later starts again as a long job. Jobs must therefore have no effects.
  */
 import type { Timer, Timers } from "../ports/clock.ts";
@@ -63,7 +63,7 @@ export class JobThread<Job, Answer> {
     });
   }
 
-  /** Ends the threads and fails their jobs. The next job starts another thread. */
+  /** Ends the workers and fails their jobs. The next job starts another. */
   close(): void {
     this.#dropJobs(() => "the broker is shutting down");
     this.#spare?.close();
@@ -111,7 +111,7 @@ export class JobThread<Job, Answer> {
     else if (result === "failed") task.reject(exceeded(`${heapMb} MB`, task.job));
     else {
       task.resolve(result.answer);
-      if (this.#spare === undefined) this.#spare = worker;
+      if (this.#spare === undefined && !worker.isLarge) this.#spare = worker;
       else worker.close();
     }
     this.#dispatch();
@@ -121,9 +121,10 @@ export class JobThread<Job, Answer> {
     const { exceeded, jobMs } = this.#options;
     const [long, quick] = [this.#long, this.#quick];
     this.#dropJobs((task) => {
-      if (task.owner.signal?.aborted === true) return "the client has gone";
+      if (task.owner.signal?.aborted === true)
+        return "the request ended before a worker had done its job";
       const isLate = ++task.ticksCount * TICK_MS > PATIENCE_MS;
-      return isLate ? `the worker threads were busy for ${PATIENCE_MS} ms` : undefined;
+      return isLate ? `the workers were busy for ${PATIENCE_MS} ms` : undefined;
     });
     if (long.running !== undefined && long.running.worker.usedMs > jobMs) {
       const { task, worker } = long.running;
@@ -131,7 +132,8 @@ export class JobThread<Job, Answer> {
       worker.close();
       task.reject(exceeded(`${jobMs} ms of CPU time`, task.job));
     }
-    if (quick.running !== undefined && quick.running.worker.usedMs > jobMs * QUICK_SHARE) {
+    const { isLarge = false, usedMs = 0 } = quick.running?.worker ?? {};
+    if (quick.running !== undefined && (isLarge || usedMs > jobMs * QUICK_SHARE)) {
       const { task, worker } = quick.running;
       for (const { queue } of this.#lanes) queue.charge(task.owner);
       if (long.running === undefined && long.queue.jobs.size === 0) long.running = quick.running;
@@ -161,4 +163,4 @@ export class JobThread<Job, Answer> {
   }
 }
 
-const NO_THREAD = "a worker thread could not start";
+const NO_THREAD = "a worker process could not start, or was ended";

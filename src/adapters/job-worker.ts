@@ -1,107 +1,100 @@
-/** One worker thread that answers jobs, and the CPU time that it uses. */
-import { readFileSync, readlinkSync } from "node:fs";
+/**
+ * One worker that answers jobs, and the CPU time that it uses. It is a process, because a thread's heap
+ * limit does not count buffers, and one large allocation beyond that limit aborts the whole process.
+ */
+import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
-import { parentPort, Worker } from "node:worker_threads";
+import { parentPort } from "node:worker_threads";
 import { PACKAGE_ROOT } from "./package-root.ts";
 
 export interface JobWorkerOptions {
-  readonly name: string;
   /** The path below `dist` of the module that calls `serveJobs`. */
   readonly file: string;
   readonly heapMb: number;
 }
 
-/** `failed`: the job ended the thread. `unavailable`: the thread could not start. */
+/** `failed`: the job ended the worker. `unavailable`: the worker ended for another reason. */
 export type JobResult<Answer> = { readonly answer: Answer } | "failed" | "unavailable";
 
-/** Linux reports CPU time in hundredths of a second. */
-const MS_PER_TICK = 10;
+/** From the worker's process. */
+export type JobReport<Answer> =
+  | "ready"
+  | "failed"
+  | ({ readonly isLarge: boolean } & ({ readonly usedMs: number } | { readonly answer: Answer }));
+
+/** How V8 ends a process that is out of memory. Windows has the exit code instead of a signal. */
+const ABORTS: readonly unknown[] = ["SIGABRT", "SIGTRAP", "SIGILL", 134];
 
 export class JobWorker<Job, Answer> {
-  readonly #worker: Worker;
-  #ready: { readonly statFile: string | undefined } | undefined;
+  /** The CPU time of the current job. Starting the worker does not count. */
+  usedMs = 0;
+  /** It holds much memory, which it may never return. */
+  isLarge = false;
+  hasEnded = false;
+  readonly #process: ChildProcess;
+  #isReady = false;
   #current: { readonly job: Job; readonly done: (result: JobResult<Answer>) => void } | undefined;
-  #startCpuMs = 0;
-  #hasEnded = false;
 
-  constructor({ file, heapMb, name }: JobWorkerOptions) {
-    const resourceLimits = { maxOldGenerationSizeMb: heapMb };
-    this.#worker = new Worker(join(PACKAGE_ROOT, "dist", file), { name, resourceLimits });
-    this.#worker.on("message", (message: unknown) => {
-      if (this.#ready !== undefined) return this.#finish({ answer: message as Answer });
-      this.#ready = { statFile: message as string | undefined };
-      this.#post();
+  constructor({ file, heapMb }: JobWorkerOptions) {
+    const dist = join(PACKAGE_ROOT, "dist");
+    this.#process = fork(join(dist, "adapters/job-process.js"), [join(dist, file), `${heapMb}`], {
+      serialization: "advanced",
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+      // The broker's flags would override the heap limit.
+      execArgv: [],
+      env: { ...process.env, NODE_OPTIONS: "" },
     });
-    // Without a listener an error would end the process. The exit follows it.
-    this.#worker.on("error", () => undefined);
-    this.#worker.on("exit", () => {
-      this.#hasEnded = true;
-      this.#finish(this.#ready === undefined ? "unavailable" : "failed");
-    });
-    this.#worker.unref();
-  }
-
-  get hasEnded(): boolean {
-    return this.#hasEnded;
-  }
-
-  /** The CPU time of the current job. Starting the thread does not count. */
-  get usedMs(): number {
-    return this.#ready === undefined ? 0 : cpuMs(this.#ready.statFile) - this.#startCpuMs;
+    this.#process.on("message", (report) => this.#onReport(report as JobReport<Answer>));
+    this.#process.on("error", () => this.#end(false));
+    this.#process.on("close", (code, signal) => this.#end(ABORTS.includes(signal ?? code)));
+    this.#process.unref();
+    this.#process.channel?.unref();
   }
 
   run(job: Job, done: (result: JobResult<Answer>) => void): void {
     this.#current = { job, done };
-    if (this.#ready !== undefined) this.#post();
+    this.usedMs = 0;
+    this.#post();
   }
 
   /** The current job gets no result. */
   close(): void {
     this.#current = undefined;
-    void this.#worker.terminate();
+    this.hasEnded = true;
+    if (this.#process.pid !== undefined) this.#process.kill("SIGKILL");
+  }
+
+  #onReport(report: JobReport<Answer>): void {
+    if (report === "failed") this.#end(true);
+    else if (report === "ready") {
+      this.#isReady = true;
+      this.#post();
+    } else if ("usedMs" in report) {
+      this.usedMs = report.usedMs;
+      this.isLarge = report.isLarge;
+    } else {
+      this.isLarge = report.isLarge;
+      const done = this.#current?.done;
+      this.#current = undefined;
+      done?.(report);
+    }
   }
 
   #post(): void {
-    if (this.#current === undefined) return;
-    this.#startCpuMs = cpuMs(this.#ready?.statFile);
-    this.#worker.postMessage(this.#current.job);
+    if (this.#isReady && this.#current !== undefined)
+      this.#process.send(this.#current.job as object);
   }
 
-  #finish(result: JobResult<Answer>): void {
-    const current = this.#current;
-    this.#current = undefined;
-    current?.done(result);
+  #end(isJobsFault: boolean): void {
+    if (this.hasEnded) return;
+    const done = this.#current?.done;
+    this.close();
+    done?.(isJobsFault && this.#isReady ? "failed" : "unavailable");
   }
 }
 
-/** The thread's side: answers each job in turn. */
+/** The worker's side: answers each job in turn. */
 export function serveJobs<Job, Answer>(answer: (job: Job) => Answer): void {
   parentPort?.on("message", (job: Job) => parentPort?.postMessage(answer(job)));
-  parentPort?.postMessage(ownStatFile());
-}
-
-function ownStatFile(): string | undefined {
-  try {
-    return `/proc/${readlinkSync("/proc/thread-self")}/stat`;
-  } catch {
-    return undefined;
-  }
-}
-
-/**
- * NaN, which passes no deadline, if the time cannot be read. Node 20 cannot tell a thread's CPU time,
- * so outside Linux it is the time of the process less the event loop's share.
- */
-function cpuMs(statFile: string | undefined): number {
-  if (statFile === undefined) {
-    const { system, user } = process.cpuUsage();
-    return (system + user) / 1_000 - performance.eventLoopUtilization().active;
-  }
-  try {
-    const text = readFileSync(statFile, "latin1");
-    const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    return (Number(fields[11]) + Number(fields[12])) * MS_PER_TICK;
-  } catch {
-    return Number.NaN;
-  }
+  parentPort?.postMessage("ready");
 }

@@ -9,6 +9,7 @@ import { LIMITS } from "../model/limits.ts";
 import type { Ports } from "../ports/ports.ts";
 import { compressionOf, recordsSection } from "../record/batch.ts";
 import { RecordCursor } from "../record/record-cursor.ts";
+import type { LastInflated } from "./last-inflated.ts";
 import { GATEWAY_LIMITS, HEADER_BYTES, RECORD_BYTES } from "./limits.ts";
 import { paceOf } from "./pace.ts";
 import type { ReadShare } from "./read-memory.ts";
@@ -20,7 +21,13 @@ const PART_BYTES = LIMITS.smallBatchBytes;
 /** Records that are skipped between two checks of the pace. */
 const STEP_COUNT = 10_000;
 
-type SlicePorts = Pick<Ports, "clock" | "codecs" | "memory" | "timers">;
+export interface SlicerOptions {
+  readonly ports: Pick<Ports, "clock" | "codecs" | "memory" | "timers">;
+  readonly share: ReadShare;
+  /** Takes turns with others that wait to inflate a batch. */
+  readonly owner: unknown;
+  readonly last: LastInflated;
+}
 
 /** Whole records of a batch. */
 interface Part {
@@ -31,13 +38,13 @@ interface Part {
   readonly nextOffset: number;
 }
 
-/** `owner` takes turns with other readers that wait to inflate a batch. */
-export function batchSlicer(ports: SlicePorts, share: ReadShare, owner: unknown): BatchSlicer {
+export function batchSlicer(options: SlicerOptions): BatchSlicer {
+  const { ports, share } = options;
   const pace = paceOf(ports);
   return async function* (request): AsyncGenerator<BatchSlice, never> {
     const { batch, signal } = request;
     share.set("fetched", share.held("fetched") - batch.bytes.length);
-    const parts = new Parts(ports, share, owner, request);
+    const parts = new Parts(options, request);
     try {
       for (let from = request.fromOffset; ; ) {
         share.isBusy = true;
@@ -60,44 +67,45 @@ export function batchSlicer(ports: SlicePorts, share: ReadShare, owner: unknown)
 }
 
 class Parts {
-  readonly #ports: SlicePorts;
-  readonly #share: ReadShare;
-  readonly #owner: unknown;
+  readonly #options: SlicerOptions;
   readonly #request: SliceRequest;
   /** The compressed size, until the inflated one is known. */
   #sizeBytes: number;
 
-  constructor(ports: SlicePorts, share: ReadShare, owner: unknown, request: SliceRequest) {
-    this.#ports = ports;
-    this.#share = share;
-    this.#owner = owner;
+  constructor(options: SlicerOptions, request: SliceRequest) {
+    this.#options = options;
     this.#request = request;
     this.#sizeBytes = request.batch.bytes.length;
   }
 
   /** The part that begins at `offset`. It replaces the previous one in the reader's share. */
   async from(offset: number): Promise<Part> {
-    const { codecs, memory } = this.#ports;
+    const { last, owner, ports, share } = this.#options;
+    const { codecs, memory } = ports;
     const { batch, signal } = this.#request;
     const { bytes, header } = batch;
     const compression = compressionOf(header) ?? "none";
-    const share = this.#share;
     const cut = (section: Uint8Array, mostBytes: number): Part | Promise<Part> =>
       section.length <= mostBytes && offset <= header.baseOffset
         ? { section, recordsCount: header.recordsCount, isLast: true, nextOffset: -1 }
-        : paceOf(this.#ports).run(partOf(new RecordCursor(header, section), offset, mostBytes));
+        : paceOf(ports).run(partOf(new RecordCursor(header, section), offset, mostBytes));
     share.set("batch", bytes.length);
     if (compression === "none") return await cut(recordsSection(batch), bytes.length);
     for (let grantedBytes = 0; ; ) {
       const inflate = async (maxBytes: number): Promise<Part | number> => {
-        const inflated = await codecs.decompress(compression, recordsSection(batch), maxBytes);
+        // Only large work, which runs alone, may hold on to a large batch.
+        const kept = maxBytes > PART_BYTES ? last.find(bytes) : undefined;
+        const inflated =
+          kept ?? (await codecs.decompress(compression, recordsSection(batch), maxBytes));
+        last.keep(bytes, inflated);
         this.#sizeBytes = inflated.length;
         const part = await cut(inflated, PART_BYTES);
         const { length } = part.section;
         if (length > grantedBytes && !share.tryAdd("batch", length)) return length;
         return length === inflated.length ? part : { ...part, section: part.section.slice() };
       };
-      const result = await memory.inflate(this.#sizeBytes, inflate, { owner: this.#owner, signal });
+      const sizeBytes = last.find(bytes)?.length ?? this.#sizeBytes;
+      const result = await memory.inflate(sizeBytes, inflate, { owner, signal });
       if (typeof result !== "number") return result;
       // A reader must not wait while it holds the memory for inflating, so it inflates again.
       await share.add("batch", result, signal);

@@ -20,7 +20,6 @@ export class Filters {
   constructor(ports: Pick<Ports, "clock" | "timers">) {
     this.#pace = paceOf(ports);
     this.#thread = new JobThread(ports.timers, {
-      name: "record-filter",
       file: "gateway/filter-thread.js",
       heapMb: GATEWAY_LIMITS.filterHeapMb,
       jobMs: GATEWAY_LIMITS.filterMs,

@@ -25,6 +25,7 @@ import { FETCH_SIZES, type SourceOptions } from "./batch-source.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters.ts";
+import { LastInflated } from "./last-inflated.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { localStream } from "./local-stream.ts";
 import { ReadMemory } from "./read-memory.ts";
@@ -52,6 +53,7 @@ export class Gateway {
   readonly memory: ReadMemory;
   readonly #options: GatewayOptions;
   readonly #pool: ClientPool;
+  readonly #last: LastInflated;
   #readsCount = 0;
 
   constructor(options: GatewayOptions) {
@@ -59,6 +61,7 @@ export class Gateway {
     this.ports = options.ports;
     this.filters = new Filters(options.ports);
     this.memory = new ReadMemory(options.ports);
+    this.#last = new LastInflated(options.ports.timers);
     this.#pool = new ClientPool(options.ports.timers, GATEWAY_LIMITS);
   }
 
@@ -103,7 +106,7 @@ export class Gateway {
     const onFetched = (bytes: number): void =>
       share.set("fetched", Math.min(share.held("fetched"), FETCH_SIZES.prefetchBytes) + bytes);
     const connect = (address: PeerAddress) => this.#connect(caller, address, onFetched);
-    const slicer = batchSlicer(this.ports, share, owner.connection);
+    const slicer = batchSlicer({ ports: this.ports, share, owner: owner.caller, last: this.#last });
     const { environment, ...common } = this.#clientOptions(caller);
     const own = { ...environment, slicer, transport: { connect } };
     return new Consumer({ ...options, ...common, environment: own });
@@ -184,6 +187,7 @@ export class Gateway {
   close(): void {
     this.#pool.close();
     this.filters.close();
+    this.#last.clear();
   }
 
   #clientOptions(caller: Caller, route = (address: PeerAddress) => address): ClientOptions {

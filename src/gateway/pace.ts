@@ -32,11 +32,11 @@ export class Pace {
     return this.#ports.clock.monotonicMs() - (this.#sinceMs as number) >= SLICE_MS;
   }
 
-  /** Waiting requests continue in order, one in each turn. */
+  /** Waiting requests continue in order, as far as the time of a turn lasts. */
   pause(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.add(resolve);
-      if (this.#sinceMs === undefined) this.#beginSlice();
+      this.#offerTurn();
     });
   }
 
@@ -53,11 +53,15 @@ export class Pace {
     this.#sinceMs = this.#ports.clock.monotonicMs();
     void this.#ports.timers.yield().then(() => {
       this.#sinceMs = undefined;
+    });
+  }
+
+  /** There is one offer for each waiting request. The work of one ends before the next is checked. */
+  #offerTurn(): void {
+    void this.#ports.timers.yield().then(() => {
+      if (this.due) return this.#offerTurn();
       const [next] = this.#waiting;
-      if (next === undefined) return;
-      this.#waiting.delete(next);
-      this.#beginSlice();
-      next();
+      if (next !== undefined && this.#waiting.delete(next)) next();
     });
   }
 }

@@ -5,6 +5,8 @@ import type { OttlaError } from "../model/errors.ts";
 import { ClientSpeed } from "./client-speed.ts";
 import type { Gateway } from "./gateway.ts";
 
+export type { JobOwner };
+
 export function ownerOf(caller: Caller, signal: AbortSignal, connection: unknown): JobOwner {
   return { caller: `${caller.principal} ${caller.host}`, connection, signal };
 }

@@ -89,9 +89,14 @@ function inScope(
   topics: ReadonlyMap<string, TopicDescription>,
 ): readonly TopicPartition[] {
   const wanted = new Map<string, TopicPartition>();
+  const whole = new Set<string>();
   for (const { partitions, topic } of scopes) {
-    const all = topics.get(topic)?.partitions.map(({ partition }) => partition) ?? [];
-    for (const partition of partitions ?? (all.length > 0 ? all : [0])) {
+    if (partitions === undefined && whole.has(topic)) continue;
+    if (partitions === undefined) whole.add(topic);
+    const all = topics.get(topic)?.partitions ?? [];
+    for (const partition of partitions ?? (all.length > 0 ? all.keys() : [0])) {
+      // Planning refuses it, so the rest does not matter.
+      if (partition >= all.length) return [{ topic, partition }];
       wanted.set(keyOf({ topic, partition }), { topic, partition });
     }
   }

@@ -36,18 +36,17 @@ function firstOutcomes<Input, Value extends { readonly length: number }>(
   const outcomes: Outcome<Value>[] = [];
   let bytes = 0;
   for (const input of inputs) {
-    const outcome = outcomeOf(() => withinLimit(work(input)));
+    const outcome = outcomeOf(() => {
+      const value = work(input);
+      const { valueBytes } = SCHEMA_LIMITS;
+      if (value.length <= valueBytes) return value;
+      throw new SchemaError("TOO_LARGE", `the value would have more than ${valueBytes} bytes`);
+    });
     outcomes.push(outcome);
     bytes += "value" in outcome ? outcome.value.length : outcome.error.message.length;
     if (bytes >= SCHEMA_LIMITS.answerBytes) break;
   }
   return outcomes;
-}
-
-function withinLimit<Value extends { readonly length: number }>(value: Value): Value {
-  const { valueBytes } = SCHEMA_LIMITS;
-  if (value.length <= valueBytes) return value;
-  throw new SchemaError("TOO_LARGE", `the value would have more than ${valueBytes} bytes`);
 }
 
 function outcomeOf<Value>(work: () => Value): Outcome<Value> {

@@ -162,7 +162,9 @@ export class Apis {
     if (login !== undefined && !mount.isPublic) exchange.caller = await login.callerOf(request);
     const unwatch = exchange.caller.session?.onEnd(() => endWithSession(exchange));
     try {
-      await (await loaded).serve(exchange);
+      const api = await loaded;
+      if (exchange.pace.due) await exchange.pace.pause();
+      await api.serve(exchange);
     } finally {
       unwatch?.();
     }

@@ -1,6 +1,7 @@
 /** Reads and validates JSON requests. */
 import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
+import { partsOf } from "../../base/json-spans.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
@@ -8,7 +9,7 @@ import { type JsonShape, scanJson } from "./json-scan.ts";
 import { JSON_LIMITS } from "./limits.ts";
 
 export const JSON_TYPE = "application/json";
-/** Text of this length is within every limit, and parses in a millisecond. */
+/** Text of this length parses in a millisecond, whatever its shape. */
 export const SHORT_CHARACTERS = 16 * 1024;
 /** This many parsed elements take about the memory of a record in progress. */
 const ELEMENTS_PER_OBJECT = 4;
@@ -33,16 +34,28 @@ export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]
 
 /** Parses a body that is not a list of records. */
 export async function parseBody(exchange: Exchange, text: string): Promise<unknown> {
+  if (text.length <= SHORT_CHARACTERS) return parseJson(text);
   const { pace } = exchange;
-  if (text.length > SHORT_CHARACTERS) {
-    const shape = await pace.run(checkJson(text));
-    checkShape(shape, "body", JSON_LIMITS.bodyElementsCount);
-    exchange.holdElements(Math.ceil(shape.elementsCount / ELEMENTS_PER_OBJECT));
-    await pace.pause();
-  }
-  const json = parseJson(text);
-  if (pace.due) await pace.pause();
+  const shape = await pace.run(checkJson(text));
+  checkShape(shape, "body", JSON_LIMITS.bodyElementsCount);
+  exchange.holdElements(Math.ceil(shape.elementsCount / ELEMENTS_PER_OBJECT));
+  const json = await pace.run(parseInSteps(text.trim()));
+  await pace.pause();
   return json;
+}
+
+/** For text whose shape was checked. A long list or object is parsed part by part. */
+export function* parseInSteps(text: string): Generator<undefined, unknown> {
+  if (text.length <= SHORT_CHARACTERS || !/^[[{]/.test(text)) return JSON.parse(text);
+  yield;
+  const values: unknown[] = [];
+  for (const part of partsOf(text)) {
+    values.push(yield* parseInSteps(part));
+    yield;
+  }
+  if (text.startsWith("[")) return values;
+  const names = values.filter((_, index) => index % 2 === 0);
+  return Object.fromEntries(names.map((name, index) => [name, values[2 * index + 1]]));
 }
 
 /** Reads UTF-8, or UTF-16 with a byte order mark, which is what Windows PowerShell saves. */
@@ -76,18 +89,19 @@ export function* checkJson(text: string, place = "body"): Generator<undefined, J
 
 /** Throws LIMIT_EXCEEDED. */
 export function checkShape(shape: JsonShape, place: string, elementsCount: number): void {
-  const { membersCount } = JSON_LIMITS;
-  const excess =
-    shape.elementsCount > elementsCount
-      ? `${shape.elementsCount} JSON values and names, and the limit is ${elementsCount}`
-      : shape.membersCount > membersCount
-        ? `an object with ${shape.membersCount} members, and the limit is ${membersCount}`
-        : undefined;
-  if (excess !== undefined)
-    throw new HttpError(413, "LIMIT_EXCEEDED", `${place} has ${excess}`, place);
+  const { levelsCount, membersCount } = JSON_LIMITS;
+  for (const [found, limit, unit] of [
+    [shape.elementsCount, elementsCount, "JSON values and names"],
+    [shape.membersCount, membersCount, "members in one object"],
+    [shape.levelsCount, levelsCount, "levels of nesting"],
+  ] as const) {
+    if (found <= limit) continue;
+    const message = `${place} has ${found} ${unit}, and the limit is ${limit}`;
+    throw new HttpError(413, "LIMIT_EXCEEDED", message, place);
+  }
 }
 
-/** For text that is short, or whose shape was checked. */
+/** For short text. */
 export function parseJson(text: string, place = "body"): unknown {
   try {
     return JSON.parse(text);

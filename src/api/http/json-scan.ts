@@ -12,6 +12,7 @@ export interface JsonShape {
   readonly ownCount: number;
   /** The members of the largest object. */
   readonly membersCount: number;
+  readonly levelsCount: number;
 }
 
 const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
@@ -32,8 +33,8 @@ type Expected = "value" | "first value" | "name" | "first name" | "colon" | "com
 export function* scanJson(text: string): Generator<undefined, JsonShape> {
   const scan = new Scan(text);
   while (scan.step()) yield;
-  const { elementsCount, errorAt, membersCount, ownCount } = scan;
-  return { errorAt, elementsCount, ownCount, membersCount };
+  const { elementsCount, errorAt, levelsCount, membersCount, ownCount } = scan;
+  return { errorAt, elementsCount, ownCount, membersCount, levelsCount };
 }
 
 class Scan {
@@ -41,6 +42,7 @@ class Scan {
   elementsCount = 0;
   ownCount = 0;
   membersCount = 0;
+  levelsCount = 0;
   readonly #text: string;
   /** The opening bracket of each level. */
   #open = new Uint8Array(16);
@@ -124,6 +126,7 @@ class Scan {
     }
     if (this.#depth < COUNTED_LEVELS) this.#members[this.#depth] = 0;
     this.#open[this.#depth++] = bracket;
+    if (this.#depth > this.levelsCount) this.levelsCount = this.#depth;
     this.#expected = bracket === OPEN_LIST ? "first value" : "first name";
   }
 

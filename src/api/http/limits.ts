@@ -43,4 +43,5 @@ export const JSON_LIMITS = {
   recordElementsCount: 50_000,
   /** Members of one object. */
   membersCount: 10_000,
+  levelsCount: 32,
 } as const;

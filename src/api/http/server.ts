@@ -16,6 +16,7 @@ import type { ApiContext } from "./exchange.ts";
 import { HTTP_LIMITS } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
 import { discardBody } from "./request-body.ts";
+import { UnreadScrapes } from "./scrapes.ts";
 
 const HEADERS_TIMEOUT_MS = 5_000;
 const KEEP_ALIVE_TIMEOUT_MS = 30_000;
@@ -59,11 +60,12 @@ export interface HttpServer {
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const { broker, listener, login, ports } = options;
   const context = options.apis && { ...options.apis, login };
+  const scrapes = new UnreadScrapes((context?.limits ?? HTTP_LIMITS).responsesBytes);
   let apis: Promise<Apis> | undefined;
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     if (context === undefined || PROBE_PATH.test(request.url ?? "")) {
       cutOffWhenSlow(response, ports);
-      return await answer(request, response, { broker, login, ports });
+      return await answer(request, response, { broker, login, ports }, scrapes);
     }
     apis ??= import("./apis.ts").then((module) => new module.Apis(context));
     await (await apis).serve(request, response);
@@ -125,6 +127,7 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
   { broker, login, ports }: Pick<HttpServerOptions, "broker" | "login" | "ports">,
+  scrapes: UnreadScrapes,
 ): Promise<void> {
   // No probe takes a body, so it is discarded.
   discardBody(request);
@@ -137,8 +140,9 @@ async function answer(
   switch (path) {
     case "/metrics": {
       const refusal = await login?.checkScrape(request, response);
-      if (refusal !== undefined) send(response, refusal.status, `${refusal.message}\n`);
-      else send(response, 200, await ports.meter.scrape(), ports.meter.contentType);
+      if (refusal !== undefined) return send(response, refusal.status, `${refusal.message}\n`);
+      const { meter } = ports;
+      send(response, 200, await scrapes.bytesFor(response, meter.scrape()), meter.contentType);
       return;
     }
     case "/health/live":
@@ -159,7 +163,7 @@ function sendHealth(response: ServerResponse, what: "live" | "ready", health: Br
   send(response, health[what] ? 200 : 503, `${health[what] ? "ok" : health.reason}\n`);
 }
 
-function send(response: ServerResponse, code: number, body: string, type = TEXT): void {
+function send(response: ServerResponse, code: number, body: Buffer | string, type = TEXT): void {
   response.writeHead(code, { "content-type": type, "cache-control": "no-store" });
   response.end(body);
 }

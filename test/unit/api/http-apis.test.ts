@@ -6,11 +6,11 @@ import { type AddressInfo, connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ajv2020 } from "ajv/dist/2020.js";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { createNodePorts } from "../../../src/adapters/node-ports.ts";
 import { sendEvents } from "../../../src/api/http/event-stream.ts";
 import { type ApiContext, Exchange } from "../../../src/api/http/exchange.ts";
-import { HTTP_LIMITS, type HttpLimits } from "../../../src/api/http/limits.ts";
+import { HTTP_LIMITS, type HttpLimits, PIPELINED_COUNT } from "../../../src/api/http/limits.ts";
 import { startHttpServer } from "../../../src/api/http/server.ts";
 import { newUsage } from "../../../src/api/http/usage.ts";
 import { HTTP_APIS, type HttpApi } from "../../../src/config/http-config.ts";
@@ -28,6 +28,9 @@ for (const name of ["index.html", "assets/app-1.js", "assets/app-1.js.br", "../o
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const node = createNodePorts({ brokerId: 1, log: { level: "error" } });
+/** It stands still, so that no client stalls unless a test says so. */
+const time = { nowMs: 0 };
+const clock = { ...node.clock, monotonicMs: () => time.nowMs };
 const JSON_BODY = { "content-type": "application/json" };
 const RECORDS = "/api/v1/topics/orders/records";
 
@@ -37,7 +40,7 @@ function contextOf(names: readonly HttpApi[], limits: Partial<HttpLimits>) {
     names,
     listenerName: "HTTP",
     broker: fakeBroker(),
-    ports: { ...node, timers: new HeldTimers(node.timers) },
+    ports: { ...node, clock, timers: new HeldTimers(node.timers) },
     config: parseBrokerConfig(new Map(Object.entries(properties))),
     limits: { ...HTTP_LIMITS, ...limits },
     version: "1.2.3",
@@ -202,6 +205,48 @@ describe("limits", () => {
     await untilStatus(http, 429, `POST ${RECORDS}`, JSON_BODY, " ".repeat(30));
     partial.destroy();
     await untilStatus(http, 400, `POST ${RECORDS}`, JSON_BODY, " ".repeat(30));
+  });
+
+  test.each([{ bodiesBytes: 100 }, { requestsCount: 1 }])(
+    "a stalled sender gives way at the limit %j, and is told why",
+    async (limits) => {
+      await using http = await open(limits);
+      const stalled = await http.hold(`${post("content-length: 90")}${" ".repeat(80)}`);
+      await untilStatus(http, 429, `POST ${RECORDS}`, JSON_BODY, " ".repeat(30));
+      time.nowMs += 60_000;
+      await untilStatus(http, 400, `POST ${RECORDS}`, JSON_BODY, " ".repeat(30));
+      expect(String(await once(stalled, "data"))).toMatch(/^HTTP\/1.1 429/);
+    },
+  );
+
+  test("bounds the elements of a body, and those of all requests in progress", async () => {
+    await using http = await open({ elementsCount: 5, headersCount: 1 });
+    const refused = await http.send("POST /api/v1/acls", JSON_BODY, `[${"0,".repeat(500_000)}0]`);
+    expect([refused.status, refused.text]).toEqual([413, expect.stringContaining("500000")]);
+    const send = async (body: unknown) =>
+      (await http.send(`POST ${RECORDS}`, JSON_BODY, JSON.stringify(body))).status;
+    expect(await send({ value: 1, headers: { a: "", b: "" } })).toBe(413);
+    expect(await send(Array(6).fill({ value: 1 }))).toBe(429);
+  });
+
+  test("disconnects a scraper that has not read its metrics when a later one needs the memory", async () => {
+    await using http = await open({ responsesBytes: 1 });
+    const scrape = vi.spyOn(http.ports.meter, "scrape");
+    onTestFinished(() => scrape.mockRestore());
+    scrape.mockResolvedValueOnce("#".repeat(50_000_000));
+    const stalled = await http.hold("GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n");
+    await once(stalled, "readable");
+    expect((await http.send("GET /metrics")).status).toBe(200);
+    await new Promise((resolve) => stalled.resume().once("close", resolve));
+    expect(stalled.bytesRead).toBeLessThan(50_000_000);
+  });
+
+  test("closes a connection with too many pipelined requests", async () => {
+    await using http = await open();
+    const request = "GET /api/v1/topics/orders HTTP/1.1\r\nhost: localhost\r\n\r\n";
+    const socket = await http.hold(request.repeat(PIPELINED_COUNT + 1));
+    await new Promise((resolve) => socket.resume().once("close", resolve));
+    expect(socket.bytesRead).toBe(0);
   });
 
   test("health checks get through a listener that is full of requests and idle connections", async () => {

@@ -16,7 +16,7 @@ function setUp(catchUp: () => Promise<unknown> = async () => {}) {
   const current = vi.fn(() => catchUp().then(() => state));
   const session = { current, known: () => state, source: vi.fn(), rights: { reads: () => true } };
   const open = vi.fn(async () => ({ session, worker: { decode: vi.fn() } }));
-  const share = { set: vi.fn(), signal: new AbortController().signal };
+  const share = { add: vi.fn(), set: vi.fn(), signal: new AbortController().signal };
   const owner = { caller: "", connection: 1 };
   const options = { topic: "t", ports: ports as unknown as Ports, owner, share, open };
   return { decoder: new RecordDecoder(options), current, open, time };

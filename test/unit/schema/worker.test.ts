@@ -48,6 +48,37 @@ describe("the schema worker", () => {
     ]);
   });
 
+  it("counts no time in which the thread starts or the process does not run", async () => {
+    const worker = start({ workerJobMs: 1_000 });
+    for (const type of ["int", "long"]) {
+      const describing = worker.describe(avro(type));
+      await systemTimers.yield();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);
+      expect(await describing).toMatchObject({ text: `"${type}"` });
+    }
+  });
+
+  it("answers only the first values if they are huge, and refuses one beyond the limit", async () => {
+    const worker = start({ workerJobMs: 30_000 });
+    const list = (field: object): SchemaSource => {
+      const items = { type: "record", name: "R", fields: [field] };
+      return { type: "AVRO", schema: JSON.stringify({ type: "array", items }) };
+    };
+    // Lists of 1,000 and of 10,000 records that take no bytes.
+    const [large, huge] = [Buffer.from("d00f00", "hex"), Buffer.from("a09c0100", "hex")];
+    const named = list({ name: "a".repeat(2_000), type: "null" });
+    expect(await worker.decode(named, [huge, large, large])).toMatchObject([
+      { error: { kind: "TOO_LARGE" } },
+      { value: expect.any(String) },
+    ]);
+    const defaulted = list({ name: "a", type: "string", default: "a".repeat(100_000) });
+    const texts = [200, 20, 20].map((count) => JSON.stringify(Array(count).fill({})));
+    expect(await worker.encode(defaulted, texts)).toMatchObject([
+      { error: { kind: "TOO_LARGE" } },
+      { value: expect.any(Uint8Array) },
+    ]);
+  });
+
   it("caches the most recently used schemas", () => {
     const cache = new SchemaCache(2, 1_000);
     const [int, long] = [cache.parse(avro("int")), cache.parse(avro("long"))];

@@ -50,7 +50,7 @@ export interface DecoderOptions {
   readonly ports: Pick<Ports, "clock" | "timers">;
   readonly owner: JobOwner;
   /** Counts the JSON of the last list of records. */
-  readonly share: Pick<ReadShare, "set" | "signal">;
+  readonly share: Pick<ReadShare, "add" | "set" | "signal">;
   /** Called at the first record that names a schema. */
   readonly open: () => Promise<SchemaAccess>;
 }
@@ -180,6 +180,7 @@ export class RecordDecoder {
           const reason = `the decoded records exceed ${DECODED_BYTES} bytes; read fewer at a time`;
           return failRest(reason, true);
         }
+        await share.add("decoded", 0, owner.signal ?? share.signal);
         for (const outcome of await worker.decode(source, payloadsOf(items, at), owner)) {
           const { into, part } = items[at++] as Item;
           const json = "value" in outcome ? Buffer.from(outcome.value) : undefined;
@@ -191,6 +192,7 @@ export class RecordDecoder {
       }
     } catch (thrown) {
       if (!(thrown instanceof SchemaError || thrown instanceof OttlaError)) throw thrown;
+      if (thrown instanceof OttlaError && thrown.code === "THROTTLING_QUOTA_EXCEEDED") throw thrown;
       failRest(thrown.message, thrown instanceof SchemaError && thrown.kind === "BUSY");
     }
     share.signal.throwIfAborted();

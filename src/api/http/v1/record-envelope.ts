@@ -4,7 +4,7 @@
  */
 
 import { memberOf, nameOf, partsOf } from "../../../base/json-spans.ts";
-import { checkJson, checkShape, parseJson, SHORT_CHARACTERS } from "../json-body.ts";
+import { checkJson, checkShape, parseInSteps, parseJson, SHORT_CHARACTERS } from "../json-body.ts";
 import { JSON_LIMITS } from "../limits.ts";
 
 export interface Envelope {
@@ -36,7 +36,7 @@ export function* parseEnvelope(source: string, place: string): Generator<undefin
     text = yield* withoutLargeValues(parts);
   }
   checkShape(yield* checkJson(text, place), place, JSON_LIMITS.recordElementsCount);
-  const json = parseJson(text, place);
+  const json = yield* parseInSteps(text.trim());
   yield;
   return { json, member };
 }

@@ -60,9 +60,14 @@ export async function callLeader(
 
 /** Whether another attempt, perhaps with another leader, may succeed. */
 export function isTransient(thrown: unknown): boolean {
-  if (thrown instanceof RegistryError) return false;
+  if (thrown instanceof RegistryError || isThrottled(thrown)) return false;
   const { code, retriable } = toOttlaError(thrown);
   return retriable || code === "CLOSED" || code === "SHUTTING_DOWN";
+}
+
+/** The client gets 429. A retry here would add to the load that caused it. */
+function isThrottled(thrown: unknown): boolean {
+  return toOttlaError(thrown).code === "THROTTLING_QUOTA_EXCEEDED";
 }
 
 /** Repeats `attempt` through a leader change. It gets the time that is left. */
@@ -93,7 +98,8 @@ const PROBLEMS: Readonly<Record<string, RegistryProblem>> = {
 
 export function unavailable(thrown: unknown): unknown {
   const { code, message } = toOttlaError(thrown);
-  if (thrown instanceof RegistryError || code === "UNKNOWN_SERVER_ERROR") return thrown;
+  if (thrown instanceof RegistryError || code === "UNKNOWN_SERVER_ERROR" || isThrottled(thrown))
+    return thrown;
   return new RegistryError(
     PROBLEMS[code] ?? "store",
     `the schema registry is unavailable: ${message}`,

@@ -1,4 +1,6 @@
 /** The questions that need parsed schemas: validity, identity and compatibility. */
+import type { JobOwner } from "../gateway/reader.ts";
+import { OttlaError } from "../model/errors.ts";
 import { RegistryError } from "../registry/errors.ts";
 import {
   annotate,
@@ -37,11 +39,20 @@ interface FormIndex {
 
 export class SchemaChecks {
   readonly #worker: SchemaWorker;
-  readonly #keys = new WeakMap<Version, Keys>();
-  readonly #indexes = new WeakMap<Subject, FormIndex>();
+  readonly #owner: JobOwner | undefined;
+  readonly #keys: WeakMap<Version, Keys>;
+  readonly #indexes: WeakMap<Subject, FormIndex>;
 
-  constructor(worker: SchemaWorker) {
+  constructor(worker: SchemaWorker, owner?: JobOwner, shared?: SchemaChecks) {
     this.#worker = worker;
+    this.#owner = owner;
+    this.#keys = shared === undefined ? new WeakMap() : shared.#keys;
+    this.#indexes = shared === undefined ? new WeakMap() : shared.#indexes;
+  }
+
+  /** The same checks, whose jobs take turns with those of other clients. */
+  for(owner: JobOwner): SchemaChecks {
+    return new SchemaChecks(this.#worker, owner, this);
   }
 
   /** Parses a submission. The rules for new schemas are left to `validate`. */
@@ -90,7 +101,7 @@ export class SchemaChecks {
     if (id !== undefined || isOff) return;
     if ((await this.#versions(state, subject, meaningOf(candidate, candidate.keys))).length > 0)
       return;
-    await this.#worker.describe(sourceOf(state, candidate));
+    await this.#worker.describe(sourceOf(state, candidate), {}, this.#owner);
   }
 
   /** The subject's versions that have the same parsed form and annotations, newest first. */
@@ -164,12 +175,22 @@ export class SchemaChecks {
       const old = sourceOf(state, version);
       const lines: string[] = [];
       if (!level.startsWith("FORWARD")) {
-        const found = await this.#worker.canRead(source, old, { newer: "reader", policy });
+        const found = await this.#worker.canRead(
+          source,
+          old,
+          { newer: "reader", policy },
+          this.#owner,
+        );
         const lead = `The new schema cannot read data of version ${version.version}`;
         lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
       }
       if (!level.startsWith("BACKWARD")) {
-        const found = await this.#worker.canRead(old, source, { newer: "writer", policy });
+        const found = await this.#worker.canRead(
+          old,
+          source,
+          { newer: "writer", policy },
+          this.#owner,
+        );
         const lead = `Version ${version.version} cannot read data of the new schema`;
         lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
       }
@@ -220,7 +241,7 @@ export class SchemaChecks {
   }
 
   async #describe(state: RegistryState, content: Placed): Promise<SchemaDescription> {
-    return await this.#worker.describe(sourceOf(state, content), { lenient: true });
+    return await this.#worker.describe(sourceOf(state, content), { lenient: true }, this.#owner);
   }
 }
 
@@ -281,7 +302,7 @@ function sorted(references: readonly Reference[]): Reference[] {
 /** Gives the worker's errors their registry codes. */
 export function asRegistryError(thrown: unknown): unknown {
   if (!(thrown instanceof SchemaError)) return thrown;
-  if (thrown.kind === "BUSY") return new RegistryError("timeout", thrown.message);
+  if (thrown.kind === "BUSY") return new OttlaError("THROTTLING_QUOTA_EXCEEDED", thrown.message);
   const isLimit = thrown.kind === "TOO_LARGE" || thrown.kind === "TOO_COSTLY";
   return new RegistryError(
     isLimit ? "tooLarge" : "invalidSchema",

@@ -4,6 +4,7 @@
  */
 import type { Caller } from "../broker/caller.ts";
 import { SCHEMAS_TOPIC, type SchemaLog } from "../broker/schema-log.ts";
+import { ownerOf } from "../gateway/reader.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { Ports } from "../ports/ports.ts";
 import { checkMode, decide, register } from "../registry/decisions.ts";
@@ -20,6 +21,7 @@ import {
 import type { RegistryState } from "../registry/state.ts";
 import { contextOf } from "../registry/subjects.ts";
 import type { Change, Decision, Submission, Version } from "../registry/types.ts";
+import { SchemaError } from "../schema/types.ts";
 import type { LogFollower } from "./log-follower.ts";
 import { type Candidate, refersWithin, type SchemaChecks } from "./schema-checks.ts";
 
@@ -31,6 +33,8 @@ export interface WriterOptions {
 }
 
 const CONFLICT_RETRY_MS = 10;
+/** Of a request's time, so that the refusal reaches the client before its timeout. */
+const PARSE_SHARE = 0.9;
 
 export class Writer {
   readonly #options: WriterOptions;
@@ -41,16 +45,36 @@ export class Writer {
     this.#options = options;
   }
 
-  run(caller: Caller, change: Change, timeoutMs: number): Promise<unknown> {
+  async run(caller: Caller, change: Change, timeoutMs: number): Promise<unknown> {
+    const deadlineMs = this.#options.ports.clock.monotonicMs() + timeoutMs;
+    if (change.kind === "register") await this.#parse(caller, change.submission, timeoutMs);
     if (this.#queuedCount >= REGISTRY_LIMITS.queuedChangesCount) {
       const message = `${this.#queuedCount} changes are waiting, which is the limit; try again`;
-      return Promise.reject(new RegistryError("timeout", message));
+      throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
     }
-    const deadlineMs = this.#options.ports.clock.monotonicMs() + timeoutMs;
     this.#queuedCount++;
     const done = this.#last.then(() => this.#make(caller, change, deadlineMs));
     this.#last = done.catch(() => undefined).then(() => this.#queuedCount--);
-    return done;
+    return await done;
+  }
+
+  /**
+   * Refuses a costly schema before its turn, in which it would hold up all other changes. Any other
+   * fault may be due to a state that is behind, so it is left to the turn.
+   */
+  async #parse(caller: Caller, submission: Submission, timeoutMs: number): Promise<void> {
+    const { follower, ports } = this.#options;
+    const late = new AbortController();
+    const timer = ports.timers.after(timeoutMs * PARSE_SHARE, () => late.abort());
+    const checks = this.#options.checks.for(ownerOf(caller, late.signal, Symbol()));
+    try {
+      await checks.validate(follower.state, await checks.prepare(follower.state, submission));
+    } catch (thrown) {
+      const kind = thrown instanceof SchemaError ? thrown.kind : undefined;
+      if (kind === "TOO_COSTLY" || kind === "BUSY") throw thrown;
+    } finally {
+      timer.cancel();
+    }
   }
 
   async #make(caller: Caller, change: Change, deadlineMs: number): Promise<unknown> {

@@ -27,7 +27,6 @@ export class SchemaWorker {
     const limits = { ...SCHEMA_LIMITS, ...overrides };
     this.#maxQueued = limits.workerQueuedJobs;
     this.#thread = new JobThread(timers, {
-      name: "schemas",
       file: "schema/thread.js",
       heapMb: limits.workerHeapMb,
       jobMs: limits.workerJobMs,
@@ -42,8 +41,12 @@ export class SchemaWorker {
   }
 
   /** Parses, validates and prints a schema. */
-  describe(source: SchemaSource, options: DescribeOptions = {}): Promise<SchemaDescription> {
-    return this.#run({ kind: "describe", source, options });
+  describe(
+    source: SchemaSource,
+    options: DescribeOptions = {},
+    owner?: JobOwner,
+  ): Promise<SchemaDescription> {
+    return this.#run({ kind: "describe", source, options }, owner);
   }
 
   /** Avro only: the text with the types of its references defined in it. */
@@ -56,8 +59,9 @@ export class SchemaWorker {
     reader: SchemaSource,
     writer: SchemaSource,
     options: CheckOptions = {},
+    owner?: JobOwner,
   ): Promise<readonly Difference[]> {
-    return this.#run({ kind: "canRead", source: reader, writer, options });
+    return this.#run({ kind: "canRead", source: reader, writer, options }, owner);
   }
 
   /** Decodes each payload to JSON text, or only the first ones. One that does not fit fails alone. */

@@ -6,6 +6,7 @@
 import { Command, Option } from "commander";
 import { integer } from "../../src/cli/arguments.ts";
 import { type Finding, isTooCostly, searchCosts } from "./cost/search.ts";
+import { searchHttpCosts } from "./http/search.ts";
 import { fuzzKafkaConnection } from "./kafka-connection.ts";
 import { fuzzKafkaWire } from "./kafka-wire.ts";
 import { fuzzSasl } from "./sasl.ts";
@@ -21,15 +22,16 @@ const { only, inputs, match, seed, variations } = new Command("fuzz")
       "connection",
       "sasl",
       "cost",
+      "http",
     ]),
   )
   .option("--inputs <n>", "number of inputs per part", positive, 10_000_000)
   .option(
     "--match <pattern>",
-    "cost: only the requests and loads with a matching name",
+    "cost and http: only the requests and loads with a matching name",
     (text) => new RegExp(text),
   )
-  .option("--variations <n>", "cost: variations of the costliest requests", positive, 200)
+  .option("--variations <n>", "cost and http: variations of the costliest requests", positive, 200)
   .option("--seed <n>", "seed of the inputs", positive, 1)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse()
@@ -60,11 +62,12 @@ if (only === undefined || only === "sasl") {
   console.log("none thrown, no damaged proof accepted; outcomes:");
   list(outcomes);
 }
-if (only === undefined || only === "cost") {
+for (const [name, search] of Object.entries({ cost: searchCosts, http: searchHttpCosts })) {
+  if (only !== undefined && only !== name) continue;
   const startedMs = Date.now();
   const onFinding = (finding: Finding): void => console.error(lineOf(finding));
-  const findings = await searchCosts({ seed, match, variationsCount: variations, onFinding });
-  report("cost", findings.length, startedMs);
+  const findings = await search({ seed, match, variationsCount: variations, onFinding });
+  report(name, findings.length, startedMs);
   const failed = findings.filter(isTooCostly);
   console.log(
     failed.length === 0 ? "all within the limits; the longest turns:" : "beyond the limits:",

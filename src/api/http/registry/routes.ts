@@ -315,7 +315,7 @@ async function register(call: Call): Promise<unknown> {
 }
 
 async function lookUp(call: Call): Promise<unknown> {
-  const { checks } = call.registry;
+  const checks = call.registry.checks.for(call.exchange.owner);
   const sent = await readSubmission(call.exchange, call.subject);
   const { state, subject } = await resolved(call);
   call.session.rights.requireReferences(subject, sent);
@@ -345,7 +345,7 @@ async function deleteVersion(call: Call): Promise<unknown> {
 }
 
 async function checkCompatibility(call: Call): Promise<unknown> {
-  const { checks } = call.registry;
+  const checks = call.registry.checks.for(call.exchange.owner);
   const name = call.name === "" ? undefined : versionName(call.name);
   const sent = await readSubmission(call.exchange, call.subject);
   const { state, subject } = await resolved(call);

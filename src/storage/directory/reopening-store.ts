@@ -31,6 +31,10 @@ export class ReopeningStore implements KeyValueStore {
     this.#open = open;
   }
 
+  get hasLostWrites(): boolean {
+    return this.#store.hasLostWrites === true;
+  }
+
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const { result, end } = await this.#beginRead((store) => store.get(key));
     return await result.finally(end);

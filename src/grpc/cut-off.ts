@@ -4,6 +4,7 @@
  * does. So this uses the underlying HTTP/2 stream.
  */
 import type { ServerDuplexStream } from "@grpc/grpc-js";
+import { assert } from "../base/assert.ts";
 
 /** ENHANCE_YOUR_CALM of RFC 9113: the peer may cause excessive load. */
 export const ENHANCE_YOUR_CALM = 11;
@@ -23,10 +24,17 @@ interface CallLayer {
 }
 
 /** `call` is the call of a handler or of an interceptor. */
+export function findStream(call: object): Http2Stream | undefined {
+  let layer: CallLayer | undefined = call;
+  while (layer !== undefined && layer.stream === undefined) layer = layer.call ?? layer.nextCall;
+  return layer?.stream;
+}
+
+/** For the client listener, whose limits cannot work without the stream. */
 export function streamOf(call: object): Http2Stream {
-  let layer: CallLayer = call;
-  while (layer.stream === undefined) layer = (layer.call ?? layer.nextCall) as CallLayer;
-  return layer.stream;
+  const stream = findStream(call);
+  assert(stream !== undefined, "a call of grpc-js has an HTTP/2 stream");
+  return stream;
 }
 
 export function cutOff<Request, Response>(call: ServerDuplexStream<Request, Response>): void {

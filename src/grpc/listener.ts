@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../model/certificate.ts";
 import { OttlaError } from "../model/errors.ts";
-import { streamOf } from "./cut-off.ts";
+import { findStream } from "./cut-off.ts";
 
 export interface HostPort {
   readonly host: string;
@@ -115,7 +115,7 @@ export function closeServer(server: Server): Promise<void> {
  * Ask when the call begins: a closed connection has no certificate.
  */
 export function certificateOfCall(call: object): VerifiedCertificate | undefined {
-  return certificateOf(streamOf(call).session?.socket);
+  return certificateOf(findStream(call)?.session?.socket);
 }
 
 export function formatAddress({ host, port }: HostPort): string {

@@ -52,8 +52,13 @@ class FetchStream {
   onMessage(request: Request): Promise<void> | undefined {
     for (const handle of request.stop ?? []) this.#session.stop(handle);
     const isolationLevel = request.readCommitted ? "read_committed" : "read_uncommitted";
-    if (request.creditBytes) this.#session.credit(request.creditBytes);
-    return this.#stream.each(request.start ?? [], (start) => this.#start(start, isolationLevel));
+    // Credit comes last, or it would be spent on the positions that the starts replace.
+    const credit = (): undefined => {
+      if (request.creditBytes) this.#session.credit(request.creditBytes);
+    };
+    const starts = request.start ?? [];
+    const started = this.#stream.each(starts, (start) => this.#start(start, isolationLevel));
+    return started === undefined ? credit() : started.then(credit);
   }
 
   onEnd(): void {

@@ -2,6 +2,7 @@ import { connect, constants } from "node:http2";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { encodeFetched } from "../../../src/api/grpc/fetch-messages.ts";
+import { GRPC_LIMITS } from "../../../src/api/grpc/limits.ts";
 import type {
   FetchMemory,
   FetchSink,
@@ -243,7 +244,7 @@ describe("the Fetch stream", () => {
     const large = [fetched(1, [batch(new Uint8Array(LIMITS.batchBytes))])];
     const client = connect(`http://127.0.0.1:${endpoint.port}`);
     const deaf = [];
-    for (let bytes = 0; bytes <= LIMITS.answersBytes; bytes += LIMITS.batchBytes) {
+    for (let bytes = 0; bytes <= GRPC_LIMITS.answersBytes; bytes += LIMITS.batchBytes) {
       const call = openBare(client, PATH, request({ creditBytes: 1 }));
       const sink = await nextSink();
       deaf.push({ call, outcome: Promise.resolve(sink(large)).catch(String) });
@@ -266,7 +267,7 @@ describe("the Fetch stream", () => {
     await until(() => endpoint.timers.delays.length === 2);
     endpoint.timers.fire();
     await Promise.all(deaf.map(({ outcome }) => outcome));
-    await until(() => freeBytes() === LIMITS.answersBytes / 4);
+    await until(() => freeBytes() === GRPC_LIMITS.answersBytes / 4);
     client.destroy();
   });
 });

@@ -1,8 +1,8 @@
 /** Decodes the requests of the service Records within its limits, and sizes its responses. */
 import $protobuf from "protobufjs/minimal.js";
 import type { RawRecord } from "../../../client/index.ts";
-import { bytesOf } from "../../../gateway/batch-source.ts";
 import type { PlainRecord, ProduceRequest } from "../../../gateway/produce.ts";
+import { bytesOf } from "../../../gateway/record-bytes.ts";
 import { ottla } from "../../../gen/ottla.js";
 import type { MessageType } from "../../../grpc/messages.ts";
 import { OttlaError } from "../../../model/errors.ts";

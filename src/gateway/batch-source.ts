@@ -1,37 +1,13 @@
 /** A consumer with a manual assignment, whose batches are awaited with a timeout. */
-import type { JobOwner } from "../adapters/job-queue.ts";
-import type { Caller } from "../broker/caller.ts";
-import type {
-  Assignment,
-  Consumer,
-  IsolationLevel,
-  MessageBatch,
-  RawRecord,
-} from "../client/index.ts";
+import type { Assignment, Consumer, MessageBatch } from "../client/index.ts";
 import type { Timers } from "../ports/clock.ts";
 import type { Gateway } from "./gateway.ts";
-import { HEADER_BYTES, RECORD_BYTES } from "./limits.ts";
 import { type Pace, paceOf } from "./pace.ts";
 import type { ReadShare } from "./read-memory.ts";
+import { FETCH_SIZES, type SourceOptions } from "./source-options.ts";
 
 export type RawBatch = MessageBatch<Buffer | null, Buffer | null>;
 
-export interface SourceOptions {
-  readonly caller: Caller;
-  readonly owner: JobOwner;
-  /** Counts the records that the reader holds. */
-  readonly share: ReadShare;
-  readonly isolation: IsolationLevel;
-  /** Makes `next` reject with ABORTED. */
-  readonly signal: AbortSignal;
-}
-
-/** Small, because a broker serves many readers and most want only a page. */
-export const FETCH_SIZES = {
-  prefetchBytes: 2 * 1024 * 1024,
-  fetchMaxBytes: 512 * 1024,
-  maxPartitionFetchBytes: 128 * 1024,
-};
 export const BATCH_LIMITS = { maxMessages: 1_000, maxBytes: 256 * 1024 };
 
 export class BatchSource {
@@ -122,16 +98,4 @@ export class BatchSource {
       (error: unknown) => settle({ error }),
     );
   }
-}
-
-/** Roughly the memory that a record takes. */
-export function bytesOf({ headers, key, value }: RawRecord): number {
-  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const header of headers)
-    bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
-  return bytes;
-}
-
-export function totalBytesOf(records: readonly RawRecord[]): number {
-  return records.reduce((sum, record) => sum + bytesOf(record), 0);
 }

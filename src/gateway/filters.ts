@@ -3,12 +3,12 @@ import { JobThread } from "../adapters/job-thread.ts";
 import type { RawRecord } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { Ports } from "../ports/ports.ts";
-import { bytesOf } from "./batch-source.ts";
 import type { FilterInput } from "./filter-expression.ts";
 import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { type Pace, paceOf } from "./pace.ts";
 import type { ReadRequest } from "./read-start.ts";
+import { bytesOf } from "./record-bytes.ts";
 
 /** One job. Copying it to the thread blocks the event loop. */
 const CHUNK_BYTES = 512 * 1024;

@@ -21,7 +21,6 @@ import type { PeerAddress, PeerStream } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../ports/replica-probe.ts";
 import { batchSlicer } from "./batch-slices.ts";
-import { FETCH_SIZES, type SourceOptions } from "./batch-source.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters.ts";
@@ -29,6 +28,7 @@ import { LastInflated } from "./last-inflated.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { localStream } from "./local-stream.ts";
 import { ReadMemory } from "./read-memory.ts";
+import { FETCH_SIZES, type SourceOptions } from "./source-options.ts";
 
 export type Acks = "all" | 1 | 0;
 

@@ -1,6 +1,6 @@
 /** The records that a subscription has fetched and that its client has not acknowledged yet. */
 import type { RawRecord, TopicPartition } from "../client/index.ts";
-import { totalBytesOf } from "./batch-source.ts";
+import { totalBytesOf } from "./record-bytes.ts";
 
 interface PartitionRecords {
   /** The offsets that were sent, in ascending order. */

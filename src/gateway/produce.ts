@@ -2,8 +2,9 @@
 import type { Caller } from "../broker/caller.ts";
 import type { Bytes, RecordMetadata } from "../client/index.ts";
 import { partitionOfKey } from "../client/producer/core/murmur2.ts";
-import { OttlaError, toOttlaError } from "../model/errors.ts";
+import { type OttlaError, toOttlaError } from "../model/errors.ts";
 import type { Acks, Gateway } from "./gateway.ts";
+import { noSuchPartition } from "./no-such-partition.ts";
 import { paceOf } from "./pace.ts";
 
 export interface PlainRecord {
@@ -47,9 +48,4 @@ export async function produceRecords(
     onQueued?.();
     return await Promise.all(sends);
   });
-}
-
-export function noSuchPartition(topic: string, partition: number, count: number): OttlaError {
-  const message = `topic ${topic} has no partition ${partition}; its partitions are 0 to ${count - 1}`;
-  return new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message, { field: "partition" });
 }

@@ -2,8 +2,9 @@
 import type { RawRecord, TopicPartition } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { Clock } from "../ports/clock.ts";
-import { type BatchSource, bytesOf } from "./batch-source.ts";
+import type { BatchSource } from "./batch-source.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
+import { bytesOf } from "./record-bytes.ts";
 
 export interface Range extends TopicPartition {
   readonly from: number;

@@ -2,10 +2,10 @@
 import type { Consumer, RawRecord } from "../client/index.ts";
 import type { TopicImage } from "../metadata/image.ts";
 import { OttlaError } from "../model/errors.ts";
-import type { SourceOptions } from "./batch-source.ts";
 import type { Cursor, Order } from "./cursor.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
-import { noSuchPartition } from "./produce.ts";
+import { noSuchPartition } from "./no-such-partition.ts";
+import type { SourceOptions } from "./source-options.ts";
 
 /** A start at an offset or a time includes the records there, in either order. */
 export type ReadStart =

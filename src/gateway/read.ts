@@ -5,12 +5,13 @@
 import { Heap } from "../base/heap.ts";
 import type { RawRecord } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
-import { BatchSource, bytesOf } from "./batch-source.ts";
+import { BatchSource } from "./batch-source.ts";
 import type { Cursor, Order } from "./cursor.ts";
 import type { Gateway } from "./gateway.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { type Range, type RangeRead, readRanges } from "./ranges.ts";
 import { type PartitionStart, type ReadRequest, resolveStart } from "./read-start.ts";
+import { bytesOf } from "./record-bytes.ts";
 
 export interface PageRequest extends ReadRequest {
   /** A cursor has its own. */

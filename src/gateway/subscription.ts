@@ -5,10 +5,12 @@
 import { ChangeSignal } from "../client/change-signal.ts";
 import type { Consumer, RawRecord, TopicPartition } from "../client/index.ts";
 import { OttlaError } from "../model/errors.ts";
-import { BATCH_LIMITS, FETCH_SIZES, type SourceOptions, totalBytesOf } from "./batch-source.ts";
+import { BATCH_LIMITS } from "./batch-source.ts";
 import type { ClientSpeed } from "./client-speed.ts";
 import type { Gateway } from "./gateway.ts";
 import { keyOf, Outbox } from "./outbox.ts";
+import { totalBytesOf } from "./record-bytes.ts";
+import { FETCH_SIZES, type SourceOptions } from "./source-options.ts";
 
 export interface SubscriptionOptions extends SourceOptions {
   readonly client: ClientSpeed;

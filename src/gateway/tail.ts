@@ -2,11 +2,12 @@
 import type { RawRecord } from "../client/index.ts";
 import type { TopicImage } from "../metadata/image.ts";
 import { OttlaError } from "../model/errors.ts";
-import { BatchSource, bytesOf } from "./batch-source.ts";
+import { BatchSource } from "./batch-source.ts";
 import type { Cursor } from "./cursor.ts";
 import type { Gateway } from "./gateway.ts";
 import { readPage } from "./read.ts";
 import { checkedPartitions, type ReadRequest, resolveStart } from "./read-start.ts";
+import { bytesOf } from "./record-bytes.ts";
 
 export interface TailChunk {
   readonly records: readonly RawRecord[];

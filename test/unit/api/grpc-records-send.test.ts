@@ -1,5 +1,7 @@
 /** The memory limit of Send and SendStream, with a gateway whose writes complete on request. */
 import { expect, test, vi } from "vitest";
+import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemTimers } from "../../../src/adapters/system-timers.ts";
 import type { RecordsCall } from "../../../src/api/grpc/records/call.ts";
 import { RECORDS_LIMITS } from "../../../src/api/grpc/records/limits.ts";
 import { SendMemory, serveSend, serveSendStream } from "../../../src/api/grpc/records/send.ts";
@@ -18,6 +20,7 @@ test("at the memory limit Send is refused and SendStream waits, and every share 
   const writes: (() => void)[] = [];
   const producer = { send: () => new Promise((resolve) => writes.push(() => resolve({}))) };
   const gateway = {
+    ports: { clock: systemClock, timers: systemTimers },
     topic: async () => ({ partitions: [{}] }),
     withProducer: (_caller: unknown, _acks: unknown, work: (each: object) => unknown) =>
       work(producer),
@@ -28,7 +31,7 @@ test("at the memory limit Send is refused and SendStream waits, and every share 
     const stream = { write, fail, pause, resume, drained };
     const call = { gateway, stream, signal: ended.signal } as unknown as RecordsCall;
     const handlers = serve(call, memory);
-    handlers.onMessage(REQUEST);
+    void handlers.onMessage(REQUEST);
     return { ...stream, ended, answered: () => handlers.answered?.() };
   };
   const admitted = Array.from({ length: FITTING_COUNT }, () => start(serveSend));

@@ -1,6 +1,6 @@
 /** The stateless part of Confluent's REST Proxy v2, at the root of the listener. */
 import type { Gateway } from "../../../gateway/gateway.ts";
-import { noSuchPartition } from "../../../gateway/produce.ts";
+import { noSuchPartition } from "../../../gateway/no-such-partition.ts";
 import type { TopicImage } from "../../../metadata/image.ts";
 import { isInternalTopic } from "../../../model/internal-topics.ts";
 import { HttpError, shown } from "../errors.ts";

@@ -1,7 +1,7 @@
 /** The routes that administer topics. */
 import type { TopicDescription } from "../../../client/index.ts";
 import { resolveConfig } from "../../../config/values.ts";
-import { noSuchPartition } from "../../../gateway/produce.ts";
+import { noSuchPartition } from "../../../gateway/no-such-partition.ts";
 import { tally } from "../../../inspect/cluster-tally.ts";
 import { fetchUsage, totalUsage } from "../../../inspect/topic-usage.ts";
 import { type MetadataImage, topicByName } from "../../../metadata/image.ts";

@@ -102,6 +102,8 @@ it("error codes and settings named in the docs exist", () => {
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([
     "admin.password",
+    "auto.register.schemas",
+    "normalize.schemas",
     "ca.key",
     "cluster.security",
     "tls.key",

@@ -234,6 +234,8 @@ export class RaftWorld {
     this.#note(`${nodeKey(member.node)} stood still for ${ticks} ticks`);
     if (ticks < ELECTION_TICKS) {
       assert(!wasLeader || raft.role === "leader", "a short stall deposes nobody");
+    } else if (raft.isSoleVoter) {
+      assert(!wasLeader || raft.role === "leader", "a sole voter never resigns");
     } else assert(raft.role !== "leader", "a leader that stood still for long has resigned");
     this.#settle(member);
   }

@@ -170,4 +170,12 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     scenario: "journal-fills-up",
     seeds: "log",
   },
+  {
+    name: "scrubber-never-starts",
+    file: "src/broker/lifecycle.ts",
+    find: "this.#scrubber.start();",
+    replace: "",
+    scenario: "scrubbed-damage",
+    seeds: "cluster",
+  },
 ];

@@ -125,8 +125,11 @@ export async function loseTailInOutage(step: LateStep): Promise<void> {
   await partition.write(await partition.newProducer());
   const damaged = cluster.broker(prng.pick(partition.state.replicas));
   for (const broker of cluster.brokers) cluster.kill(broker, "crash");
-  const mark = cluster.states.marks(damaged.node.name).get(partition.key)?.end ?? 0;
-  loseLastBatches(step, damaged, partition.key, mark);
+  const { name } = damaged.node;
+  const mark = cluster.states.marks(name).get(partition.key)?.end ?? 0;
+  // Recovery does not read a segment that was closed cleanly. Reads and the scrubber check it.
+  const cleanEnd = cluster.states.head(name, partition.key)?.cleanEnd ?? 0;
+  loseLastBatches(step, damaged, partition.key, Math.max(mark, cleanEnd));
   for (const broker of prng.shuffle(cluster.brokers)) {
     await cluster.world.runFor(prng.between(0, RESTART_GAP_MS));
     cluster.start(broker);

@@ -94,7 +94,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     name: "late-heartbeat-is-death",
     file: "src/controller/broker-liveness.ts",
     find: "silentMs > this.#sessionTimeoutMs ?",
-    replace: "silentMs > 260 ?",
+    replace: "nowMs - incarnation.lastHeardMs > 260 ?",
     scenario: "all-brokers-starved",
     seeds: "cluster",
   },

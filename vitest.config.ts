@@ -1,26 +1,78 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
 
+const OWN_ENVIRONMENT = "test/support/own-environment.ts";
+
+/** Timeouts only stop a test that hangs. A slow machine must not fail a test. */
+const timeouts = (testMs: number, pollMs: number) => ({
+  testTimeout: testMs,
+  hookTimeout: testMs,
+  expect: { poll: { timeout: pollMs } },
+});
+
+/** Each has a script, `npm run test:NAME`, because it is slow or needs more than Node. */
+const separate = [
+  {
+    name: "seeds",
+    include: ["test/seeds/**/*.test.ts"],
+    // The simulator never waits, so every core gets one worker.
+    maxWorkers: availableParallelism(),
+    testTimeout: 900_000,
+  },
+  {
+    // Needs git and a registry, to build the releases.
+    name: "release",
+    include: ["test/release/rolling/**/*.test.ts"],
+    // The steps of a scenario depend on each other.
+    bail: 1,
+    ...timeouts(600_000, 120_000),
+  },
+  {
+    // Needs git and a registry, to install the packages into empty projects.
+    name: "package",
+    include: ["test/package/**/*.test.ts"],
+    setupFiles: [OWN_ENVIRONMENT],
+    ...timeouts(480_000, 60_000),
+  },
+  {
+    // Needs Chromium. One cluster and one browser keep two cores busy.
+    name: "console",
+    include: ["test/console/**/*.test.ts"],
+    fileParallelism: false,
+    setupFiles: [OWN_ENVIRONMENT],
+    ...timeouts(180_000, 60_000),
+  },
+  {
+    // Needs Docker. One composed cluster keeps two cores busy.
+    name: "containers",
+    include: ["test/containers/**/*.test.ts"],
+    fileParallelism: false,
+    testTimeout: 900_000,
+    hookTimeout: 900_000,
+  },
+];
+
+/** What `npm test` runs. */
+const main = {
+  name: "main",
+  include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
+  exclude: [...configDefaults.exclude, ...separate.flatMap(({ include }) => include)],
+  // Tests of real brokers mostly wait for timeouts, so a small machine runs two workers per core.
+  // The cap limits the memory that their clusters take.
+  maxWorkers: Math.min(2 * availableParallelism(), 8),
+  setupFiles: ["test/support/fixed-seed.ts", OWN_ENVIRONMENT],
+  ...timeouts(600_000, 120_000),
+};
+
+/** A plain `vitest run` must not start containers or a browser, so the others need `--project`. */
+const projects = process.argv.some((word) => word.startsWith("--project"))
+  ? [main, ...separate]
+  : [main];
+
 export default defineConfig({
   test: {
-    include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
-    exclude: [
-      ...configDefaults.exclude,
-      "test/console/**",
-      "test/containers/**",
-      "test/package/**",
-      "test/seeds/**",
-      "test/release/rolling/**",
-    ],
-    pool: "forks",
-    // Tests of real brokers mostly wait for timeouts, so a small machine runs two workers per core.
-    // The cap limits the memory that their clusters take.
-    maxWorkers: Math.min(2 * availableParallelism(), 8),
-    setupFiles: ["test/support/fixed-seed.ts", "test/support/own-environment.ts"],
-    // These only stop a test that hangs. A slow machine must not fail a test.
-    testTimeout: 600_000,
-    hookTimeout: 600_000,
-    expect: { poll: { timeout: 120_000 } },
     reporters: ["default"],
+    // Projects that run together take turns, because each one fills the machine.
+    projects: projects.map((test, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } })),
   },
 });

@@ -37,7 +37,7 @@ const ATTRIBUTES_LOW_BYTE = 22;
 const TRANSACTIONAL_BIT = 0x10;
 
 /** True for markers too. */
-export function isTransactionalBatch({ bytes }: ObservedBatch): boolean {
+export function isTransactionalBatch({ bytes }: Pick<ObservedBatch, "bytes">): boolean {
   return ((bytes[ATTRIBUTES_LOW_BYTE] ?? 0) & TRANSACTIONAL_BIT) !== 0;
 }
 

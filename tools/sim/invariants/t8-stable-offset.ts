@@ -10,7 +10,7 @@ import type { Offset } from "../../../src/model/ids.ts";
 import { isControl, isTransactional, lastOffset } from "../../../src/record/batch.ts";
 import { hiddenBatches } from "../clients/kafka/aborted-batches.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
-import { endOf } from "../cluster/observed-transactions.ts";
+import { endOf, isTransactionalBatch } from "../cluster/observed-transactions.ts";
 import { type Invariant, partitionsOf, type RunContext } from "../cluster/run-context.ts";
 
 const STABLE = "T8 the last stable offset is the oldest open transaction";
@@ -43,9 +43,10 @@ export function stableOffset(context: RunContext): Invariant {
     for (const [producerId, { firstOffset }] of open) {
       const from = log.indexOf(Math.max(firstOffset, start));
       const passed = log.batches.slice(from, log.indexOf(stable));
-      // A follower may get a batch that the leader's cleaner has emptied, before it gets the marker.
+      // A follower may get a batch that the leader's cleaner has made plain, before it gets the
+      // marker. P20 checks what the cleaner makes plain.
       const batch = passed.find(
-        (each) => each.producerId === producerId && each.compacted?.producerId !== -1,
+        (each) => each.producerId === producerId && isTransactionalBatch(each.compacted ?? each),
       );
       if (batch === undefined || stable <= start) continue;
       context.fail(

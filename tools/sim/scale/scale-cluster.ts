@@ -63,8 +63,13 @@ export class ScaleCluster {
     this.network = new SimNetwork(world, world.prng.fork("network"));
     this.network.onSend.push((sent) => this.costs.onSend(sent));
     this.network.onDeliver.push(({ to, channel, message }) => {
-      if (channel !== "raft" || this.#buildsImage((to.node as Machine).id)) return;
-      dropPayloads(message as RaftStreamMessage);
+      if (channel !== "raft") return;
+      const delivered = message as RaftStreamMessage;
+      const isWhole = this.#buildsImage((to.node as Machine).id);
+      if (!isWhole) dropPayloads(delivered);
+      if (delivered.type !== "hello" || (isWhole && this.#buildsImage(delivered.node.id))) return;
+      // A log without payloads has another digest.
+      Object.assign(delivered, { committed: undefined });
     });
     world.observers.push(() => this.costs.eventEnded());
     this.machines = Array.from({ length: shape.brokersCount }, (_, at) => this.#make(at + 1));

@@ -11,11 +11,18 @@ export class PendingOperations {
     this.#clock = clock;
   }
 
-  async watch<Result>(work: Promise<Result>): Promise<Result> {
+  watch<Result>(work: Promise<Result>): Promise<Result> {
+    return this.watchSteps(() => work);
+  }
+
+  /** For long work, such as a scan. Its age counts from the last call of `progressed`. */
+  async watchSteps<Result>(work: (progressed: () => void) => Promise<Result>): Promise<Result> {
     const id = this.#next++;
     this.#startedMs.set(id, this.#clock.monotonicMs());
     try {
-      return await work;
+      return await work(() => {
+        if (this.#startedMs.delete(id)) this.#startedMs.set(id, this.#clock.monotonicMs());
+      });
     } finally {
       this.#startedMs.delete(id);
     }

@@ -508,7 +508,7 @@ class LogLoader {
         await this.#context.pool.use(
           path,
           { active: base === last, create: base === last },
-          (store) => this.#scanSegment(store, fold, base === last),
+          (store, progressed) => this.#scanSegment(store, fold, base === last, progressed),
         );
       } catch (error) {
         const { code, message } = toOttlaError(error);
@@ -520,10 +520,16 @@ class LogLoader {
     return undefined;
   }
 
-  async #scanSegment(store: KeyValueStore, fold: Fold, isLast: boolean): Promise<void> {
+  async #scanSegment(
+    store: KeyValueStore,
+    fold: Fold,
+    isLast: boolean,
+    progressed: () => void,
+  ): Promise<void> {
     const isSynced = this.#head.syncsEveryWrite === true && this.#head.cut === null;
     this.#hasLostSynced ||= isSynced && isLast && store.hasLostWrites === true;
     await visitEntries(store, fold.end, (entry) => {
+      progressed();
       if (!isBatchKey(entry.key)) return true;
       let batch: Batch;
       try {

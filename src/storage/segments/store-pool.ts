@@ -84,12 +84,12 @@ export class StorePool {
 
   /**
    * Runs `work` with the database at `path`, which stays open until it settles. Rejects with CLOSED
-   * if the segment is gone.
+   * if the segment is gone. Long work calls `progressed`, or it looks like a stuck disk.
    */
   async use<Result>(
     path: string,
     use: StoreUse,
-    work: (store: KeyValueStore) => Promise<Result>,
+    work: (store: KeyValueStore, progressed: () => void) => Promise<Result>,
   ): Promise<Result> {
     let pooled = this.#stores.get(path);
     for (;;) {
@@ -105,7 +105,7 @@ export class StorePool {
     try {
       const store = await pooled.opening;
       try {
-        return await this.#pending.watch(work(store));
+        return await this.#pending.watchSteps((progressed) => work(store, progressed));
       } catch (error) {
         // Whichever operation failed, this handle must not be written to again. After a failed
         // write LevelDB accepts later writes, even synced ones, and loses them on reopening.

@@ -3,8 +3,10 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 
-/** Descriptors reserved for logs, compaction and inter-broker connections, capped at half the limit. */
+/** Descriptors reserved for logs, compaction and inter-broker connections. */
 const RESERVED_COUNT = 4_096;
+/** LevelDB keeps tables open with up to this share of the limit. */
+const TABLES_SHARE = 1 / 5;
 
 /** "Max open files" from `/proc/self/limits`; undefined if unlimited or unknown. */
 export function openFilesLimit(limits: string): number | undefined {
@@ -19,7 +21,7 @@ export function openFilesLimit(limits: string): number | undefined {
 export function connectionsBound(limits = ownLimits()): number {
   const files = openFilesLimit(limits);
   if (files === undefined) return Number.POSITIVE_INFINITY;
-  return files - Math.min(RESERVED_COUNT, Math.ceil(files / 2));
+  return files - Math.ceil(Math.min(RESERVED_COUNT + TABLES_SHARE * files, files / 2));
 }
 
 const SERVER_SOCKETS = "net.server.socket";

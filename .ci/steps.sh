@@ -5,7 +5,8 @@ work="$(mktemp -d)"
 # Name prefix of every container, volume and network of this run.
 containers="ottla-ci-$$"
 started_docker=""
-background=""
+# The functions that run in the background, by process id.
+declare -A background=()
 
 # run SECONDS COMMAND...: runs the command in its own process group, and kills what it leaves behind.
 run() {
@@ -19,6 +20,7 @@ run() {
   kill -KILL -- "-$group" 2>/dev/null || true
   rm -f "$work/group.$group"
   echo "== exit code $status after $((SECONDS - began)) s"
+  printf '%5d s  %.90s\n' "$((SECONDS - began))" "$*" >>"$work/times"
   return "$status"
 }
 
@@ -30,14 +32,16 @@ optional() { run "$@" || echo "optional step failed: ${*:2}" >>"$work/warnings";
 
 # Runs a function beside the steps that follow. `wait_for_background` prints its output.
 in_background() {
-  "$1" >"$work/background.log" 2>&1 &
-  background=$!
+  "$1" >"$work/$1.log" 2>&1 &
+  background[$!]="$1"
 }
 
 wait_for_background() {
-  wait "$background" || echo "the background steps" >>"$work/failed"
-  background=""
-  cat "$work/background.log"
+  for pid in "${!background[@]}"; do
+    wait "$pid" || echo "${background[$pid]}" >>"$work/failed"
+    cat "$work/${background[$pid]}.log"
+  done
+  background=()
 }
 
 remove_containers() {
@@ -59,7 +63,7 @@ stop_docker() {
 # Prints nothing, so that the summary stays the last line.
 cleanup() {
   set +e
-  if [[ -n "$background" ]]; then kill "$background"; fi
+  for pid in "${!background[@]}"; do kill "$pid"; done
   for file in "$work"/group.*; do
     if [[ -e "$file" ]]; then kill -- "-${file##*.}"; fi
   done

@@ -24,6 +24,7 @@ export const ADMIN = "User:admin";
 export const ACL_PROPERTIES: Readonly<Record<string, string>> = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
   "super.users": ADMIN,
+  "inter.broker.tls": "off",
 };
 
 const TIMEOUT_MS = 2_000;

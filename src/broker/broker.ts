@@ -413,6 +413,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     return upgradeCluster(
       {
         ports: this.#ports,
+        config: this.#lifecycle.config,
         barrier: this.#barrier,
         image: () => this.image(),
         askController: (checked, restMs) => session.request("upgrade-cluster", checked, restMs),

@@ -6,6 +6,10 @@
 import { assert } from "../base/assert.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { hasOnlyRole } from "../config/roles.ts";
+import {
+  checkPeerAuthentication,
+  supportedLevelsOf,
+} from "../config/security/peer-authentication.ts";
 import { configNumber } from "../config/values.ts";
 import { Controller } from "../controller/controller.ts";
 import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
@@ -16,10 +20,7 @@ import { configResource, MIN_INSYNC_REPLICAS } from "../metadata/image-configs.t
 import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, IncarnationId } from "../model/ids.ts";
 import { NONE, uuidFrom } from "../model/ids.ts";
-import {
-  OPERATIONS_METADATA_VERSION,
-  SUPPORTED_METADATA_VERSIONS,
-} from "../model/metadata-version.ts";
+import { OPERATIONS_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
@@ -377,6 +378,12 @@ export class Lifecycle {
   #raiseFormat(metadataVersion: number): void {
     if (metadataVersion <= this.#formatVersion) return;
     this.#formatVersion = metadataVersion;
+    try {
+      // The level may have been raised while this broker was down.
+      checkPeerAuthentication(this.config, metadataVersion);
+    } catch (error) {
+      this.#ports.fatal("the cluster's metadata.version does not allow this configuration", error);
+    }
     this.logs.raiseFormat(metadataVersion).catch((error: unknown) => {
       this.#ports.fatal("the data directory could not be marked with its format version", error);
     });
@@ -391,7 +398,7 @@ export class Lifecycle {
       endpoints: advertisedEndpoints(config, this.#discovery.ownVoter, this.internalAddress),
       rack: config.rack,
       directories: hasOnlyRole(config.properties, "controller") ? [] : logs.directories,
-      features: SUPPORTED_METADATA_VERSIONS,
+      features: supportedLevelsOf(config),
       // The clean shutdown marker is valid only for this incarnation's first registration.
       cleanShutdownEpoch: this.#registeredBefore ? NONE : logs.cleanShutdownEpoch,
       lostReplicas: logs.lostReplicas,

@@ -4,6 +4,7 @@
  */
 
 import type { BrokerId, ClusterId } from "../model/ids.ts";
+import { HIGHEST_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { BrokerConfig, Listener, VoterAddress } from "./broker-config.ts";
 import { BROKER_CONFIG_KEYS, knownConfig, splitList, validateConfigValue } from "./definitions.ts";
 import { groupsConfig } from "./groups-config.ts";
@@ -21,6 +22,7 @@ import { parseBootstrapServers } from "./quorum-bootstrap.ts";
 import { refuse } from "./refuse.ts";
 import { advertisedBeside, hasOnlyRole, withControllerListener } from "./roles.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
+import { checkPeerAuthentication } from "./security/peer-authentication.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 const DEFAULT_VOTER_PORT = 9392;
@@ -34,7 +36,11 @@ const EMPTY_IS_UNSET: ReadonlySet<string> = new Set([
   "controller.quorum.voters",
 ]);
 
-export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerConfig {
+/** `metadataVersion` is the level whose rules apply; by default, that of a new cluster. */
+export function parseBrokerConfig(
+  given: ReadonlyMap<string, string>,
+  metadataVersion: number = HIGHEST_METADATA_VERSION,
+): BrokerConfig {
   const properties = withFittingSession(trimmed(given));
   refuseProtection(properties);
   refuseZooKeeper(properties);
@@ -70,6 +76,7 @@ export function parseBrokerConfig(given: ReadonlyMap<string, string>): BrokerCon
       !properties.has("controller.quorum.bootstrap.servers"),
   });
   const listeners = securedListeners({ listeners: declared, properties });
+  checkPeerAuthentication({ listeners, properties }, metadataVersion);
   checkHttpApis({ listeners, properties });
   const bootstrapServers = parseBootstrapServers(properties);
   const votersText =

@@ -5,7 +5,7 @@ import { planRecovery, type RecoveryPlan } from "../broker/recovery/recovery.ts"
 import { directoriesOf, replaceStoredMetadata } from "../broker/recovery/stored-metadata.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { BrokerId } from "../model/ids.ts";
-import { refuseNewerDirectory } from "../storage/directory/meta.ts";
+import { storedFormatVersion } from "../storage/directory/meta.ts";
 import { loadTls } from "./listener-tls.ts";
 
 export interface RecoverOptions {
@@ -28,7 +28,8 @@ export async function recoverCluster(
   const log = { level: "error", destination: process.stderr } as const;
   const ports = { ...createNodePorts({ brokerId: config.nodeId, log }), stores };
   try {
-    for (const path of directoriesOf(config)) await refuseNewerDirectory(ports.files, path);
+    // Refuses the directories of a newer release before any of them is opened.
+    await storedFormatVersion(ports.files, directoriesOf(config));
     for (const path of config.logDirs) await stores.lock(path);
     const internal = config.listeners.filter(({ protocol }) => protocol === "INTERNAL");
     await loadTls({ ...config, listeners: internal }, ports);

@@ -20,10 +20,12 @@ import { type Authenticator, loginOf } from "../broker/login/authenticator.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
 import { auditSettingsOf } from "../config/security/access-config.ts";
+import { aclBypassOf, checkPeerAuthentication } from "../config/security/peer-authentication.ts";
 import { configNumber } from "../config/values.ts";
 import { toOttlaError } from "../model/errors.ts";
+import { HIGHEST_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
-import { refuseNewerDirectory } from "../storage/directory/meta.ts";
+import { storedFormatVersion } from "../storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
@@ -52,6 +54,7 @@ const READY_POLL_MS = 20;
 const STOP_SLACK_MS = 10_000;
 /** Shutdown timeout for a broker whose parent process was killed. */
 const ORPHAN_STOP_MS = 5_000;
+const ACL_BYPASS_WARNING_INTERVAL_MS = 600_000;
 const EXIT_DEFECT = 1;
 /** The exit status that a shell reports for a process killed by SIGTERM. */
 const EXIT_AT_ONCE = 143;
@@ -71,9 +74,10 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
   try {
     await checkMachine(config);
     // Before any directory is locked or opened, so that all of them stay untouched.
-    for (const path of [...config.logDirs, config.metadataLogDir ?? []].flat()) {
-      await refuseNewerDirectory(ports.files, path);
-    }
+    const paths = [...config.logDirs, config.metadataLogDir ?? []].flat();
+    const level = await storedFormatVersion(ports.files, paths);
+    checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
+    warnOfAclBypass(logger, config);
     const running = await RunningBroker.start(ports, await resolveOwnBootstrapServer(config));
     const ready = running.announceReady();
     const reason = await stop.requested;
@@ -166,6 +170,16 @@ class RunningBroker {
     for (const server of this.#listeners) await server.close();
     return true;
   }
+}
+
+/** The warning repeats, so that it is not lost among the messages of a rolling upgrade. */
+function warnOfAclBypass(logger: Logger, config: BrokerConfig): void {
+  const bypass = aclBypassOf(config);
+  if (bypass === undefined) return;
+  const warn = (): void =>
+    logger.warn(`INSECURE: ${bypass}`, { consequence: "ottla cluster upgrade fails until then" });
+  warn();
+  setInterval(warn, ACL_BYPASS_WARNING_INTERVAL_MS).unref();
 }
 
 function leaveFilesToLogs({ logger, meter }: NodePorts, { listeners }: BrokerConfig): void {

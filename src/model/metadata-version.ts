@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 7];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 8];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -27,6 +27,9 @@ export const SHARE_GROUPS_METADATA_VERSION = 6;
 
 /** The reassignment job in the metadata log. */
 export const OPERATIONS_METADATA_VERSION = 7;
+
+/** No new format: brokers that enforce ACLs must authenticate their peers, or opt out. */
+export const PEER_AUTHENTICATION_METADATA_VERSION = 8;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

@@ -6,6 +6,7 @@ import type { ConfigWarning } from "../../config/warnings.ts";
 import { brokerEnvironment } from "../../main/environment.ts";
 import { decodeProperties, parseAssignment, parseProperties } from "../../main/properties.ts";
 import { OttlaError } from "../../model/errors.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../model/metadata-version.ts";
 import { collect } from "../arguments.ts";
 
 export interface BrokerOptions {
@@ -54,7 +55,9 @@ export async function brokerConfig(options: BrokerOptions): Promise<GivenConfig>
     "../../config/parse-broker-config.ts"
   );
   const { configWarnings } = await import("../../config/warnings.ts");
-  const config = parseBrokerConfig(new Map([...inFile, ...overrides]));
+  // The level of the cluster is not known yet. A starting broker reads it, and applies its rules.
+  const [lowestLevel] = SUPPORTED_METADATA_VERSIONS;
+  const config = parseBrokerConfig(new Map([...inFile, ...overrides]), lowestLevel);
   if (environment.suggestions.size > 0) {
     const fields = { didYouMean: Object.fromEntries(environment.suggestions) };
     warnings.push({ message: "ignored variables resemble broker settings", fields });

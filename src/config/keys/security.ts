@@ -94,7 +94,7 @@ audit.enable | boolean | ~ | * | read-only | yes | Whether logins, denials and a
 audit.file | string | ~ | * | read-only | yes | File that audit lines are appended to. By default they go to the broker's log.
 authorizer.mode | string | enforce | enforce,audit | read-only | yes | The mode audit allows everything and logs what the ACLs would deny.
 inter.broker.principals | string | ~ | * | read-only | yes | Principals that count as brokers although their certificates have no broker URI, separated by semicolons. By default, super.users.
-inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off.
+inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off. Must be set if ACLs are enforced and that listener reaches beyond loopback without TLS.
 ssl.ca.location | string | ~ | * | read-only | yes | PEM file with the trusted certificates, in place of a trust store.
 ssl.certificate.location | string | ~ | * | read-only | yes | PEM file with the broker's certificate chain, in place of a key store.
 ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Time that a new connection has for its TLS handshake.

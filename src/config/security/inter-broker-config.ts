@@ -6,7 +6,7 @@ import { principalsOf } from "./access-config.ts";
 import type { SecuritySources } from "./listener-values.ts";
 import { type TlsSettings, tlsSettingsOf } from "./tls-config.ts";
 
-const MODE_KEY = "inter.broker.tls";
+export const INTER_BROKER_TLS_KEY = "inter.broker.tls";
 
 export interface InterBrokerSettings {
   /** `accept` serves TLS and plaintext and connects in plaintext; `send` connects with TLS. */
@@ -23,7 +23,8 @@ export function interBrokerSettingsOf(config: SecuritySources): InterBrokerSetti
   if (tls === undefined) return undefined;
   const key = "inter.broker.principals";
   return {
-    mode: (config.properties.get(MODE_KEY) ?? "required") as InterBrokerSettings["mode"],
+    mode: (config.properties.get(INTER_BROKER_TLS_KEY) ??
+      "required") as InterBrokerSettings["mode"],
     principals: new Set(principalsOf(config, config.properties.has(key) ? key : "super.users")),
     tls,
   };
@@ -37,10 +38,14 @@ export function interBrokerSettingsOf(config: SecuritySources): InterBrokerSetti
 export function withInterBrokerTls(config: SecuritySources, listener: Listener): Listener {
   const { properties, listeners } = config;
   const { tls, login, ...plain } = listener;
-  const mode = properties.get(MODE_KEY);
+  const mode = properties.get(INTER_BROKER_TLS_KEY);
   if (mode !== undefined) return mode === "off" ? plain : { ...plain, tls: true };
   const demand = (reason: string): never =>
-    refuse(MODE_KEY, undefined, `required (mutual TLS) or off (no protection), because ${reason}`);
+    refuse(
+      INTER_BROKER_TLS_KEY,
+      undefined,
+      `required (mutual TLS) or off (no protection), because ${reason}`,
+    );
   if (login)
     demand(`listener ${listener.name} uses SASL, which Ottla does not use between brokers`);
   if (tls || isLoopback(listener.host)) return listener;

@@ -1,7 +1,11 @@
 /** Raises `metadata.version` once every registered broker supports the new level. */
 import { OttlaError } from "../../model/errors.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
-import { formatRange, TRANSACTIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import {
+  formatRange,
+  PEER_AUTHENTICATION_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import type { Decision } from "./decision.ts";
@@ -28,7 +32,13 @@ export function decideUpgradeCluster(
         `broker ${id} supports ${formatRange(features)}${fenced ? " and is fenced" : ""}`,
     );
   if (behind.length > 0) {
-    throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}`);
+    // A broker whose peers can bypass its ACLs registers the same levels as the release before.
+    const limit = PEER_AUTHENTICATION_METADATA_VERSION - 1;
+    const hint =
+      level > limit && brokers.some(({ features }) => features[1] === limit)
+        ? `. A broker stops at ${limit} if it runs an older release, or enforces ACLs without inter.broker.tls`
+        : "";
+    throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}${hint}`);
   }
   // The transaction coordinator would read the topic's records as its own state.
   const enablesTransactions =

@@ -16,14 +16,24 @@ export interface DirectoryMeta {
   readonly clusterId: ClusterId | null;
 }
 
-/** Rejects with NEWER_RELEASE_REQUIRED if a newer release wrote the directory. Writes nothing. */
-export async function refuseNewerDirectory(
+/**
+ * The highest format version of the directories; undefined if none of them belongs to a cluster.
+ * Rejects with NEWER_RELEASE_REQUIRED if a newer release wrote one. Writes nothing.
+ */
+export async function storedFormatVersion(
   files: Pick<Files, "read">,
-  path: string,
-): Promise<void> {
-  // Opening the directory reports a read error, and decides whether the broker can do without it.
-  const content = await files.read(`${path}/meta.json`).catch(() => undefined);
-  if (content !== undefined) checkFormatVersion(path, content);
+  paths: readonly string[],
+): Promise<number | undefined> {
+  let highest: number | undefined;
+  for (const path of paths) {
+    // Opening the directory reports a read error, and decides whether the broker can do without it.
+    const content = await files.read(`${path}/meta.json`).catch(() => undefined);
+    if (content === undefined) continue;
+    checkFormatVersion(path, content);
+    const meta = parseMeta(content);
+    if (meta?.clusterId) highest = Math.max(highest ?? 0, meta.version);
+  }
+  return highest;
 }
 
 /** Reads the version alone, because a newer format may have other fields. */

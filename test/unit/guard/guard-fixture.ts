@@ -54,6 +54,7 @@ export class GuardedBroker {
     const brokers = new MemoryBrokers({
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
       "super.users": "User:root",
+      "inter.broker.tls": "off",
       "group.initial.rebalance.delay.ms": "0",
       "offsets.topic.num.partitions": "1",
       "transaction.state.log.num.partitions": "1",

@@ -79,6 +79,7 @@ test.each([
     const electedMs = ports.clock.monotonicMs() + afterMs;
     const context = {
       ports,
+      config: { listeners: [], properties: new Map() },
       barrier: { pass: async () => ports.clock.monotonicMs() >= electedMs },
       image: () => imageOf(3),
       askController: async (request) => decideUpgradeCluster(imageOf(3), request).reply,
@@ -88,3 +89,7 @@ test.each([
     dispose();
   },
 );
+
+test("names inter.broker.tls if a broker stops at level 7", () => {
+  expect(() => decide(imageOf(8, 7, 8))).toThrow(/broker 2 supports 1 to 7\. .*inter\.broker\.tls/);
+});

@@ -37,13 +37,15 @@ interface FormIndex {
   count: number;
 }
 
+type Worker = Pick<SchemaWorker, "canRead" | "describe">;
+
 export class SchemaChecks {
-  readonly #worker: SchemaWorker;
+  readonly #worker: Worker;
   readonly #owner: JobOwner | undefined;
   readonly #keys: WeakMap<Version, Keys>;
   readonly #indexes: WeakMap<Subject, FormIndex>;
 
-  constructor(worker: SchemaWorker, owner?: JobOwner, shared?: SchemaChecks) {
+  constructor(worker: Worker, owner?: JobOwner, shared?: SchemaChecks) {
     this.#worker = worker;
     this.#owner = owner;
     this.#keys = shared === undefined ? new WeakMap() : shared.#keys;
@@ -53,6 +55,24 @@ export class SchemaChecks {
   /** The same checks, whose jobs take turns with those of other clients. */
   for(owner: JobOwner): SchemaChecks {
     return new SchemaChecks(this.#worker, owner, this);
+  }
+
+  /** The same checks, which give no job to the worker twice. For the attempts at one change. */
+  remembering(hash: RegistryState["hash"]): SchemaChecks {
+    const worker = this.#worker;
+    const answers = new Map<string, Promise<unknown>>();
+    const once = <Answer>(job: readonly unknown[], run: () => Promise<Answer>): Promise<Answer> => {
+      const key = hash("sha256", [JSON.stringify(job)]);
+      if (!answers.has(key)) answers.set(key, run());
+      return answers.get(key) as Promise<Answer>;
+    };
+    const remembering: Worker = {
+      describe: (source, options, owner) =>
+        once([source, options], () => worker.describe(source, options, owner)),
+      canRead: (reader, writer, options, owner) =>
+        once([reader, writer, options], () => worker.canRead(reader, writer, options, owner)),
+    };
+    return new SchemaChecks(remembering, this.#owner, this);
   }
 
   /** Parses a submission. The rules for new schemas are left to `validate`. */

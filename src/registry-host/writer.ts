@@ -34,7 +34,7 @@ export interface WriterOptions {
 
 const CONFLICT_RETRY_MS = 10;
 /** Of a request's time, so that the refusal reaches the client before its timeout. */
-const PARSE_SHARE = 0.9;
+const REHEARSAL_SHARE = 0.9;
 
 export class Writer {
   readonly #options: WriterOptions;
@@ -47,28 +47,37 @@ export class Writer {
 
   async run(caller: Caller, change: Change, timeoutMs: number): Promise<unknown> {
     const deadlineMs = this.#options.ports.clock.monotonicMs() + timeoutMs;
-    if (change.kind === "register") await this.#parse(caller, change.submission, timeoutMs);
+    const checks = this.#options.checks.remembering(this.#options.follower.state.hash);
+    if (change.kind === "register")
+      await this.#rehearse(caller, change.submission, checks, timeoutMs);
     if (this.#queuedCount >= REGISTRY_LIMITS.queuedChangesCount) {
       const message = `${this.#queuedCount} changes are waiting, which is the limit; try again`;
       throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.#queuedCount++;
-    const done = this.#last.then(() => this.#make(caller, change, deadlineMs));
+    const done = this.#last.then(() => this.#make(caller, change, checks, deadlineMs));
     this.#last = done.catch(() => undefined).then(() => this.#queuedCount--);
     return await done;
   }
 
   /**
-   * Refuses a costly schema before its turn, in which it would hold up all other changes. Any other
-   * fault may be due to a state that is behind, so it is left to the turn.
+   * Parses and compares a schema before its turn, in which that work would delay all other changes.
+   * `checks` remembers the answers. A schema that is too costly is refused here. Any other fault may
+   * pass with the changes before this one, so it is left to the turn.
    */
-  async #parse(caller: Caller, submission: Submission, timeoutMs: number): Promise<void> {
+  async #rehearse(
+    caller: Caller,
+    submission: Submission,
+    checks: SchemaChecks,
+    timeoutMs: number,
+  ): Promise<void> {
     const { follower, ports } = this.#options;
     const late = new AbortController();
-    const timer = ports.timers.after(timeoutMs * PARSE_SHARE, () => late.abort());
-    const checks = this.#options.checks.for(ownerOf(caller, late.signal, Symbol()));
+    const timer = ports.timers.after(timeoutMs * REHEARSAL_SHARE, () => late.abort());
+    const owned = checks.for(ownerOf(caller, late.signal, Symbol()));
     try {
-      await checks.validate(follower.state, await checks.prepare(follower.state, submission));
+      await follower.catchUp();
+      await this.#register(follower.state, submission, owned);
     } catch (thrown) {
       const kind = thrown instanceof SchemaError ? thrown.kind : undefined;
       if (kind === "TOO_COSTLY" || kind === "BUSY") throw thrown;
@@ -77,7 +86,12 @@ export class Writer {
     }
   }
 
-  async #make(caller: Caller, change: Change, deadlineMs: number): Promise<unknown> {
+  async #make(
+    caller: Caller,
+    change: Change,
+    checks: SchemaChecks,
+    deadlineMs: number,
+  ): Promise<unknown> {
     const { follower, log, ports } = this.#options;
     while (ports.clock.monotonicMs() < deadlineMs) {
       await follower.catchUp();
@@ -88,7 +102,7 @@ export class Writer {
           `this broker does not lead ${SCHEMAS_TOPIC}`,
         );
       }
-      const { records, result } = await this.#decide(state, change);
+      const { records, result } = await this.#decide(state, change, checks);
       if (change.kind !== "adopt" && records.length === 0) return result;
       if (change.kind !== "adopt" && !isWritable) {
         const message = `the registry is read-only, because Ottla did not create ${SCHEMAS_TOPIC}; stop the registry that writes to it, then POST /registry/adopt`;
@@ -109,8 +123,8 @@ export class Writer {
     throw new OttlaError("REQUEST_TIMED_OUT", "earlier changes did not commit in time");
   }
 
-  async #decide(state: RegistryState, change: Change): Promise<Decision> {
-    if (change.kind === "register") return await this.#register(state, change.submission);
+  async #decide(state: RegistryState, change: Change, checks: SchemaChecks): Promise<Decision> {
+    if (change.kind === "register") return await this.#register(state, change.submission, checks);
     if (change.kind !== "adopt") return decide(state, change);
     return {
       records: [],
@@ -118,11 +132,14 @@ export class Writer {
     };
   }
 
-  async #register(state: RegistryState, submission: Submission): Promise<Decision> {
-    const { checks } = this.#options;
+  async #register(
+    state: RegistryState,
+    submission: Submission,
+    checks: SchemaChecks,
+  ): Promise<Decision> {
     const { id, subject, version } = submission;
     const candidate = await checks.prepare(state, submission);
-    const same = (await this.#sameAs(state, submission, candidate)).filter(
+    const same = (await this.#sameAs(state, submission, candidate, checks)).filter(
       (each) => !each.deleted && (version ?? each.version) === each.version,
     );
     const existing = same.find((each) => (id ?? each.id) === each.id);
@@ -135,7 +152,8 @@ export class Writer {
     }
     await checks.validate(state, candidate);
     checkMode(state, submission);
-    if (id !== undefined) return register(state, await this.#asImported(state, candidate, id));
+    if (id !== undefined)
+      return register(state, await this.#asImported(state, candidate, id, checks));
     const lines = await checks.differences(
       state,
       candidate,
@@ -148,8 +166,12 @@ export class Writer {
   }
 
   /** The versions that make the registration needless, the best match first. */
-  async #sameAs(state: RegistryState, sent: Submission, candidate: Candidate): Promise<Version[]> {
-    const { checks } = this.#options;
+  async #sameAs(
+    state: RegistryState,
+    sent: Submission,
+    candidate: Candidate,
+    checks: SchemaChecks,
+  ): Promise<Version[]> {
     const inherits = sent.schema !== "" && !isAnnotated(sent);
     const [same, alike]: [Version[], Version[]] = [[], []];
     for (const annotations of inherits ? [candidate, candidate.sent] : [candidate]) {
@@ -167,10 +189,14 @@ export class Writer {
   }
 
   /** An id keeps its stored text if the import only spells the schema differently. */
-  async #asImported(state: RegistryState, candidate: Candidate, id: number): Promise<Submission> {
+  async #asImported(
+    state: RegistryState,
+    candidate: Candidate,
+    id: number,
+    checks: SchemaChecks,
+  ): Promise<Submission> {
     const holder = first(state.withId(contextOf(candidate.subject), id));
-    const isSame =
-      holder !== undefined && (await this.#options.checks.isSame(state, candidate, holder));
+    const isSame = holder !== undefined && (await checks.isSame(state, candidate, holder));
     return isSame ? { ...candidate, schema: holder.schema } : candidate;
   }
 }

@@ -23,6 +23,9 @@ import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { FollowerReplica, type LogChange } from "./follower-replica.ts";
 import { LeaderReplica } from "./leader-replica.ts";
 
+/** Without a reason, each abort builds an exception, which is half the cost of deleting a topic. */
+const REPLICA_CLOSED = new OttlaError("ABORTED", "the replica was closed");
+
 /** The replica's partition state and topic configuration, from the metadata. */
 export interface Assignment {
   readonly state: PartitionState;
@@ -219,7 +222,7 @@ export class ReplicaHost {
     if (this.#closed) return;
     this.#closed = true;
     this.#dropRole(options.error);
-    this.#abort.abort();
+    this.#abort.abort(REPLICA_CLOSED);
     await this.#work;
     await this.#raisingStart;
     this.#log = undefined;

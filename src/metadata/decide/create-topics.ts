@@ -60,7 +60,12 @@ export function decideCreateTopics(
         validateConfigValue("topic", key, value);
       }
       const seed = (context.seed + index) >>> 0;
-      const plan = planPartitions(image, topic, { ...context, seed, totalCount });
+      const plan = planPartitions(
+        image,
+        topic,
+        { ...context, seed, totalCount },
+        request.validateOnly,
+      );
       totalCount += plan.partitionsCount;
       collisions.add(topic.name);
       planned = plan;
@@ -137,6 +142,7 @@ function planPartitions(
   image: MetadataImage,
   topic: NewTopic,
   context: DecideContext & { readonly totalCount: number },
+  validateOnly: boolean,
 ): Plan {
   const { assignment } = topic;
   if (assignment.length > 0) {
@@ -167,7 +173,8 @@ function planPartitions(
   if (byDefault && !clamps) checkConfiguredFactor(image, wanted, context);
   const replicationFactor = clamps ? clampedReplicationFactor(image, wanted, context) : wanted;
   const replicas = placePartitions(image, {
-    partitionsCount,
+    // Placing one partition checks as much as placing all.
+    partitionsCount: validateOnly ? 1 : partitionsCount,
     replicationFactor,
     seed: context.seed,
   });

@@ -59,6 +59,7 @@ export class LevelPartitionLog implements PartitionLog {
       context,
       readAhead: shared.readAhead,
       segments: () => state.layout.segments,
+      maxBatchBytes: () => state.config.maxMessageBytes,
       assertUsable: () => health.assertUsable(),
       onFailed: (error) => health.readFailed(error),
       epochAt: (offset) => (offset < state.logStartOffset ? -1 : state.epochs.epochAt(offset)),

@@ -30,9 +30,14 @@ const CURSOR_BYTES = 1_024;
  * thousand at once could take a gigabyte.
  */
 const READS_COUNT = 32;
+/** The same for logs whose batches may be larger than `LARGE_BATCH_BYTES`, and have up to 15 MiB. */
+const LARGE_READS_COUNT = 6;
+const LARGE_BATCH_BYTES = 4 * 1024 * 1024;
 
 /** Both functions behave like `readSegment`. */
 export interface RunSource {
+  /** The topic's `max.message.bytes`. */
+  readonly maxBatchBytes?: number;
   /** For a reader that waits. */
   read(from: Offset, limits: ReadLimits, known: readonly Batch[]): Promise<readonly Batch[]>;
   /** For read-ahead. A failure must not affect the log, because the batches may never be needed. */
@@ -57,6 +62,7 @@ export class ReadAhead {
   /** By segment and the offset of the next read. */
   readonly #parked = new Map<Segment, Map<Offset, Cursor>>();
   readonly #reads = new Semaphore(READS_COUNT);
+  readonly #largeReads = new Semaphore(LARGE_READS_COUNT);
   #bytes = 0;
 
   constructor(limitBytes: number = BUDGET_BYTES) {
@@ -81,7 +87,9 @@ export class ReadAhead {
       await cursor.loading;
     }
     if (!suffices(cursor.ready, limits.maxBytes, end)) {
-      cursor.ready = await this.#reads.run(() => source.read(from, limits, cursor.ready));
+      const reads =
+        (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
+      cursor.ready = await reads.run(() => source.read(from, limits, cursor.ready));
     }
     const batches = cursor.ready.slice(0, countWithin(cursor.ready, limits));
     cursor.ready = cursor.ready.slice(batches.length);

@@ -22,6 +22,7 @@ export interface StoredReadsSource {
   readonly context: LogContext;
   readonly readAhead: ReadAhead;
   readonly segments: () => readonly Segment[];
+  readonly maxBatchBytes: () => number;
   /** Throws the error for the reader if the log is closed or offline. */
   readonly assertUsable: () => void;
   /** Takes the log offline after a database error and returns the error for the reader. */
@@ -50,6 +51,7 @@ export class StoredReads {
     const { context, readAhead } = this.#source;
     const { crc32c } = context.ports.codecs;
     const batches = await readAhead.read(segment, offset, wanted, {
+      maxBatchBytes: this.#source.maxBatchBytes(),
       read: (from, limits, known) =>
         this.search(segment, (store) => readSegment(store, from, limits, crc32c, known)),
       readAhead: (from, limits) =>

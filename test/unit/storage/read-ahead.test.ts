@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Batch, lastOffset } from "../../../src/record/batch.ts";
 import { LevelLogs } from "../../../src/storage/log/level-logs.ts";
 import { ReadAhead, type RunSource } from "../../../src/storage/log/read-ahead.ts";
@@ -135,4 +135,20 @@ describe("a log that is read ahead", () => {
       [5, 1],
     ]);
   });
+});
+
+test("few reads run at once in logs whose batches may be large", () => {
+  const startedCount = (maxBatchBytes: number): number => {
+    const read = vi.fn(() => new Promise<never>(() => {}));
+    const [readAhead, segment] = [new ReadAhead(), { endOffset: 1 } as Segment];
+    for (let count = 0; count < 100; count++)
+      void readAhead.read(
+        segment,
+        0,
+        { maxBytes: 1, upTo: 1 },
+        { maxBatchBytes, read, readAhead: read },
+      );
+    return read.mock.calls.length;
+  };
+  expect([1e6, 15e6].map(startedCount)).toEqual([32, 6]);
 });

@@ -5,6 +5,7 @@
  */
 import { LIMITS } from "../model/limits.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { WorkMemory } from "../ports/work-memory.ts";
 import type { FetchMemory } from "./fetch/fetch-api.ts";
 
 /** One fetch takes at most this part of what is left. */
@@ -30,7 +31,7 @@ export interface AnswerReader {
 export class AnswerMemory implements FetchMemory {
   readonly #clock: Clock;
   readonly #readers: () => Iterable<AnswerReader>;
-  readonly #limitBytes: number;
+  readonly #limitBytes: () => number;
   /** Read for answers that are not written yet. */
   #heldBytes = 0;
   #unreadBytes = 0;
@@ -41,10 +42,12 @@ export class AnswerMemory implements FetchMemory {
     clock: Clock,
     readers: () => Iterable<AnswerReader>,
     limitBytes: number = LIMITS.answersBytes,
+    budget?: WorkMemory,
   ) {
     this.#clock = clock;
     this.#readers = readers;
-    this.#limitBytes = limitBytes;
+    this.#limitBytes =
+      budget?.addPool(limitBytes, () => this.unreadBytes + this.#heldBytes) ?? (() => limitBytes);
   }
 
   /**
@@ -62,12 +65,12 @@ export class AnswerMemory implements FetchMemory {
 
   /** Whether memory is so short that clients that do not read must be disconnected. */
   get isShort(): boolean {
-    return this.unreadBytes + this.#heldBytes > this.#limitBytes / SHARE;
+    return this.unreadBytes + this.#heldBytes > this.#limitBytes() / SHARE;
   }
 
   /** Always at least 1, so that stalled clients cannot keep the others from getting a batch. */
   freeBytes(): number {
-    const left = this.#limitBytes - this.unreadBytes - this.#heldBytes;
+    const left = this.#limitBytes() - this.unreadBytes - this.#heldBytes;
     return Math.max(1, Math.floor(left / SHARE));
   }
 
@@ -81,15 +84,16 @@ export class AnswerMemory implements FetchMemory {
    */
   onQueued(bytes: number): void {
     this.#uncheckedBytes += bytes;
-    if (this.#uncheckedBytes < this.#limitBytes / CHECK_SHARE) return;
+    const limitBytes = this.#limitBytes();
+    if (this.#uncheckedBytes < limitBytes / CHECK_SHARE) return;
     this.#uncheckedBytes = 0;
     let unreadBytes = this.#countUnread();
-    if (unreadBytes <= this.#limitBytes) return;
+    if (unreadBytes <= limitBytes) return;
     const stalledBeforeMs = this.#clock.monotonicMs() - STALLED_MS;
     const behind = [...this.#readers()].filter((reader) => reader.unreadBytes > 0);
     for (const reader of behind.sort((left, right) => left.unreadSinceMs - right.unreadSinceMs)) {
       const factor = reader.unreadSinceMs <= stalledBeforeMs ? 1 : MOST_FACTOR;
-      if (unreadBytes <= factor * this.#limitBytes) break;
+      if (unreadBytes <= factor * limitBytes) break;
       unreadBytes -= reader.unreadBytes;
       reader.evict();
     }

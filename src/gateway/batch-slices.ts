@@ -9,20 +9,20 @@ import { LIMITS } from "../model/limits.ts";
 import type { Ports } from "../ports/ports.ts";
 import { compressionOf, recordsSection } from "../record/batch.ts";
 import { RecordCursor } from "../record/record-cursor.ts";
+import { runInTurns } from "../scheduling/in-turns.ts";
 import type { LastInflated } from "./last-inflated.ts";
 import { GATEWAY_LIMITS, HEADER_BYTES, RECORD_BYTES } from "./limits.ts";
-import { paceOf } from "./pace.ts";
 import type { ReadShare } from "./read-memory.ts";
 
 /** The memory of a slice once it is decoded. A larger record is a slice of its own. */
 const SLICE_BYTES = 256 * 1024;
 /** What a reader keeps of an inflated batch. It inflates the batch again for the next part. */
 const PART_BYTES = LIMITS.smallBatchBytes;
-/** Records that are skipped between two checks of the pace. */
+/** Records that are skipped between two checks of the turn. */
 const STEP_COUNT = 10_000;
 
 export interface SlicerOptions {
-  readonly ports: Pick<Ports, "clock" | "codecs" | "memory" | "timers">;
+  readonly ports: Pick<Ports, "codecs" | "memory" | "turns">;
   readonly share: ReadShare;
   /** Takes turns with others that wait to inflate a batch. */
   readonly owner: unknown;
@@ -40,7 +40,7 @@ interface Part {
 
 export function batchSlicer(options: SlicerOptions): BatchSlicer {
   const { ports, share } = options;
-  const pace = paceOf(ports);
+  const { turns } = ports;
   return async function* (request): AsyncGenerator<BatchSlice, never> {
     const { batch, signal } = request;
     share.set("fetched", share.held("fetched") - batch.bytes.length);
@@ -53,7 +53,7 @@ export function batchSlicer(options: SlicerOptions): BatchSlicer {
           share.isBusy = true;
           if (!share.tryAdd("records", slice.bytes))
             await share.add("records", slice.bytes, signal);
-          if (pace.due) await pace.pause();
+          if (turns.isSpent) await turns.next("large");
           if (slice.isLast) share.set("batch", 0);
           share.isBusy = false;
           yield slice;
@@ -88,7 +88,7 @@ class Parts {
     const cut = (section: Uint8Array, mostBytes: number): Part | Promise<Part> =>
       section.length <= mostBytes && offset <= header.baseOffset
         ? { section, recordsCount: header.recordsCount, isLast: true, nextOffset: -1 }
-        : paceOf(ports).run(partOf(new RecordCursor(header, section), offset, mostBytes));
+        : runInTurns(ports, partOf(new RecordCursor(header, section), offset, mostBytes));
     share.set("batch", bytes.length);
     if (compression === "none") return await cut(recordsSection(batch), bytes.length);
     for (let grantedBytes = 0; ; ) {

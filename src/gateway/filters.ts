@@ -6,7 +6,6 @@ import type { Ports } from "../ports/ports.ts";
 import type { FilterInput } from "./filter-expression.ts";
 import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
-import { type Pace, paceOf } from "./pace.ts";
 import type { ReadRequest } from "./read-start.ts";
 import { bytesOf } from "./record-bytes.ts";
 
@@ -15,10 +14,10 @@ const CHUNK_BYTES = 512 * 1024;
 
 export class Filters {
   readonly #thread: JobThread<FilterJob, FilterAnswer>;
-  readonly #pace: Pace;
+  readonly #turns: Ports["turns"];
 
-  constructor(ports: Pick<Ports, "clock" | "timers">) {
-    this.#pace = paceOf(ports);
+  constructor(ports: Pick<Ports, "timers" | "turns">) {
+    this.#turns = ports.turns;
     this.#thread = new JobThread(ports.timers, {
       file: "gateway/filter-thread.js",
       heapMb: GATEWAY_LIMITS.filterHeapMb,
@@ -43,7 +42,7 @@ export class Filters {
     const records = (await decoder?.forFilter(filter, stored)) ?? stored;
     const matches: boolean[] = [];
     do {
-      if (this.#pace.due) await this.#pace.pause();
+      if (this.#turns.isSpent) await this.#turns.next("small");
       const job = { expression: filter, records: chunkOf(records, matches.length) };
       const answer = await this.#thread.run(job, owner);
       if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);

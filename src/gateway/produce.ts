@@ -5,7 +5,6 @@ import { partitionOfKey } from "../client/producer/core/murmur2.ts";
 import { type OttlaError, toOttlaError } from "../model/errors.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
-import { paceOf } from "./pace.ts";
 
 export interface PlainRecord {
   readonly key: Bytes;
@@ -35,7 +34,7 @@ export async function produceRecords(
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
-  const pace = paceOf(gateway.ports);
+  const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
     const sends: Promise<RecordMetadata | OttlaError>[] = [];
     for (const { headers, key, partition: given, timestamp, value } of records) {
@@ -43,7 +42,7 @@ export async function produceRecords(
       const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
       const sent = producer.send({ topic, key, value, headers, timestamp, partition });
       sends.push(sent.catch(toOttlaError));
-      if (pace.due) await pace.pause();
+      if (turns.isSpent) await turns.next("large");
     }
     onQueued?.();
     return await Promise.all(sends);

@@ -64,7 +64,7 @@ export async function readRanges(
   ranges: readonly Range[],
   { clock, patienceMs }: { readonly clock: Clock; readonly patienceMs: number },
 ): Promise<readonly RangeRead[]> {
-  const { consumer, pace, share } = source;
+  const { consumer, share, turns } = source;
   const earlierBytes = share.held("records");
   const reads = ranges.map((range) => new RangeRead(range));
   const open = new Map(reads.map((read) => [keyOf(read.range), read]));
@@ -90,7 +90,7 @@ export async function readRanges(
     }
     const read = open.get(keyOf(batch));
     if (read === undefined) continue;
-    if (pace.due) await pace.pause();
+    if (turns.isSpent) await turns.next("large");
     progressMs = clock.monotonicMs();
     heldBytes -= read.bytes;
     read.add(batch.messages);

@@ -5,6 +5,7 @@
 import { ChangeSignal } from "../client/change-signal.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { Ports } from "../ports/ports.ts";
+import type { WorkMemory } from "../ports/work-memory.ts";
 import type { ClientSpeed } from "./client-speed.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 
@@ -21,13 +22,21 @@ export class ReadMemory {
   readonly limits: ReadLimits;
   readonly shares = new Set<ReadShare>();
   readonly change = new ChangeSignal();
+  /** The part of the limits that applies now, from 0 to 1. */
+  readonly scale: () => number;
   heldBytes = 0;
   /** One reader may pass the limits. Otherwise readers that each hold a part could all wait. */
   favored: ReadShare | undefined;
 
-  constructor(ports: Pick<Ports, "clock" | "timers">, limits: ReadLimits = GATEWAY_LIMITS) {
+  constructor(
+    ports: Pick<Ports, "clock" | "timers"> & { readonly memory?: WorkMemory },
+    limits: ReadLimits = GATEWAY_LIMITS,
+  ) {
     this.ports = ports;
     this.limits = limits;
+    const { readersBytes } = limits;
+    const present = ports.memory?.addPool(readersBytes, () => this.heldBytes);
+    this.scale = () => (present?.() ?? readersBytes) / readersBytes;
   }
 
   /** The reader must end its share. */
@@ -58,6 +67,7 @@ export class ReadShare {
   readonly #stages = { fetched: 0, batch: 0, records: 0, decoded: 0 };
   readonly #ended = new AbortController();
   #bytes = 0;
+  #isWaiting = false;
   /** Set while a batch is being opened, which may have to wait for memory. */
   isBusy = false;
 
@@ -75,12 +85,15 @@ export class ReadShare {
     return this.#stages[stage];
   }
 
-  /** Counts bytes that are in memory already. If they pass the hard limit, the share ends. */
+  /**
+   * Counts bytes that are in memory already. If they pass the hard limit, readers that wait for memory
+   * give way, or else this share ends.
+   */
   set(stage: Stage, bytes: number): void {
     const memory = this.#memory;
     if (this.signal.aborted) return;
     const moreBytes = Math.max(0, bytes) - this.#stages[stage];
-    if (moreBytes > 0 && !this.#makeRoom(moreBytes, memory.limits.readersMostBytes)) {
+    if (moreBytes > 0 && !this.#makeRoom(moreBytes, memory.limits.readersMostBytes, true)) {
       this.end(this.#refusal());
       return;
     }
@@ -105,6 +118,7 @@ export class ReadShare {
     while (!this.tryAdd(stage, bytes)) {
       signal.throwIfAborted();
       if (ports.clock.monotonicMs() >= deadlineMs) throw this.#refusal();
+      this.#isWaiting = true;
       // No event tells when another reader's client has stalled.
       await new Promise<void>((resolve) => {
         const check = ports.timers.after(CHECK_MS, resolve);
@@ -113,6 +127,7 @@ export class ReadShare {
           resolve();
         });
       });
+      this.#isWaiting = false;
     }
   }
 
@@ -139,10 +154,11 @@ export class ReadShare {
   }
 
   /** Cuts off stalled clients as far as that is needed. */
-  #makeRoom(moreBytes: number, limitBytes: number): boolean {
+  #makeRoom(moreBytes: number, limitBytes: number, endsWaiting = false): boolean {
     const memory = this.#memory;
     const { smallReaderBytes } = memory.limits;
-    const fits = (): boolean => memory.heldBytes + moreBytes <= limitBytes;
+    const presentBytes = limitBytes * memory.scale();
+    const fits = (): boolean => memory.heldBytes + moreBytes <= presentBytes;
     if (fits() || this.#bytes + moreBytes <= smallReaderBytes || memory.favored === this)
       return true;
     for (const share of memory.shares) {
@@ -152,7 +168,14 @@ export class ReadShare {
       if (fits()) return true;
     }
     memory.favored ??= this;
-    return memory.favored === this;
+    if (memory.favored === this) return true;
+    // Readers behind stalled clients would otherwise keep every new reader out.
+    for (const share of endsWaiting ? memory.shares : []) {
+      if (share === this || !share.#isWaiting || share.#bytes <= smallReaderBytes) continue;
+      share.end(this.#refusal());
+      if (fits()) return true;
+    }
+    return false;
   }
 
   #refusal(): OttlaError {

@@ -14,6 +14,11 @@ const PIECE_BYTES = 256;
 /** A call that holds less of the limit is never reset. A listener has too few calls to fill it so. */
 const SPARED_SHARE = 1 / 16_384;
 
+/** The broker's `WorkMemory`. */
+interface Budget {
+  addPool(limit: number, held: () => number): () => number;
+}
+
 interface Stream {
   readonly closed: boolean;
   readonly readableLength: number;
@@ -44,7 +49,7 @@ interface Below {
  * well-behaved client completes its request quickly, and its handler takes it.
  */
 export class RequestMemory {
-  readonly #limitBytes: number;
+  readonly #limitBytes: () => number;
   readonly #onCutOff: () => void;
   /** In the order of their last progress. */
   readonly #holders = new Map<Stream, number>();
@@ -52,8 +57,8 @@ export class RequestMemory {
   readonly #counting = new WeakSet<object>();
   #heldBytes = 0;
 
-  constructor(limitBytes: number, onCutOff: () => void) {
-    this.#limitBytes = limitBytes;
+  constructor(limitBytes: number, onCutOff: () => void, budget?: Budget) {
+    this.#limitBytes = budget?.addPool(limitBytes, () => this.#heldBytes) ?? (() => limitBytes);
     this.#onCutOff = onCutOff;
   }
 
@@ -111,7 +116,7 @@ export class RequestMemory {
     stream.push = (piece) => {
       const hasSpace = push(piece);
       recount();
-      if (this.#heldBytes > this.#limitBytes) this.#cutOffOldest();
+      this.#cutOffOldest();
       return hasSpace;
     };
     stream.once("close", () => this.#note(stream, 0));
@@ -125,9 +130,10 @@ export class RequestMemory {
   }
 
   #cutOffOldest(): void {
+    const limitBytes = this.#limitBytes();
     for (const [oldest, bytes] of this.#holders) {
-      if (this.#heldBytes <= this.#limitBytes) return;
-      if (bytes < this.#limitBytes * SPARED_SHARE) continue;
+      if (this.#heldBytes <= limitBytes) return;
+      if (bytes < limitBytes * SPARED_SHARE) continue;
       this.#note(oldest, 0);
       oldest.close(ENHANCE_YOUR_CALM);
       this.#onCutOff();

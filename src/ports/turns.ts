@@ -12,7 +12,7 @@ export interface Turns {
   admits(client: unknown): boolean;
   /**
    * Resolves in a later turn that has time left. Small work goes first, and each turn has at least one
-   * piece of large work.
+   * piece of large work. Owners, such as connections, take turns with their waiting work.
    */
-  next(size: "small" | "large"): Promise<void>;
+  next(size: "small" | "large", owner?: unknown): Promise<void>;
 }

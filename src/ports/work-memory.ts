@@ -34,4 +34,10 @@ export interface WorkMemory {
     work: (maxBytes: number) => Promise<Result>,
     options?: WorkOptions,
   ): Promise<Result>;
+  /**
+   * Enters memory that is held for clients, such as unread responses, into the broker's budget. It has
+   * `limit` to itself, in any unit. The returned function gives its present limit, which is lower
+   * while other pools are full. The pool itself must keep to that.
+   */
+  addPool(limit: number, held: () => number): () => number;
 }

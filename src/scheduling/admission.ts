@@ -27,7 +27,7 @@ export async function admitLarge<Request>(
   decode: () => Weighed<Request>,
   options: WorkOptions,
 ): Promise<Admitted<Request>> {
-  await turns.next("large");
+  await turns.next("large", options.owner);
   if (options.signal?.aborted) throw new OttlaError("ABORTED", "the request ended while it waited");
   let decoded: Weighed<Request> | undefined = decode();
   const { weightBytes } = decoded;
@@ -35,7 +35,7 @@ export async function admitLarge<Request>(
   if (reservation === undefined) {
     decoded = undefined;
     reservation = await memory.reserve(weightBytes, options);
-    await turns.next("large");
+    await turns.next("large", options.owner);
   }
   const lease = timers.after(LEASE_MS, reservation.release);
   const free = reservation.release;
@@ -49,6 +49,6 @@ export async function admitLarge<Request>(
     release();
     throw thrown;
   }
-  if (turns.isSpent) await turns.next("large");
+  if (turns.isSpent) await turns.next("large", options.owner);
   return { request: decoded.request, release };
 }

@@ -10,7 +10,7 @@ const STARTS_COUNT = 256;
 
 export class FairTurns implements Turns {
   readonly #ports: Pick<Ports, "clock" | "timers">;
-  readonly #waiting = { small: new Set<() => void>(), large: new Set<() => void>() };
+  readonly #waiting = { small: new Waiters(), large: new Waiters() };
   readonly #admitted = new Map<unknown, number>();
   /** When the first work of this turn began. */
   #sinceMs: number | undefined;
@@ -36,9 +36,9 @@ export class FairTurns implements Turns {
     return count < ADMITTED_COUNT;
   }
 
-  next(size: "small" | "large"): Promise<void> {
+  next(size: "small" | "large", owner?: unknown): Promise<void> {
     return new Promise((start) => {
-      this.#waiting[size].add(start);
+      this.#waiting[size].add(start, owner ?? start);
       this.#schedule();
     });
   }
@@ -57,23 +57,39 @@ export class FairTurns implements Turns {
     let hadLarge = false;
     const startOne = (): void => {
       if (this.isSpent) return;
-      if (!startFirst(small)) hadLarge = startFirst(large) || hadLarge;
+      if (!small.startNext()) hadLarge = large.startNext() || hadLarge;
     };
     void timers.yield().then(this.#endTurn);
     const count = Math.min(STARTS_COUNT, small.size + large.size);
     for (let index = 0; index < count; index++) void timers.yield().then(startOne);
     void timers.yield().then(() => {
-      if (!hadLarge) startFirst(large);
+      if (!hadLarge) large.startNext();
       this.#isScheduled = false;
       if (small.size + large.size > 0) this.#schedule();
     });
   }
 }
 
-function startFirst(waiting: Set<() => void>): boolean {
-  const [start] = waiting;
-  if (start === undefined) return false;
-  waiting.delete(start);
-  start();
-  return true;
+class Waiters {
+  /** By owner, in the order of their turns. No queue is empty. */
+  readonly #queues = new Map<unknown, (() => void)[]>();
+  size = 0;
+
+  add(start: () => void, owner: unknown): void {
+    const queue = this.#queues.get(owner);
+    if (queue === undefined) this.#queues.set(owner, [start]);
+    else queue.push(start);
+    this.size++;
+  }
+
+  startNext(): boolean {
+    const [first] = this.#queues;
+    if (first === undefined) return false;
+    const [owner, queue] = first;
+    this.#queues.delete(owner);
+    queue.shift()?.();
+    if (queue.length > 0) this.#queues.set(owner, queue);
+    this.size--;
+    return true;
+  }
 }

@@ -57,3 +57,15 @@ export function eachInTurns<Item>(
   };
   return step() ? rest() : undefined;
 }
+
+/** Runs a generator that yields between its steps. */
+export async function runInTurns<Result>(
+  { turns }: Turning,
+  steps: Iterator<unknown, Result>,
+): Promise<Result> {
+  for (;;) {
+    if (turns.isSpent) await turns.next("large");
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}

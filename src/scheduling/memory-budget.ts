@@ -9,10 +9,25 @@ import type { Reservation, WorkMemory, WorkOptions } from "../ports/work-memory.
 /** A codec holds its output twice: in chunks, and joined. */
 const INFLATE_COPIES_COUNT = 2;
 const SMALL_RESERVATION_BYTES = INFLATE_COPIES_COUNT * LIMITS.smallBatchBytes;
+/** The fill levels of the clients' pools may add up to this. A full pool costs about 300 MB. */
+const POOLS_LEVEL = 1.5;
+/** What a pool keeps however full the others are, so that its listener goes on serving. */
+const LEAST_LEVEL = 1 / 8;
 
 export class MemoryBudget implements WorkMemory {
   readonly #small = new Pool(LIMITS.smallWorkBytes);
   readonly #large = new Pool(LIMITS.largeWorkBytes);
+  readonly #levels: (() => number)[] = [];
+
+  addPool(limit: number, held: () => number): () => number {
+    const own = (): number => Math.min(1, held() / limit);
+    this.#levels.push(own);
+    return () => {
+      let free = POOLS_LEVEL;
+      for (const level of this.#levels) if (level !== own) free -= level();
+      return free >= 1 ? limit : Math.floor(limit * Math.max(LEAST_LEVEL, free));
+    };
+  }
 
   reserve(bytes: number, options: WorkOptions = {}): Promise<Reservation> {
     return this.#poolFor(bytes).reserve(bytes, options);

@@ -33,5 +33,5 @@ export function admit<Request>(
   }
   const admitted = { request: received, release: NOTHING };
   const mayStart = isUrgent ? turns.admits(client) : !turns.isSpent;
-  return mayStart ? admitted : turns.next("small").then(() => admitted);
+  return mayStart ? admitted : turns.next("small", client).then(() => admitted);
 }

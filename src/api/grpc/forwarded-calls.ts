@@ -67,7 +67,8 @@ export class ForwardedCalls {
 
   constructor(options: ForwardedCallsOptions) {
     this.#options = options;
-    this.#memory = new AnswerMemory(options.ports.clock, () => this.#streams);
+    const { clock, memory } = options.ports;
+    this.#memory = new AnswerMemory(clock, () => this.#streams, LIMITS.answersBytes, memory);
   }
 
   accept(stream: Stream): void {

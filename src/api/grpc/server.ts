@@ -22,6 +22,7 @@ import type { Ports } from "../../ports/ports.ts";
 import { ADMIN_METHODS, type AdminMethod } from "./admin.ts";
 import { BidiStream } from "./bidi-stream.ts";
 import { limitCalls } from "./call-limit.ts";
+import { startCallsInTurns } from "./call-turns.ts";
 import { decoder, type Received } from "./decoder.ts";
 import { addDiagnostics, type Diagnostics } from "./diagnostics.ts";
 import { serveFetch } from "./fetch-stream.ts";
@@ -116,12 +117,20 @@ class GrpcServices {
     const { authenticator, config, gateway, listener, ports } = options;
     const login = loginOf(authenticator, listener);
     this.#callers = new Callers({ listenerName: listener.name, logger: ports.logger, login });
-    this.#requestMemory = new RequestMemory(LIMITS.grpcRequestsBytes, () =>
-      ports.logger.warn(
-        "disconnected a client because incomplete and waiting requests exceed the memory limit",
-      ),
+    this.#requestMemory = new RequestMemory(
+      LIMITS.grpcRequestsBytes,
+      () =>
+        ports.logger.warn(
+          "disconnected a client because incomplete and waiting requests exceed the memory limit",
+        ),
+      ports.memory,
     );
-    const memory = new AnswerMemory(ports.clock, () => this.#readers(), GRPC_LIMITS.answersBytes);
+    const memory = new AnswerMemory(
+      ports.clock,
+      () => this.#readers(),
+      GRPC_LIMITS.answersBytes,
+      ports.memory,
+    );
     this.#answerMemory = memory;
     this.#responses = new UnreadResponses(ports, memory);
     this.server = new Server({
@@ -132,6 +141,7 @@ class GrpcServices {
         ...this.#callers.interceptors,
       ],
     });
+    startCallsInTurns(this.server, ports.turns);
     this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker) =>
       serveProduce({ broker, ports, stream }),
     );
@@ -240,7 +250,7 @@ class GrpcServices {
         .finally(onTaken)
         .then(async (response) => {
           // Calls that waited for the same commit all resume in one turn.
-          if (ports.turns.isSpent) await ports.turns.next("small");
+          if (ports.turns.isSpent) await ports.turns.next("small", call.getPeer());
           return encoded(method.response, response);
         })
         .then(

@@ -85,7 +85,7 @@ export class Apis {
     this.#hosts = [...httpAllowedHosts(config), ...listeners.map(({ host }) => host.toLowerCase())];
     this.#requests = new Allowance(context.limits.requestsCount);
     const usage = USAGES.get(context.ports);
-    this.#usage = usage ?? newUsage(context.limits);
+    this.#usage = usage ?? newUsage(context.limits, context.ports.memory);
     if (usage !== undefined) return;
     USAGES.set(context.ports, this.#usage);
     context.ports.meter.onCollect((set) =>
@@ -97,7 +97,6 @@ export class Apis {
     const { clock, meter } = this.#context.ports;
     const startedMs = clock.monotonicMs();
     const exchange = new Exchange(request, response, this.#context, this.#usage);
-    // A pipelined response that waits for its turn gets no event when the connection closes.
     const abort = (): void => exchange.abort();
     const { socket } = request;
     socket.setMaxListeners(0).once("close", abort);
@@ -163,7 +162,7 @@ export class Apis {
     const unwatch = exchange.caller.session?.onEnd(() => endWithSession(exchange));
     try {
       const api = await loaded;
-      if (exchange.pace.due) await exchange.pace.pause();
+      if (exchange.turns.isSpent) await exchange.turns.next("small");
       await api.serve(exchange);
     } finally {
       unwatch?.();

@@ -23,7 +23,7 @@ export function boundConnections(server: Server, most: number): void {
   });
   server.prependListener("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
     change(socket, 1);
-    // Node parses every request that has arrived, and starts them all at once.
+    // Node parses every request in the bytes that it is given.
     if ((open.get(socket) ?? 0) > PIPELINED_COUNT) socket.destroy();
     response.once("close", () => change(socket, -1));
   });

@@ -7,11 +7,11 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { HttpApi } from "../../config/http-config.ts";
 import { ClientSpeed } from "../../gateway/client-speed.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
-import { type Pace, paceOf } from "../../gateway/pace.ts";
 import { ownerOf } from "../../gateway/reader.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { Turns } from "../../ports/turns.ts";
 import type { Registry } from "../../registry-host/registry.ts";
 import { HttpError } from "./errors.ts";
 import type { HttpLimits } from "./limits.ts";
@@ -58,7 +58,7 @@ export class Exchange {
   route = "other";
   isStream = false;
   readonly client: ClientSpeed;
-  readonly pace: Pace;
+  readonly turns: Turns;
   readonly #usage: Usage;
   readonly #ended = new AbortController();
   readonly #receiving = new AbortController();
@@ -76,7 +76,7 @@ export class Exchange {
     this.response = response;
     this.context = context;
     this.#usage = usage;
-    this.pace = paceOf(context.ports);
+    this.turns = context.ports.turns;
     this.client = new ClientSpeed(context.ports.clock, (reason) => {
       if (this.#isReceiving) this.#receiving.abort(reason);
       else request.socket.destroy();
@@ -133,7 +133,7 @@ export class Exchange {
 
   /** Rejects as soon as the declared or the received size shows an excess. */
   async body(): Promise<Buffer> {
-    const { client, pace, request, response } = this;
+    const { client, request, response } = this;
     const declaredBytes = Number(request.headers["content-length"] ?? 0);
     this.#checkSize(declaredBytes);
     this.#checkRoom(declaredBytes);
@@ -144,7 +144,7 @@ export class Exchange {
     };
     this.#isReceiving = true;
     try {
-      return await receiveBody(request, { admit, client, pace, signal: this.#receiving.signal });
+      return await receiveBody(request, { admit, client, signal: this.#receiving.signal });
     } finally {
       this.#isReceiving = false;
     }
@@ -227,7 +227,7 @@ export class Exchange {
         await this.write(Buffer.from(text));
         text = "";
       }
-      if (this.pace.due) await this.pace.pause();
+      if (this.turns.isSpent) await this.turns.next("large");
     }
     return text;
   }

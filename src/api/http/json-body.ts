@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
 import { partsOf } from "../../base/json-spans.ts";
 import { OttlaError } from "../../model/errors.ts";
+import { runInTurns } from "../../scheduling/in-turns.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 import { type JsonShape, scanJson } from "./json-scan.ts";
@@ -35,12 +36,11 @@ export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]
 /** Parses a body that is not a list of records. */
 export async function parseBody(exchange: Exchange, text: string): Promise<unknown> {
   if (text.length <= SHORT_CHARACTERS) return parseJson(text);
-  const { pace } = exchange;
-  const shape = await pace.run(checkJson(text));
+  const shape = await runInTurns(exchange, checkJson(text));
   checkShape(shape, "body", JSON_LIMITS.bodyElementsCount);
   exchange.holdElements(Math.ceil(shape.elementsCount / ELEMENTS_PER_OBJECT));
-  const json = await pace.run(parseInSteps(text.trim()));
-  await pace.pause();
+  const json = await runInTurns(exchange, parseInSteps(text.trim()));
+  await exchange.turns.next("large");
   return json;
 }
 

@@ -1,14 +1,12 @@
 /** Receives or discards the body of a request. */
 import type { IncomingMessage } from "node:http";
 import type { ClientSpeed } from "../../gateway/client-speed.ts";
-import type { Pace } from "../../gateway/pace.ts";
 
 /** Each chunk costs a callback, and a client can make every byte a chunk. */
 const DISCARDED_CHUNKS_COUNT = 10_000;
 
 export interface BodyOptions {
   readonly client: ClientSpeed;
-  readonly pace: Pace;
   readonly signal: AbortSignal;
   /** Throws if the request may not have this many more bytes. */
   readonly admit: (bytes: number) => void;
@@ -16,7 +14,7 @@ export interface BodyOptions {
 
 /** Rejects with the signal's reason. */
 export async function receiveBody(request: IncomingMessage, options: BodyOptions): Promise<Buffer> {
-  const { admit, client, pace, signal } = options;
+  const { admit, client, signal } = options;
   let body = Buffer.alloc(0);
   let length = 0;
   let wake = (): void => {};
@@ -41,8 +39,6 @@ export async function receiveBody(request: IncomingMessage, options: BodyOptions
         );
       }
       length += chunk.copy(body, length);
-      // While the request's buffer is full, Node does not read the socket.
-      if (pace.due) await pace.pause();
     }
   } finally {
     request.off("readable", onEvent).off("end", onEvent);

@@ -16,6 +16,7 @@ import type { ApiContext } from "./exchange.ts";
 import { HTTP_LIMITS } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
 import { discardBody } from "./request-body.ts";
+import { serveInTurns } from "./request-turns.ts";
 import { UnreadScrapes } from "./scrapes.ts";
 
 const HEADERS_TIMEOUT_MS = 5_000;
@@ -70,22 +71,19 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     apis ??= import("./apis.ts").then((module) => new module.Apis(context));
     await (await apis).serve(request, response);
   };
-  const server = createServer(
-    {
-      ...(context === undefined ? PROBE_REQUESTS : API_REQUESTS),
-      headersTimeout: HEADERS_TIMEOUT_MS,
-      keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
-      connectionsCheckingInterval: LATE_CHECK_MS,
-    },
-    (request, response) => {
-      if (request.socket.destroyed) return;
-      serve(request, response).catch((error: unknown) => {
-        ports.logger.error("an HTTP request failed", { url: request.url, error });
-        if (response.headersSent) response.destroy();
-        else send(response, 500, "the broker failed; its log has the cause\n");
-      });
-    },
-  );
+  const server = createServer({
+    ...(context === undefined ? PROBE_REQUESTS : API_REQUESTS),
+    headersTimeout: HEADERS_TIMEOUT_MS,
+    keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
+    connectionsCheckingInterval: LATE_CHECK_MS,
+  });
+  serveInTurns(server, ports.turns, (request, response) => {
+    serve(request, response).catch((error: unknown) => {
+      ports.logger.error("an HTTP request failed", { url: request.url, error });
+      if (response.headersSent) response.destroy();
+      else send(response, 500, "the broker failed; its log has the cause\n");
+    });
+  });
   // A client that asks before it sends a body is told to continue only once the body is wanted.
   server.on("checkContinue", (request, response) => server.emit("request", request, response));
   boundConnections(server, (context?.limits ?? HTTP_LIMITS).connectionsCount);

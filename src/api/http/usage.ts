@@ -1,15 +1,18 @@
 /** What the HTTP requests of one broker hold together, and what gives way at a limit. */
 import type { ClientSpeed } from "../../gateway/client-speed.ts";
+import type { WorkMemory } from "../../ports/work-memory.ts";
 import type { HttpLimits } from "./limits.ts";
 
 /** A limited amount that requests take parts of, such as bytes of bodies. */
 export class Allowance {
   readonly limit: number;
   readonly #held = new Map<ClientSpeed, number>();
+  readonly #presentLimit: () => number;
   #total = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, budget?: WorkMemory) {
     this.limit = limit;
+    this.#presentLimit = budget?.addPool(limit, () => this.#total) ?? (() => limit);
   }
 
   get total(): number {
@@ -19,12 +22,18 @@ export class Allowance {
   /** Whether `amount` fits. Stalled clients are cut off as far as that is needed. */
   makeRoom(client: ClientSpeed, amount: number): boolean {
     for (const other of this.#held.keys()) {
-      if (this.#total + amount <= this.limit) break;
+      if (this.#fits(client, amount)) return true;
       if (other === client || !other.isStalled) continue;
       other.cutOff();
       this.release(other);
     }
-    return this.#total + amount <= this.limit;
+    return this.#fits(client, amount);
+  }
+
+  /** A request that is alone has the whole limit, so that the largest one can always be served. */
+  #fits(client: ClientSpeed, amount: number): boolean {
+    const isAlone = this.#total === (this.#held.get(client) ?? 0);
+    return this.#total + amount <= (isAlone ? this.limit : this.#presentLimit());
   }
 
   add(client: ClientSpeed, amount: number): void {
@@ -47,11 +56,11 @@ export class Allowance {
 
 export type Usage = Readonly<Record<"streams" | "bodies" | "elements" | "responses", Allowance>>;
 
-export function newUsage(limits: HttpLimits): Usage {
+export function newUsage(limits: HttpLimits, budget?: WorkMemory): Usage {
   return {
     streams: new Allowance(limits.streamsCount),
-    bodies: new Allowance(limits.bodiesBytes),
-    elements: new Allowance(limits.elementsCount),
-    responses: new Allowance(limits.responsesBytes),
+    bodies: new Allowance(limits.bodiesBytes, budget),
+    elements: new Allowance(limits.elementsCount, budget),
+    responses: new Allowance(limits.responsesBytes, budget),
   };
 }

@@ -43,6 +43,8 @@ const END_REASONS = ["protocol", "max.connections", "max.connections.per.ip"] as
 type EndReason = (typeof END_REASONS)[number];
 /** How often connections are checked for timeouts. */
 const SWEEP_MS = 2_000;
+/** How far incomplete requests may take request memory beyond its limit before senders give way. */
+const EXCESS_BYTES = 32 * 1024 * 1024;
 /** How often a starting broker is asked whether it is ready. */
 const READY_POLL_MS = 20;
 /**
@@ -69,7 +71,12 @@ export class KafkaServer implements ConnectionHost, ServerState {
   readonly #listeners = new Set<string>();
   /** Connections that are muted within a request. The first one may continue. */
   readonly #muted = new Set<Connection>();
+  readonly #limitBytes: () => number;
   #heldBytes = 0;
+  /** Request memory was full when a connection last asked. */
+  #isFull = false;
+  /** The muted connection that was allowed to continue at the last sweep. */
+  #continuing: Connection | undefined;
   #sweep: Timer | undefined;
   #serves = false;
   #openedMs: number | undefined;
@@ -83,7 +90,16 @@ export class KafkaServer implements ConnectionHost, ServerState {
     this.#authenticator = authenticator;
     this.config = kafkaServerConfig(config);
     this.fetchSessions = new FetchSessions(ports, this.config.fetchSessionsCount);
-    this.answerMemory = new AnswerMemory(ports.clock, () => this.#connections);
+    this.answerMemory = new AnswerMemory(
+      ports.clock,
+      () => this.#connections,
+      LIMITS.answersBytes,
+      ports.memory,
+    );
+    this.#limitBytes = ports.memory.addPool(
+      this.config.queuedMaxRequestBytes,
+      () => this.#heldBytes,
+    );
     this.#requests = new KafkaRequests(ports, { broker, server: this, handlers: HANDLERS });
   }
 
@@ -134,13 +150,18 @@ export class KafkaServer implements ConnectionHost, ServerState {
   }
 
   onHeld(connection: Connection, bytes: number): void {
-    const before = this.#heldBytes;
     this.#heldBytes += bytes;
-    const limit = this.config.queuedMaxRequestBytes;
-    const wasMuted = bytes < 0 && this.#muted.delete(connection);
-    if (before > limit && this.#heldBytes <= limit) {
-      for (const each of this.#connections) each.onCapacity();
-    } else if (wasMuted) this.#letNextFinish();
+    if (bytes >= 0) return;
+    if (connection === this.#continuing) this.#continuing = undefined;
+    const wasMuted = this.#muted.delete(connection);
+    if (!this.#unmuteIfFree() && wasMuted) this.#letNextFinish();
+  }
+
+  #unmuteIfFree(): boolean {
+    if (!this.#isFull || this.#heldBytes > this.#limitBytes()) return false;
+    this.#isFull = false;
+    for (const each of this.#connections) each.onCapacity();
+    return true;
   }
 
   /**
@@ -149,9 +170,10 @@ export class KafkaServer implements ConnectionHost, ServerState {
    * therefore always continue.
    */
   mustWait(connection: Connection): boolean {
-    const limit = this.config.queuedMaxRequestBytes;
-    const share = limit / this.#connections.size;
-    if (this.#heldBytes <= limit || connection.heldBytes <= share) return false;
+    const limit = this.#limitBytes();
+    if (this.#heldBytes <= limit || connection.heldBytes <= limit / this.#connections.size)
+      return false;
+    this.#isFull = true;
     if (!connection.hasPartialRequest) return true;
     this.#muted.add(connection);
     const [first] = this.#muted;
@@ -233,12 +255,26 @@ export class KafkaServer implements ConnectionHost, ServerState {
       const reason = connection.overdueBecause(nowMs, { idleMs, unreadMs });
       if (reason !== undefined) connection.abort(reason);
     }
-    // Rotates the muted connections, so that a slow sender does not block the others.
+    // The limit rises when other listeners free memory.
+    this.#unmuteIfFree();
+    this.#rotateMuted();
+  }
+
+  /**
+   * A slow sender must not block the other muted connections. Each turn adds to the memory, so a sender
+   * that needs another one is disconnected once the limit is far exceeded.
+   */
+  #rotateMuted(): void {
     const [first] = this.#muted;
     if (first === undefined) return;
-    this.#muted.delete(first);
-    first.onCapacity();
-    this.#letNextFinish();
+    if (this.#heldBytes <= this.#limitBytes() + EXCESS_BYTES) {
+      this.#muted.delete(first);
+      first.onCapacity();
+      this.#letNextFinish();
+    } else if (first === this.#continuing) {
+      first.abort("the client does not finish its request, and the memory for requests is full");
+    }
+    [this.#continuing] = this.#muted;
   }
 
   async #close(name: string, bound: ByteListener): Promise<void> {

@@ -1,6 +1,6 @@
 import { connect, constants } from "node:http2";
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { encodeFetched } from "../../../src/api/grpc/fetch-messages.ts";
 import { GRPC_LIMITS } from "../../../src/api/grpc/limits.ts";
 import type {
@@ -244,11 +244,16 @@ describe("the Fetch stream", () => {
     const large = [fetched(1, [batch(new Uint8Array(LIMITS.batchBytes))])];
     const client = connect(`http://127.0.0.1:${endpoint.port}`);
     const deaf = [];
+    // On a slow machine, the first would count as stalled and be disconnected before the last is open.
+    const { clock } = endpoint.ports;
+    const nowMs = clock.monotonicMs();
+    const stopped = vi.spyOn(clock, "monotonicMs").mockReturnValue(nowMs);
     for (let bytes = 0; bytes <= GRPC_LIMITS.answersBytes; bytes += LIMITS.batchBytes) {
       const call = openBare(client, PATH, request({ creditBytes: 1 }));
       const sink = await nextSink();
       deaf.push({ call, outcome: Promise.resolve(sink(large)).catch(String) });
     }
+    stopped.mockRestore();
     const freeBytes = (): number => memories[0]?.freeBytes() ?? Number.POSITIVE_INFINITY;
     await until(() => freeBytes() === 1);
     const waiting = idle.sink(few);

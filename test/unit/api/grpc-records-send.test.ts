@@ -1,7 +1,5 @@
 /** The memory limit of Send and SendStream, with a gateway whose writes complete on request. */
 import { expect, test, vi } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
-import { systemTimers } from "../../../src/adapters/system-timers.ts";
 import type { RecordsCall } from "../../../src/api/grpc/records/call.ts";
 import { RECORDS_LIMITS } from "../../../src/api/grpc/records/limits.ts";
 import { SendMemory, serveSend, serveSendStream } from "../../../src/api/grpc/records/send.ts";
@@ -20,7 +18,7 @@ test("at the memory limit Send is refused and SendStream waits, and every share 
   const writes: (() => void)[] = [];
   const producer = { send: () => new Promise((resolve) => writes.push(() => resolve({}))) };
   const gateway = {
-    ports: { clock: systemClock, timers: systemTimers },
+    ports: { turns: { isSpent: false } },
     topic: async () => ({ partitions: [{}] }),
     withProducer: (_caller: unknown, _acks: unknown, work: (each: object) => unknown) =>
       work(producer),

@@ -1,5 +1,5 @@
 /** Which clients are read, and which connections stay, when nobody is at fault. */
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { KafkaServer } from "../../../src/api/kafka/server.ts";
 import type { ListenerApi } from "../../../src/broker/broker-api.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
@@ -102,4 +102,26 @@ it("whoever comes to a broker that does not get ready is sent away, to try anoth
   expect([client.ended, client.written]).toEqual([undefined, []]);
   await memory.world.runFor(1_000);
   expect(clients.map(({ ended }) => ended)).toEqual(clients.map(() => "destroy"));
+});
+
+it("clients are muted while other listeners hold the memory, and read again afterwards", async () => {
+  let elsewhere = 1;
+  for (const _pool of [1, 2]) memory.ports.memory.addPool(1, () => elsewhere);
+  await connect({ "queued.max.request.bytes": "8000" });
+  for (const client of clients) client.onData(REQUEST.subarray(0, 900));
+  expect(paused()).toEqual([false, false, true, true]);
+  elsewhere = 0;
+  await memory.world.runFor(2_000);
+  expect(paused()).toEqual([false, false, false, false]);
+});
+
+it("senders that stall in huge requests are disconnected instead of each adding its own", async () => {
+  await connect({ "queued.max.request.bytes": "1000" });
+  const unfinished = Buffer.alloc(40_000_000);
+  unfinished.writeInt32BE(100_000_000);
+  const ended = clients.map((client) => vi.spyOn(client, "destroy"));
+  for (const client of clients.slice(0, 2)) client.onData(unfinished);
+  await memory.world.runFor(4_000);
+  expect(ended.map(({ mock }) => mock.calls.length)).toEqual([1, 0, 0, 0]);
+  expect(paused()[1]).toBe(false);
 });

@@ -6,9 +6,14 @@ import { systemTimers } from "../../../src/adapters/system-timers.ts";
 import { ClientSpeed } from "../../../src/gateway/client-speed.ts";
 import { Filters } from "../../../src/gateway/filters.ts";
 import { GATEWAY_LIMITS } from "../../../src/gateway/limits.ts";
-import { Pace } from "../../../src/gateway/pace.ts";
 import { ReadMemory } from "../../../src/gateway/read-memory.ts";
+import { FairTurns } from "../../../src/scheduling/fair-turns.ts";
+import { runInTurns } from "../../../src/scheduling/in-turns.ts";
 
+const PORTS = {
+  timers: systemTimers,
+  turns: new FairTurns({ clock: systemClock, timers: systemTimers }),
+};
 const NEVER = new AbortController().signal;
 const value = Buffer.from(`${"a".repeat(60)}!`);
 const RECORD = { topic: "t", partition: 0, offset: 0, timestamp: 0, key: null, headers: [], value };
@@ -31,7 +36,7 @@ describe("jobs", () => {
   });
 
   test("a quick filter passes the costly ones of other connections, which end with their clients", async () => {
-    const filters = new Filters({ clock: systemClock, timers: systemTimers });
+    const filters = new Filters(PORTS);
     onTestFinished(() => filters.close());
     const match = (filter: string, connection: number, signal = NEVER) =>
       filters.match({ filter, owner: { caller: "anonymous", connection, signal } }, [RECORD]);
@@ -49,7 +54,7 @@ describe("jobs", () => {
   test.each(["text", "bytes(text)"])(
     "a filter that doubles %s beyond its memory ends only its worker",
     async (seed) => {
-      const filters = new Filters({ clock: systemClock, timers: systemTimers });
+      const filters = new Filters(PORTS);
       onTestFinished(() => filters.close());
       const owner = { caller: "", connection: 0 };
       const filter = `[${seed}]${".map(a, a + a)".repeat(23)}.all(a, string(a).contains("?"))`;
@@ -61,7 +66,7 @@ describe("jobs", () => {
 
 test("requests that have used up a turn of the event loop continue one in each turn", async () => {
   const { ports, time } = stoppedClock();
-  const pace = new Pace(ports);
+  const shared = { turns: new FairTurns(ports) };
   let turn = 0;
   const turns: number[] = [];
   function* work() {
@@ -74,7 +79,7 @@ test("requests that have used up a turn of the event loop continue one in each t
   const count = async (): Promise<void> => {
     for (; turns.length < 6; turn++) await systemTimers.yield();
   };
-  await Promise.all([count(), ...[1, 2, 3].map(() => pace.run(work()))]);
+  await Promise.all([count(), ...[1, 2, 3].map(() => runInTurns(shared, work()))]);
   expect(new Set(turns).size).toBe(6);
 });
 
@@ -115,6 +120,16 @@ describe("the memory of readers", () => {
     expect(stalled.cutOff).toHaveBeenCalledOnce();
     expect(stalled.share.signal.reason).toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
     expect(reading.cutOff).not.toHaveBeenCalled();
+  });
+
+  test("at the hard limit, a reader that waits gives way to a new one", async () => {
+    const { reader } = setUp();
+    const [, , waiting, arriving] = [reader(100), reader(50), reader(1), reader(1)];
+    waiting.share.set("fetched", 100);
+    const adding = waiting.share.add("records", 100, NEVER);
+    arriving.share.set("fetched", 100);
+    await expect(adding).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
+    expect(arriving.share.held("fetched")).toBe(100);
   });
 
   test("a reader is refused after a long wait, or for bytes that arrive beyond the hard limit", async () => {

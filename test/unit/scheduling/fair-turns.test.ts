@@ -39,3 +39,11 @@ test("long work gets a turn each, and small work goes first without starving it"
   await all;
   expect(events.join(" ")).toBe("small large | small large | large |");
 });
+
+test("one owner's backlog does not delay another owner", async () => {
+  const { turns } = fixture();
+  const order: string[] = [];
+  const run = (name: string) => turns.next("small", name.charAt(0)).then(() => order.push(name));
+  await Promise.all(["a1", "a2", "a3", "b1", "b2"].map(run));
+  expect(order).toEqual(["a1", "b1", "a2", "b2", "a3"]);
+});

@@ -21,7 +21,7 @@ const [GZIP, SNAPPY] = [1, 2];
 /** How long stalled clients stay. The costs are measured meanwhile. */
 const STALL_MS = 4_000;
 
-export const LOADS: Readonly<Record<string, Load>> = {
+const ALONE: Readonly<Record<string, Load>> = {
   "batches of millions of records, and lookups by time in them": async ({ kafkaPort }) => {
     const count = 3 * MB;
     const batch = batchOf(gzipSync(emptyRecords(count), { level: 1 }), count, GZIP);
@@ -141,6 +141,14 @@ export const LOADS: Readonly<Record<string, Load>> = {
     return outcomes;
   },
 
+  "the most partitions that a cluster may have, validated": ({ kafkaPort }) =>
+    times(4, () => askKafka(kafkaPort, createTopics(19, 10_000, true))),
+
+  "a topic of 10,000 partitions, created and deleted": (target) =>
+    createAndDelete(target, 1, 10_000),
+
+  "5,000 topics, created and deleted": (target) => createAndDelete(target, 5_000, 1),
+
   "small requests without a pause": async ({ kafkaPort }) => {
     const resources = [{ resourceType: 4, resourceName: "1", configurationKeys: null }];
     const kinds = [
@@ -155,6 +163,17 @@ export const LOADS: Readonly<Record<string, Load>> = {
     await sleep(STALL_MS);
     for (const socket of sockets) socket.destroy();
     return [];
+  },
+};
+
+/** Each fills another pool of memory. */
+const TOGETHER = /consumers that never read|never completed|SendStreams/;
+
+export const LOADS: Readonly<Record<string, Load>> = {
+  ...ALONE,
+  "stalled clients on every listener": async (target) => {
+    const loads = Object.entries(ALONE).filter(([name]) => TOGETHER.test(name));
+    return (await Promise.all(loads.map(([, load]) => load(target)))).flat();
   },
 };
 
@@ -179,6 +198,32 @@ async function stall(
   const outcome = await askGrpc(grpcPort, "Admin/Metadata", grpcFrame(Buffer.alloc(0)));
   for (const session of sessions) session.destroy();
   return [outcome];
+}
+
+async function createAndDelete(
+  { kafkaPort }: Target,
+  topicsCount: number,
+  partitionsCount: number,
+): Promise<string[]> {
+  const created = await askKafka(kafkaPort, createTopics(topicsCount, partitionsCount, false));
+  // The broker opens the replicas meanwhile.
+  await sleep(STALL_MS);
+  const topicNames = list(topicsCount, (index) => `new-${index}`);
+  const deletion = frame("DeleteTopics", 5, { topicNames, topics: [], timeoutMs: 60_000 });
+  const deleted = await askKafka(kafkaPort, deletion);
+  await sleep(STALL_MS);
+  return [created, deleted];
+}
+
+function createTopics(count: number, numPartitions: number, validateOnly: boolean): Buffer {
+  const topics = list(count, (index) => ({
+    name: `new-${index}`,
+    numPartitions,
+    replicationFactor: 1,
+    assignments: [],
+    configs: [],
+  }));
+  return frame("CreateTopics", 4, { topics, validateOnly, timeoutMs: 60_000 });
 }
 
 function fill(port: number, partition: number): Promise<string> {

@@ -1,9 +1,11 @@
 /** `POST /topics/{topic}` and `POST /topics/{topic}/partitions/{partition}`. */
+
 import { z } from "zod";
 import { partsOf } from "../../../base/json-spans.ts";
 import type { Gateway } from "../../../gateway/gateway.ts";
 import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
 import { OttlaError } from "../../../model/errors.ts";
+import { runInTurns } from "../../../scheduling/in-turns.ts";
 import { errorBody } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, checkJson, validated } from "../json-body.ts";
@@ -40,7 +42,7 @@ export async function produce(
 ): Promise<unknown> {
   requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
-  await exchange.pace.run(checkJson(text));
+  await runInTurns(exchange, checkJson(text));
   const steps = recordsOf(exchange, text, partition);
   const records = await collectRecords(exchange, steps).catch((thrown: unknown) => {
     const isInvalid = thrown instanceof OttlaError && thrown.code === "INVALID_REQUEST";

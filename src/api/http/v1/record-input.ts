@@ -29,10 +29,10 @@ export async function collectRecords<Record extends PlainRecord>(
   exchange: Exchange,
   steps: RecordSteps<Record>,
 ): Promise<readonly Record[]> {
-  const { context, pace, signal } = exchange;
+  const { context, signal, turns } = exchange;
   const records: Record[] = [];
   let headersCount = 0;
-  if (pace.due) await pace.pause();
+  if (turns.isSpent) await turns.next("large");
   for (const record of steps) {
     if (record !== undefined) {
       const { length = 0 } = record.headers ?? {};
@@ -43,7 +43,7 @@ export async function collectRecords<Record extends PlainRecord>(
       exchange.holdElements(1 + length);
       records.push(record);
     }
-    if (pace.due) await pace.pause();
+    if (turns.isSpent) await turns.next("large");
     signal.throwIfAborted();
   }
   return records;

@@ -63,7 +63,11 @@ const LAYERS = {
   ),
   "schema-client": layer("edge", `${COMMON} client schema`, "node:"),
   inspect: layer("edge", `${COMMON} client`),
-  gateway: layer("edge", `${API} adapters gen client`, "node: @marcbachmann/cel-js lossless-json"),
+  gateway: layer(
+    "edge",
+    `${API} scheduling adapters gen client`,
+    "node: @marcbachmann/cel-js lossless-json",
+  ),
   "registry-host": layer("edge", `${API} schema registry gateway`, "node:crypto"),
   "api/grpc": layer(
     "edge",
@@ -72,7 +76,7 @@ const LAYERS = {
   ),
   "api/http": layer(
     "edge",
-    `${API} adapters schema registry client inspect gateway registry-host`,
+    `${API} scheduling adapters schema registry client inspect gateway registry-host`,
     "node: zod",
   ),
   main: layer("edge", PROCESS, "node: @peculiar/x509 reflect-metadata"),

@@ -13,6 +13,7 @@ import {
 import { protectionOf } from "../config/protection.ts";
 import { mayHoldSecret, quoteValue } from "../config/secrets.ts";
 import { OttlaError, toOttlaError } from "../model/errors.ts";
+import { JAAS_FILE_PROPERTY, JAVA_OPTIONS } from "./jaas-file.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -103,6 +104,8 @@ export function brokerEnvironment(environment: Environment): BrokerEnvironment {
     const match = PREFIXED.exec(variable);
     if (match === null || value === undefined || OF_COMMANDS.has(variable)) continue;
     if (OF_SERVICES.test(variable) || PORT_OF_SERVICE.test(`${variable}=${value}`)) continue;
+    // The broker reads that file itself.
+    if (variable === JAVA_OPTIONS && value.includes(JAAS_FILE_PROPERTY)) continue;
     const fileKey = SECRET_FILES.get(variable);
     if (fileKey !== undefined) {
       if (value.trim() !== "") take(variable, fileKey, `${SECRETS_DIRECTORY}/${value.trim()}`);

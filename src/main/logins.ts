@@ -4,17 +4,27 @@ import { NODE_HASHES } from "../adapters/node-hashes.ts";
 import { onlyLine, savedText } from "../base/saved-text.ts";
 import { Authenticator, type AuthenticatorOptions } from "../broker/login/authenticator.ts";
 import { LOGIN_OUTCOMES } from "../broker/login/listener-login.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
+import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { adminPasswordFileOf } from "../config/security/access-config.ts";
-import { loginSettingsOf, type OAuthSettings } from "../config/security/login-config.ts";
+import { usersOfJaasFile } from "../config/security/jaas.ts";
+import {
+  type LoginSettings,
+  loginSettingsOf,
+  type OAuthSettings,
+} from "../config/security/login-config.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { TokenVerifier } from "../ports/login-crypto.ts";
 import type { Ports } from "../ports/ports.ts";
+import { readJaasFile } from "./jaas-file.ts";
 
-/** Undefined if no client listener has TLS or a login. Rejects with INVALID_CONFIG. */
+/**
+ * Undefined if no client listener has TLS or a login. `javaOptions` may name a JAAS file. Rejects with
+ * INVALID_CONFIG.
+ */
 export async function openAuthenticator(
   config: Pick<BrokerConfig, "listeners" | "properties">,
   parts: Pick<AuthenticatorOptions, "audit" | "broker" | "ports">,
+  javaOptions?: string,
 ): Promise<Authenticator | undefined> {
   const adminPassword = await readAdminPassword(adminPasswordFileOf(config));
   const forClients = config.listeners.filter(({ protocol }) => protocol !== "INTERNAL");
@@ -29,7 +39,9 @@ export async function openAuthenticator(
   const authenticator = new Authenticator({ ...parts, hashes: NODE_HASHES, adminPassword });
   const verifiers = new Map<string, TokenVerifier>();
   for (const listener of listeners) {
-    const settings = loginSettingsOf(config, listener);
+    const given = loginSettingsOf(config, listener);
+    const settings =
+      given && (await withJaasFile(given, { javaOptions, listener, ports: parts.ports }));
     const key = JSON.stringify(settings?.oauth ?? null);
     if (settings?.oauth !== undefined && !verifiers.has(key)) {
       verifiers.set(key, await openVerifier(parts.ports, settings.oauth));
@@ -37,6 +49,26 @@ export async function openAuthenticator(
     authenticator.addListener(listener.name, settings, verifiers.get(key));
   }
   return authenticator;
+}
+
+/** As in Kafka, a listener's own `sasl.jaas.config` replaces the JAAS file. */
+async function withJaasFile(
+  settings: LoginSettings,
+  options: {
+    readonly javaOptions: string | undefined;
+    readonly listener: Listener;
+    readonly ports: Ports;
+  },
+): Promise<LoginSettings> {
+  if (settings.staticUsers !== undefined || !settings.mechanisms.includes("PLAIN")) return settings;
+  const file = await readJaasFile(options.javaOptions);
+  if (file === undefined) return settings;
+  const { logger } = options.ports;
+  const staticUsers = usersOfJaasFile(file, options.listener.name);
+  const fields = { listener: options.listener.name, file: file.path, usersCount: staticUsers.size };
+  if (staticUsers.size > 0) logger.info("PLAIN users were read from the JAAS file", fields);
+  else logger.warn("the JAAS file has no PLAIN users in its KafkaServer section", fields);
+  return { ...settings, staticUsers };
 }
 
 const KEY_CHECK_MS = 1_000;

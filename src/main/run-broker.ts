@@ -30,6 +30,7 @@ import type { BrokerMessage } from "./broker-process.ts";
 import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
+import { JAVA_OPTIONS } from "./jaas-file.ts";
 import { loadTls } from "./listener-tls.ts";
 import { openAuthenticator } from "./logins.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
@@ -123,7 +124,11 @@ class RunningBroker {
       const backlogCount = configNumber("broker", "socket.listen.backlog.size", sources);
       const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors });
       leaveFilesToLogs(ports, config);
-      const authenticator = await openAuthenticator(config, { ports, broker, audit: broker.audit });
+      const authenticator = await openAuthenticator(
+        config,
+        { ports, broker, audit: broker.audit },
+        process.env[JAVA_OPTIONS],
+      );
       opened.push({ close: async () => authenticator?.close() });
       const parts = { authenticator, broker, ports, config };
       const kafka = new KafkaServer({ ...parts, streams });

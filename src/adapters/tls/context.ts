@@ -1,14 +1,10 @@
 /** Turns a listener's TLS settings into checked options for Node. */
 import { constants, createHash, type X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
-import {
-  createSecureContext,
-  getCiphers,
-  type SecureContext,
-  type SecureContextOptions,
-} from "node:tls";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import type { Source, StoreSettings, TlsSettings } from "../../config/security/tls-config.ts";
 import { OttlaError } from "../../model/errors.ts";
+import { chooseCiphers } from "./cipher-suites.ts";
 import { chainOf, isIssuedBy, readStore, type StoreContent } from "./key-stores.ts";
 import { subjectOf, urisOf } from "./names.ts";
 
@@ -26,9 +22,11 @@ export interface TlsContext {
   readonly subject: string;
   readonly uris: readonly string[];
   readonly trusted: readonly X509Certificate[];
-  /** When all certificates of the broker's own chain are valid. */
-  readonly validFromMs: number;
+  readonly leaf: X509Certificate;
+  readonly issuers: readonly X509Certificate[];
+  /** When the first certificate of the broker's own chain expires. */
   readonly validToMs: number;
+  readonly skippedSuites: readonly string[];
 }
 
 /** Rejects with INVALID_CONFIG. */
@@ -57,21 +55,24 @@ async function read(source: Source & { readonly file: string }): Promise<Buffer>
 }
 
 /** Throws INVALID_CONFIG. */
-export function buildContext(settings: TlsSettings, files: TlsFiles): TlsContext {
+export function buildContext(settings: TlsSettings, files: TlsFiles, nowMs: number): TlsContext {
   const own = storeOf(settings.keyStore, settings, files, "keys");
   const { trusted } = storeOf(settings.trustStore, settings, files, "trust");
   const [trustSource] = settings.trustStore.sources;
-  if (trustSource !== undefined && trusted.length === 0) {
+  if (trustSource !== undefined && trusted.length === 0 && settings.clientAuth !== "none") {
     throw invalid(trustSource, "has no certificate");
   }
   const keySource = settings.keyStore.sources.at(-1) as Source;
   if (own.keys.length === 0) throw invalid(keySource, "has no private key");
-  const [pair] = own.keys.flatMap((key) =>
+  const pairs = own.keys.flatMap((key) =>
     own.certificates.filter((each) => each.checkPrivateKey(key)).map((leaf) => ({ key, leaf })),
   );
+  // A store often keeps the previous certificate beside its renewal.
+  const pair = pairs.find(({ leaf }) => isValidAt(leaf, nowMs)) ?? pairs[0];
   if (pair === undefined) throw invalid(keySource, "has a key that matches no certificate");
-  const chain = chainOf(pair.leaf, own.certificates);
+  const chain = chainOf(pair.leaf, own.certificates.toSorted(byLatestExpiry));
   const dated = chainOf(pair.leaf, [...trusted, ...own.certificates].sort(byLatestExpiry));
+  const ciphers = chooseCiphers(settings);
   const options = {
     key: pair.key.export({ format: "pem", type: "pkcs8" }),
     cert: chain.join(""),
@@ -81,9 +82,7 @@ export function buildContext(settings: TlsSettings, files: TlsFiles): TlsContext
     allowPartialTrustChain: true,
     minVersion: settings.minVersion,
     maxVersion: settings.maxVersion,
-    ...(settings.cipherSuites.length > 0 && {
-      ciphers: settings.cipherSuites.map(cipherOf).join(":"),
-    }),
+    ...ciphers.options,
     // A resumed session would skip the check of a certificate that has expired since.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
@@ -99,31 +98,59 @@ export function buildContext(settings: TlsSettings, files: TlsFiles): TlsContext
     subject: subjectOf(pair.leaf.raw),
     uris: urisOf(pair.leaf.raw),
     trusted,
-    validFromMs: Date.parse(pair.leaf.validFrom),
+    leaf: pair.leaf,
+    issuers: dated.slice(1),
+    skippedSuites: ciphers.skipped,
     validToMs: Math.min(...dated.map(({ validTo }) => Date.parse(validTo))),
   };
+}
+
+function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
+  return Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo);
 }
 
 function byLatestExpiry(left: X509Certificate, right: X509Certificate): number {
   return Date.parse(right.validTo) - Date.parse(left.validTo);
 }
 
-/** Throws INVALID_CONFIG. */
-export function checkDates(settings: TlsSettings, context: TlsContext, nowMs: number): void {
+/** Throws INVALID_CONFIG if no client that checks the broker's certificate can ever accept it. */
+export function checkNotExpired(settings: TlsSettings, { leaf }: TlsContext, nowMs: number): void {
+  if (nowMs <= Date.parse(leaf.validTo)) return;
   const source = settings.keyStore.sources[0] as Source;
-  const date = (ms: number): string => new Date(ms).toISOString();
-  if (nowMs > context.validToMs) {
-    throw invalid(
-      source,
-      `has a certificate or an issuer that expired at ${date(context.validToMs)}`,
+  throw invalid(source, `has a certificate that expired at ${dateOf(leaf.validTo)}`);
+}
+
+/** Throws INVALID_CONFIG. A replacement waits until it is valid, while the previous one serves. */
+export function checkValidNow(settings: TlsSettings, context: TlsContext, nowMs: number): void {
+  checkNotExpired(settings, context, nowMs);
+  const { validFrom } = context.leaf;
+  if (nowMs >= Date.parse(validFrom)) return;
+  const source = settings.keyStore.sources[0] as Source;
+  throw invalid(source, `has a certificate that is not valid before ${dateOf(validFrom)}`);
+}
+
+/** Problems that leave the listener usable for some clients, or from a later time. */
+export function warningsOf(context: TlsContext, nowMs: number): readonly string[] {
+  const { issuers, leaf, skippedSuites } = context;
+  const warnings = issuers
+    .filter(({ validTo }) => Date.parse(validTo) < nowMs)
+    .map(
+      ({ raw, validTo }) =>
+        `the issuer "${subjectOf(raw)}" expired at ${dateOf(validTo)}; clients that depend on it will refuse the broker`,
+    );
+  if (nowMs < Date.parse(leaf.validFrom)) {
+    warnings.push(`clients will refuse the certificate until ${dateOf(leaf.validFrom)}`);
+  }
+  if (skippedSuites.length > 0) {
+    warnings.push(
+      `ssl.cipher.suites has suites that Node does not offer: ${skippedSuites.join(", ")}`,
     );
   }
-  if (nowMs < context.validFromMs) {
-    throw invalid(
-      source,
-      `has a certificate that is not valid before ${date(context.validFromMs)}`,
-    );
-  }
+  return warnings;
+}
+
+function dateOf(text: string): string {
+  return new Date(text).toISOString();
 }
 
 /** Whether a chain that was verified at its handshake still leads to a trusted certificate. */
@@ -166,20 +193,6 @@ function storeOf(
     certificates: parts.flatMap(({ certificates }) => certificates),
     trusted: parts.flatMap(({ trusted }) => trusted),
   };
-}
-
-/** Java uses the standard names of cipher suites. OpenSSL has its own for those of TLS 1.2. */
-function cipherOf(suite: string): string {
-  const name = !suite.includes("_WITH_")
-    ? suite
-    : suite
-        .replace(/^TLS_(?:RSA_WITH_)?|WITH_|CBC_|(?<=POLY1305)_SHA256/g, "")
-        .replace("AES_", "AES")
-        .replaceAll("_", "-");
-  if (getCiphers().includes(name.toLowerCase())) return name.toUpperCase();
-  const field = "ssl.cipher.suites";
-  const message = `${field} has ${JSON.stringify(suite)}; expected cipher suites that Node supports, such as TLS_AES_256_GCM_SHA384`;
-  throw new OttlaError("INVALID_CONFIG", message, { field });
 }
 
 function invalid(source: Source, problem: string): OttlaError {

@@ -11,10 +11,12 @@ import { OttlaError } from "../../model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import {
   buildContext,
-  checkDates,
+  checkNotExpired,
+  checkValidNow,
   isStillTrusted,
   readTlsFiles,
   type TlsContext,
+  warningsOf,
 } from "./context.ts";
 import { subjectOf, urisOf } from "./names.ts";
 
@@ -32,6 +34,7 @@ export class TlsCredentials {
   #latest: { readonly digest: string; readonly outcome: TlsContext | Error };
   #check: ((own: VerifiedCertificate) => void) | undefined;
   #problem: string | undefined;
+  #hasSeenNoName = false;
   #reloading: Promise<void> | undefined;
 
   /** Rejects with INVALID_CONFIG. */
@@ -41,8 +44,8 @@ export class TlsCredentials {
     ports: TlsPorts,
   ): Promise<TlsCredentials> {
     const files = await readTlsFiles(settings);
-    const context = buildContext(settings, files);
-    checkDates(settings, context, ports.clock.wallMs());
+    const context = buildContext(settings, files, ports.clock.wallMs());
+    checkNotExpired(settings, context, ports.clock.wallMs());
     return new TlsCredentials(listenerName, settings, ports, { digest: files.digest, context });
   }
 
@@ -83,7 +86,7 @@ export class TlsCredentials {
 
   #ownOf({ subject, uris }: TlsContext): VerifiedCertificate {
     const user = userOfSubject(this.settings.principalRules, subject);
-    if (!user) {
+    if (user === undefined) {
       const field = "ssl.principal.mapping.rules";
       const message = `${field} gives no user for this broker's subject "${subject}"; add DEFAULT`;
       throw new OttlaError("INVALID_CONFIG", message, { field });
@@ -104,9 +107,10 @@ export class TlsCredentials {
   async #reload(): Promise<void> {
     const files = await readTlsFiles(this.settings);
     const { digest } = files;
+    const nowMs = this.#ports.clock.wallMs();
     if (digest !== this.#latest.digest) {
       try {
-        this.#latest = { digest, outcome: buildContext(this.settings, files) };
+        this.#latest = { digest, outcome: buildContext(this.settings, files, nowMs) };
       } catch (thrown) {
         this.#latest = { digest, outcome: thrown as Error };
       }
@@ -114,7 +118,7 @@ export class TlsCredentials {
     const { outcome } = this.#latest;
     if (outcome instanceof Error) throw outcome;
     if (outcome !== this.#context) {
-      checkDates(this.settings, outcome, this.#ports.clock.wallMs());
+      checkValidNow(this.settings, outcome, nowMs);
       this.#check?.(this.#ownOf(outcome));
       const before = this.#context.trusted;
       this.#context = outcome;
@@ -137,7 +141,20 @@ export class TlsCredentials {
   #logLoaded(message: string): void {
     const { subject, validToMs } = this.#context;
     const expires = new Date(validToMs).toISOString();
-    this.#ports.logger.info(message, { listener: this.listenerName, subject, expires });
+    const { clock, logger } = this.#ports;
+    const listener = this.listenerName;
+    logger.info(message, { listener, subject, expires });
+    for (const warning of warningsOf(this.#context, clock.wallMs()))
+      logger.warn(warning, { listener });
+  }
+
+  /** Workload certificates, such as SPIFFE's, have an empty subject. Kafka gives them no name either. */
+  #warnOfNoName(): void {
+    if (this.#hasSeenNoName) return;
+    this.#hasSeenNoName = true;
+    const message =
+      'all certificates without a name share the principal "User:", so ACLs cannot tell them apart';
+    this.#ports.logger.warn(message, { listener: this.listenerName });
   }
 
   #closeUntrusted(): void {
@@ -180,7 +197,10 @@ export class TlsCredentials {
     if (!isTrusted) throw new Error("the issuer is no longer trusted");
     const subject = subjectOf(leaf);
     const user = userOfSubject(this.settings.principalRules, subject);
-    if (!user) throw new Error(`ssl.principal.mapping.rules gives no user for "${subject}"`);
+    if (user === undefined) {
+      throw new Error(`ssl.principal.mapping.rules gives no user for "${subject}"`);
+    }
+    if (user === "") this.#warnOfNoName();
     this.#chains.set(socket, chain);
     socket.once("close", () => this.#chains.delete(socket));
     return { subject, principal: `User:${user}`, uris: urisOf(leaf) };

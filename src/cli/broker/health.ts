@@ -81,7 +81,7 @@ async function connectTo(config: BrokerConfig, listener: Listener): Promise<() =
   const options = { ...address, rejectUnauthorized: false };
   if (settings.clientAuth !== "required") return () => tls.connect(options);
   const { buildContext, readTlsFiles } = await import("../../adapters/tls/context.ts");
-  const { secureContext } = buildContext(settings, await readTlsFiles(settings));
+  const { secureContext } = buildContext(settings, await readTlsFiles(settings), Date.now());
   return () => tls.connect({ ...options, secureContext });
 }
 

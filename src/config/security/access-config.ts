@@ -27,13 +27,17 @@ export function authorizerSettingsOf(config: Sources): AuthorizerSettings | unde
   }
   if (adminPasswordFileOf(config) !== undefined) superUsers.add(`User:${ADMIN_USER}`);
   const mode = textOf(config, modeKey) === "audit" ? "audit" : "enforce";
-  if (mode === "enforce" && superUsers.size === 0) {
+  const allowEveryoneIfNoAclFound = configBoolean(
+    "broker",
+    "allow.everyone.if.no.acl.found",
+    config,
+  );
+  if (mode === "enforce" && superUsers.size === 0 && !allowEveryoneIfNoAclFound) {
     const allowed =
-      "at least one principal such as User:alice, or an admin.password.file: otherwise nobody can create the first ACL";
-    refuse("super.users", undefined, allowed);
+      "principals such as User:alice, separated by semicolons, or an admin.password.file: otherwise nobody can create the first ACL";
+    refuse("super.users", textOf(config, "super.users"), allowed);
   }
-  const allowKey = "allow.everyone.if.no.acl.found";
-  return { mode, superUsers, allowEveryoneIfNoAclFound: configBoolean("broker", allowKey, config) };
+  return { mode, superUsers, allowEveryoneIfNoAclFound };
 }
 
 export function adminPasswordFileOf(config: Sources): string | undefined {
@@ -71,13 +75,21 @@ export function quotaSettingsOf(config: Sources): QuotaSettings {
 
 /** Semicolons separate principals, because a certificate's subject has commas. */
 export function principalsOf(config: Sources, key: string): readonly string[] {
-  const parts = (textOf(config, key) ?? "").split(";").map((part) => part.trim());
-  const principals = parts.filter((part) => part !== "");
-  for (const principal of principals) {
-    if (/^\w+:./.test(principal) && !principal.includes(",User:")) continue;
-    refuse(key, principal, "principals such as User:alice, separated by semicolons");
-  }
-  return principals;
+  return entriesOf(config, key).filter(isPrincipal);
+}
+
+/** The entries that `principalsOf` skips. They grant nothing, so they only deserve a warning. */
+export function malformedPrincipalsOf(config: Sources, key: string): readonly string[] {
+  return entriesOf(config, key).filter((entry) => !isPrincipal(entry));
+}
+
+function entriesOf(config: Sources, key: string): readonly string[] {
+  const entries = (textOf(config, key) ?? "").split(";").map((entry) => entry.trim());
+  return entries.filter((entry) => entry !== "");
+}
+
+function isPrincipal(entry: string): boolean {
+  return /^\w+:/.test(entry) && !/,\s*User:/.test(entry);
 }
 
 function textOf({ properties }: Sources, key: string): string | undefined {

@@ -3,14 +3,14 @@ import { OttlaError } from "../../model/errors.ts";
 import type { Listener } from "../broker-config.ts";
 import { BROKER_CONFIG_KEYS, validateConfigValue } from "../definitions.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
-import { authorizerSettingsOf } from "./access-config.ts";
+import { authorizerSettingsOf, malformedPrincipalsOf, principalsOf } from "./access-config.ts";
 import { interBrokerSettingsOf, withInterBrokerTls } from "./inter-broker-config.ts";
-import { type SecuritySources, splitListenerKey } from "./listener-values.ts";
-import { loginSettingsOf, MECHANISMS_KEY, withLogin } from "./login-config.ts";
-import { tlsSettingsOf } from "./tls-config.ts";
+import { ListenerValues, type SecuritySources, splitListenerKey } from "./listener-values.ts";
+import { loginSettingsOf, MECHANISMS_KEY, SASL_MECHANISMS, withLogin } from "./login-config.ts";
+import { TLS_VERSIONS, tlsSettingsOf } from "./tls-config.ts";
 
 const CLIENT_AUTH_KEY = "ssl.client.auth";
-const LOGIN_KEYS = [MECHANISMS_KEY, "sasl.jaas.config"];
+const PRINCIPAL_KEYS = ["super.users", "inter.broker.principals"];
 
 /** Sets `tls` and `login` where a setting other than the protocol decides. Throws INVALID_CONFIG. */
 export function securedListeners(given: SecuritySources): readonly Listener[] {
@@ -46,7 +46,7 @@ function checkListenerKeys({ properties, listeners }: SecuritySources): void {
       throw new OttlaError("INVALID_CONFIG", message, { cause, field });
     }
     const demandsTls = setting === CLIENT_AUTH_KEY && value !== "none";
-    if (!demandsTls && (!LOGIN_KEYS.includes(setting) || value === "")) continue;
+    if (!demandsTls && (setting !== MECHANISMS_KEY || value === "")) continue;
     const listener = listeners.find(({ name }) => name === listenerName);
     if (listener !== undefined && (listener.tls || !demandsTls)) continue;
     const reason =
@@ -97,8 +97,43 @@ export function securityWarnings(config: SecuritySources): readonly Warning[] {
       message: "these settings protect nothing, because no listener uses them",
       fields: { settings: [...config.properties.keys()].filter((key) => isUnused(config, key)) },
     },
+    {
+      message: `only ${TLS_VERSIONS.join(" and ")} are offered; these entries of ssl.enabled.protocols are ignored`,
+      fields: {
+        protocols: listed(config, "tls", "ssl.enabled.protocols").filter(
+          (name) => !TLS_VERSIONS.some((each) => each === name),
+        ),
+      },
+    },
+    {
+      message: "these SASL mechanisms are not supported, so clients that use them cannot log in",
+      fields: {
+        mechanisms: listed(config, "login", MECHANISMS_KEY).filter(
+          (name) => !SASL_MECHANISMS.some((each) => each === name.toUpperCase()),
+        ),
+      },
+    },
+    {
+      message: `these entries of ${PRINCIPAL_KEYS.join(" or ")} are ignored; expected principals such as User:alice, separated by semicolons`,
+      fields: { entries: PRINCIPAL_KEYS.flatMap((key) => malformedPrincipalsOf(config, key)) },
+    },
+    {
+      message:
+        'these settings list "User:", the principal of every trusted certificate without a name',
+      fields: {
+        settings: PRINCIPAL_KEYS.filter((key) => principalsOf(config, key).includes("User:")),
+      },
+    },
   ];
   return warnings.filter(({ fields }) => Object.values(fields).flat().length > 0);
+}
+
+/** The entries of a list setting on all listeners with TLS, or with a login, each once. */
+function listed(config: SecuritySources, having: "tls" | "login", key: string): readonly string[] {
+  const listeners = config.listeners.filter((listener) => listener[having]);
+  return [
+    ...new Set(listeners.flatMap((each) => new ListenerValues(config.properties, each).list(key))),
+  ];
 }
 
 /** Whether a connection needs neither a login nor a certificate. */

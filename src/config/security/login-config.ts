@@ -3,6 +3,7 @@ import { OttlaError } from "../../model/errors.ts";
 import type { Listener } from "../broker-config.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
 import { refuse } from "../refuse.ts";
+import { type StaticUsers, usersOfJaasConfig } from "./jaas.ts";
 import { ListenerValues, type SecuritySources } from "./listener-values.ts";
 
 export const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
@@ -24,8 +25,8 @@ export interface OAuthSettings {
 export interface LoginSettings {
   /** Never empty. */
   readonly mechanisms: readonly SaslMechanism[];
-  /** Passwords by user name, from `user_<name>="..."` in the listener's `sasl.jaas.config`. */
-  readonly staticUsers: ReadonlyMap<string, string>;
+  /** From `user_<name>="..."` in the listener's `sasl.jaas.config`; undefined if it has none. */
+  readonly staticUsers: StaticUsers | undefined;
   /** Set if OAUTHBEARER is one of the mechanisms. */
   readonly oauth: OAuthSettings | undefined;
   /** `connections.max.reauth.ms` for each mechanism; 0 means never. */
@@ -49,7 +50,7 @@ export function loginSettingsOf(
     new ListenerValues(properties, listener, mechanism.toLowerCase());
   const listed = new Set(values.list(MECHANISMS_KEY).map((name) => name.toUpperCase()));
   const mechanisms = [...listed].flatMap((name) => SASL_MECHANISMS.filter((each) => each === name));
-  if (mechanisms.length === 0 || mechanisms.length < listed.size) {
+  if (mechanisms.length === 0) {
     const key = values.key(MECHANISMS_KEY);
     const allowed = `a list of ${SASL_MECHANISMS.join(", ")} for listener ${listener.name}; Kerberos (GSSAPI) is not supported`;
     refuse(key, properties.get(key), allowed);
@@ -58,7 +59,7 @@ export function loginSettingsOf(
     Math.max(0, valuesOf(mechanism).number("connections.max.reauth.ms"));
   return {
     mechanisms,
-    staticUsers: listed.has("PLAIN") ? staticUsersOf(valuesOf("PLAIN")) : new Map(),
+    staticUsers: listed.has("PLAIN") ? staticUsersOf(valuesOf("PLAIN")) : undefined,
     oauth: listed.has("OAUTHBEARER") ? oauthOf(valuesOf("OAUTHBEARER")) : undefined,
     maxReauthMs: {
       PLAIN: reauthMs("PLAIN"),
@@ -89,37 +90,11 @@ export function withLogin(properties: ReadonlyMap<string, string>, listener: Lis
   return { ...listener, login: true };
 }
 
-const JAAS_ENTRY = /^\s*([\w.$]+)\s+(?:required|requisite|sufficient|optional)\b/i;
-const JAAS_OPTION =
-  /\s*([^\s=;"']+)\s*=\s*(?:"((?:\\.|[^\\"])*)"|'((?:\\.|[^\\'])*)'|([^\s;"']+))/y;
-const PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t" };
-
 /** As in Kafka, a `sasl.jaas.config` without a listener's prefix defines no users. */
-function staticUsersOf(values: ListenerValues): ReadonlyMap<string, string> {
-  const users = new Map<string, string>();
+function staticUsersOf(values: ListenerValues): StaticUsers | undefined {
   const field = values.ownKey("sasl.jaas.config");
   const text = values.text("sasl.jaas.config");
-  if (field === undefined || text === undefined) return users;
-  const entry = JAAS_ENTRY.exec(text);
-  const options = new RegExp(JAAS_OPTION);
-  let end = entry?.[0].length ?? 0;
-  options.lastIndex = end;
-  for (let match = options.exec(text); match !== null; match = options.exec(text)) {
-    end = options.lastIndex;
-    const [, name = "", double, single, bare] = match;
-    const quoted = (double ?? single)?.replace(
-      /\\(.)/g,
-      (_, char: string) => ESCAPES[char] ?? char,
-    );
-    const password = quoted ?? bare ?? "";
-    if (name.startsWith("user_") && password !== "") users.set(name.slice(5), password);
-  }
-  if (entry?.[1] !== PLAIN_MODULE || text.slice(end).trim() !== ";") {
-    const message = `${field} is not valid; expected ${PLAIN_MODULE} required user_NAME="PASSWORD" ...;`;
-    throw new OttlaError("INVALID_CONFIG", message, { field });
-  }
-  return users;
+  return field === undefined || text === undefined ? undefined : usersOfJaasConfig(field, text);
 }
 
 function oauthOf(values: ListenerValues): OAuthSettings {

@@ -38,9 +38,8 @@ export interface TlsSettings {
   readonly pendingHandshakesCount: number;
 }
 
-const VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
-/** Old configurations list them. They are never offered. */
-const OBSOLETE_VERSIONS = ["TLSv1", "TLSv1.1"];
+/** Old configurations list others too. Those are never offered. */
+export const TLS_VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
 
 /** Undefined for a listener without TLS. Throws INVALID_CONFIG. */
 export function tlsSettingsOf(
@@ -136,11 +135,10 @@ function refuseBoth(field: string, other: string): never {
 function versionsOf(values: ListenerValues): Pick<TlsSettings, "minVersion" | "maxVersion"> {
   const key = "ssl.enabled.protocols";
   const listed = values.list(key);
-  const usable = VERSIONS.filter((version) => listed.length === 0 || listed.includes(version));
+  const usable = TLS_VERSIONS.filter((version) => listed.length === 0 || listed.includes(version));
   const [minVersion, maxVersion = minVersion] = usable;
-  const known = [...VERSIONS, ...OBSOLETE_VERSIONS];
-  if (!minVersion || !maxVersion || listed.some((version) => !known.includes(version))) {
-    refuse(values.key(key), values.text(key), `a list of ${VERSIONS.join(", ")}`);
+  if (!minVersion || !maxVersion) {
+    refuse(values.key(key), values.text(key), `a list of ${TLS_VERSIONS.join(", ")}`);
   }
   return { minVersion, maxVersion };
 }

@@ -125,10 +125,47 @@ describe("a TLS listener", () => {
     await expect.poll(() => [failures("plaintext"), failures("protocol")]).toEqual([1, 2]);
   });
 
-  it("takes Java's names of cipher suites", async () => {
-    const { open } = await serve({
-      "ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+  it.each(["required", "requested"])(
+    "accepts an empty subject if a certificate is %s",
+    async (mode) => {
+      const { memory, open } = await serve({ "ssl.client.auth": mode });
+      const client = await authority.client([], { uris: ["spiffe://example.org/billing"] });
+      expect(await answerOf(open(client))).toBe("User:");
+      expect(JSON.stringify(memory.logs)).toContain("ACLs cannot tell them apart");
+    },
+  );
+
+  it("starts with a warning if only an issuer has expired, or its certificate is not valid yet", async () => {
+    const old = await testAuthority("Old CA", EXPIRED);
+    const notBefore = new Date(Date.now() + 3_600_000);
+    const { memory } = await serve({}, await old.broker(1, { notBefore }));
+    expect(JSON.stringify(memory.logs)).toMatch(
+      /Old CA.{2} expired at.*refuse the certificate until/,
+    );
+  });
+
+  it("serves the valid certificate of a store that also has an expired one", async () => {
+    const [old, own] = await Promise.all([authority.broker(1, EXPIRED), authority.broker()]);
+    const { open } = await serve(
+      {},
+      { ca: own.ca, key: old.key + own.key, cert: old.cert + own.cert },
+    );
+    expect(await answerOf(open())).toBe("anonymous");
+  });
+
+  it.each([
+    { "ssl.cipher.suites": "TLS_DHE_DSS_WITH_AES_256_GCM_SHA384" },
+    { "ssl.cipher.suites": "TLS_AES_256_GCM_SHA384", "ssl.enabled.protocols": "TLSv1.2" },
+  ])("does not start without a usable cipher suite: %j", async (settings) => {
+    await expect(serve(settings)).rejects.toThrow("expected at least one suite");
+  });
+
+  it("takes Java's names of cipher suites, and skips those that Node lacks", async () => {
+    const { memory, open } = await serve({
+      "ssl.cipher.suites":
+        "TLS_EMPTY_RENEGOTIATION_INFO_SCSV,TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
     });
+    expect(JSON.stringify(memory.logs)).toContain("not offer: TLS_EMPTY_RENEGOTIATION_INFO_SCSV");
     const socket = open({ maxVersion: "TLSv1.2" });
     await answerOf(socket);
     expect(socket.getCipher().name).toBe("ECDHE-ECDSA-CHACHA20-POLY1305");

@@ -19,7 +19,10 @@ import { brokerEnvironment } from "../../../src/main/environment.ts";
 type Settings = Record<string, string>;
 const MAP = "listener.security.protocol.map";
 const STORES = { "ssl.keystore.location": "/k", "ssl.truststore.location": "/t" };
-const ACLS = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+const ACLS = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "inter.broker.tls": "off",
+};
 const SASL = { listeners: "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "PLAIN" };
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required";
@@ -141,6 +144,24 @@ describe("security settings", () => {
   ])("refuse %j", (settings, message) => {
     expect(() => parse(settings)).toThrow(message);
     expect(() => parse(settings)).not.toThrow("hunter2");
+  });
+
+  it.each<[Settings, object]>([
+    [
+      { ...KRAFT, "ssl.enabled.protocols": "SSLv2Hello,TLSv1,TLSv1.2" },
+      { protocols: ["SSLv2Hello", "TLSv1"] },
+    ],
+    [{ ...SASL, "sasl.enabled.mechanisms": "GSSAPI,PLAIN" }, { mechanisms: ["GSSAPI"] }],
+    [{ ...ACLS, "super.users": "User:a;User:b,User:c" }, { entries: ["User:b,User:c"] }],
+    [{ ...ACLS, "super.users": "User:a;User:" }, { settings: ["super.users"] }],
+    [{ [JAAS]: `${MODULE} user_a="b";` }, { settings: [JAAS] }],
+  ])("only warn of %j", (settings, fields) => {
+    expect(configWarnings(parse(settings)).map((each) => each.fields)).toContainEqual(fields);
+  });
+
+  it("need no super user if everyone may create the first ACL", () => {
+    const config = parse({ ...ACLS, "allow.everyone.if.no.acl.found": "true" });
+    expect(authorizerSettingsOf(config)).toMatchObject({ mode: "enforce", superUsers: new Set() });
   });
 
   it("warn of open listeners beyond loopback, and of passwords without TLS", () => {

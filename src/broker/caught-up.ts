@@ -30,13 +30,9 @@ export class CaughtUp {
         if (adding.includes(brokerId) || removing.includes(brokerId)) continue;
         const replica = `${name}-${partition}`;
         if (this.#awaited?.has(replica) === false) continue;
-        if (leader !== NONE) {
-          return {
-            ...health,
-            ready: false,
-            reason: `the replica of ${replica} is not in sync yet`,
-          };
-        }
+        // Health checks need no login, so the reason names no topic.
+        if (leader !== NONE)
+          return { ...health, ready: false, reason: "a replica is not in sync yet" };
         leaderless.add(replica);
       }
     }

@@ -5,8 +5,6 @@ import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { Client, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { ROUTES as REGISTRY_ROUTES } from "../../src/api/http/registry/routes.ts";
-import { ROUTES } from "../../src/api/http/v1/api.ts";
 import { Admin } from "../../src/client/index.ts";
 import { ottla } from "../../src/gen/ottla.js";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -74,82 +72,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await admin?.close();
   await cluster?.stop();
-});
-
-/** The routes that need no right. Their answers must not name what is hidden. */
-const OPEN = new Set([
-  ...["", "/openapi.json", "/cluster", "/groups", "/subjects", "/topics", "/transactions"].map(
-    (path) => `GET /api/v1${path}`,
-  ),
-  ...[
-    "/",
-    "/v1/metadata/id",
-    "/v1/metadata/version",
-    "/contexts",
-    "/schemas",
-    "/schemas/types",
-    "/subjects",
-    "/brokers",
-    "/topics",
-  ].map((path) => `GET ${path}`),
-]);
-const ACL = { principal: "User:x", operation: "read", resourceType: "topic", resourceName: "t" };
-const QUERIES: Record<string, string> = {
-  "DELETE /api/v1/topics/{topic}/records": "?before=end",
-  "DELETE /api/v1/acls": `?${new URLSearchParams(ACL)}`,
-  "GET /api/v1/acls/explain": `?${new URLSearchParams(ACL)}`,
-};
-const BODIES: Record<string, unknown> = {
-  "POST /api/v1/topics": { name: "new" },
-  "POST /api/v1/topics/{topic}/partitions": { partitions: 9 },
-  "PATCH /api/v1/topics/{topic}/configs": { configs: { "retention.ms": "1000" } },
-  "POST /api/v1/topics/{topic}/records": RECORDS,
-  "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
-  "POST /api/v1/users": { name: "new", password: PASSWORD },
-  "PATCH /api/v1/users/{user}": { password: PASSWORD },
-  "POST /api/v1/reassignment": { partitions: [] },
-  "PATCH /api/v1/reassignment": { throttleBytesPerSecond: 1 },
-  "POST /api/v1/acls": { acls: [ACL] },
-  "PATCH /api/v1/quotas": { entity: { user: "x" }, values: { producer_byte_rate: 1 } },
-  "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" } },
-};
-const VALUES: Record<string, string> = {
-  topic: "secret",
-  subject: "secret-value",
-  id: "1",
-  version: "1",
-  partition: "0",
-};
-
-test("every route needs a login, and refuses or filters for a user without rights", async () => {
-  const { guid } = JSON.parse((await call("admin", "GET /schemas/ids/1")).text);
-  const routes = [
-    ...ROUTES.filter(({ path }) => !/^\/session/.test(path)).map(
-      ({ method, path }) => `${method} /api/v1${path}`,
-    ),
-    ...Object.keys(REGISTRY_ROUTES).filter(
-      (route) => route !== "GET /" && !route.includes("/associations/"),
-    ),
-    ...["/brokers", "/topics", "/topics/{topic}", "/topics/{topic}/partitions", "/metrics"].map(
-      (path) => `GET ${path}`,
-    ),
-  ];
-  const wrong: string[] = [];
-  for (const route of routes) {
-    const filled = route.replace(
-      /\{(\w+)\}/g,
-      (_, name) => ({ ...VALUES, guid })[name as "guid"] ?? "x",
-    );
-    const asked = filled + (QUERIES[route] ?? "");
-    const body = BODIES[route] ?? (/^(GET|DELETE)/.test(route) ? undefined : {});
-    const anonymous = await call(undefined, asked, body);
-    if (anonymous.status !== 401) wrong.push(`${route}: anonymous ${anonymous.status}`);
-    const { status, text } = await call("none", asked, body);
-    const leaks = OPEN.has(route) && text.includes('"secret');
-    if (status !== (OPEN.has(route) ? 200 : 403) || leaks)
-      wrong.push(`${route}: ${status} ${text.slice(0, 200)}`);
-  }
-  expect(wrong).toEqual([]);
 });
 
 test("a producer of a topic uses that topic's subjects and no others", async () => {

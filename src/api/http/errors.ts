@@ -17,9 +17,7 @@ export class HttpError extends OttlaError {
   }
 }
 
-const BY_GRPC_STATUS: Partial<
-  Record<GrpcStatus | "PERMISSION_DENIED" | "UNAUTHENTICATED", number>
-> = {
+const BY_GRPC_STATUS: Partial<Record<GrpcStatus, number>> = {
   INVALID_ARGUMENT: 400,
   OUT_OF_RANGE: 400,
   UNAUTHENTICATED: 401,
@@ -40,8 +38,6 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
   // The gateway's clients close only when the broker shuts down.
   CLOSED: 503,
   DISK_FULL: 507,
-  CLUSTER_AUTHORIZATION_FAILED: 403,
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 403,
 };
 
 export function statusOf(error: OttlaError): number {

@@ -6,6 +6,7 @@ import { type Authenticator, loginOf } from "../../broker/login/authenticator.ts
 import { HeaderLogin, type Scheme } from "../../broker/login/header-login.ts";
 import type { ListenerLogin } from "../../broker/login/listener-login.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import { tlsSettingsOf } from "../../config/security/tls-config.ts";
 import { certificateOf } from "../../model/certificate.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -18,7 +19,7 @@ export interface HttpLoginParts {
   readonly authenticator: Authenticator | undefined;
   readonly broker: BrokerAccess;
   readonly ports: Ports;
-  readonly config: Pick<BrokerConfig, "nodeId">;
+  readonly config: Pick<BrokerConfig, "nodeId" | "properties">;
   readonly listener: Pick<Listener, "login" | "name" | "tls">;
 }
 
@@ -33,6 +34,7 @@ export class HttpLogin {
   readonly #listenerName: string;
   readonly #broker: BrokerAccess;
   readonly #headers: HeaderLogin;
+  readonly #asksForCertificates: boolean;
 
   constructor({ broker, config, listener, ports }: HttpLoginParts, login: ListenerLogin) {
     const options = { brokerId: config.nodeId, secure: listener.tls === true };
@@ -40,6 +42,7 @@ export class HttpLogin {
     this.cookies = new SessionCookies(ports, login, options);
     this.#listenerName = login.name;
     this.#headers = new HeaderLogin(login);
+    this.#asksForCertificates = (tlsSettingsOf(config, listener)?.clientAuth ?? "none") !== "none";
   }
 
   /** False for a listener with TLS alone. */
@@ -60,21 +63,21 @@ export class HttpLogin {
   }
 
   /**
-   * Metrics name topics and groups, so a listener with logins demands Describe on the cluster.
-   * Returns the refusal, if there is one.
+   * Metrics name topics and groups, so a listener that identifies its clients, by a login or by a
+   * certificate, demands Describe on the cluster. Returns the refusal, if there is one.
    */
   async checkScrape(
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<{ readonly status: number; readonly message: string } | undefined> {
-    if (!this.isRequired) return undefined;
+    if (!this.isRequired && !this.#asksForCertificates) return undefined;
     try {
       this.#broker.as(await this.callerOf(request)).require("Metrics", "describe", "cluster");
       return undefined;
     } catch (thrown) {
       const error = toOttlaError(thrown);
       if (error.code === "UNKNOWN_SERVER_ERROR") throw thrown;
-      const status = error.code === "CLUSTER_AUTHORIZATION_FAILED" ? 403 : statusOf(error);
+      const status = statusOf(error);
       if (status === 401) this.challenge(request, response);
       return { status, message: error.message };
     }

@@ -36,9 +36,10 @@ export class NameCollisions {
     if (!/[._]/.test(name)) return;
     const other = this.#taken.get(name.replaceAll(".", "_"));
     if (other !== undefined && other !== name) {
+      // The caller may lack the right to describe the other topic, so its name is left out.
       throw new OttlaError(
         "INVALID_TOPIC_EXCEPTION",
-        `topic name ${name} differs from the existing ${other} only in "." and "_", which metrics cannot tell apart`,
+        `topic name ${name} differs from an existing one only in "." and "_", which metrics cannot tell apart`,
         { field: "name" },
       );
     }

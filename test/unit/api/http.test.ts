@@ -77,7 +77,7 @@ describe("the HTTP listener", () => {
     showing({ ...behind, leader: -1 });
     expect(await ask()).toBe("ok\n");
     showing(behind);
-    expect(await ask()).toBe("the replica of orders-0 is not in sync yet\n");
+    expect(await ask()).toBe("a replica is not in sync yet\n");
     expect((await http.get("/health/ready")).status).toBe(200);
     http.state.health = { live: true, ready: false, reason: "broker 1 is fenced" };
     expect(await ask()).toBe("broker 1 is fenced\n");
@@ -116,7 +116,7 @@ describe("the HTTP listener", () => {
     partitions = [leaderless, behind];
     expect(caughtUp.health().ready).toBe(true);
     partitions = [behind, behind];
-    expect(caughtUp.health().reason).toBe("the replica of orders-0 is not in sync yet");
+    expect(caughtUp.health().reason).toBe("a replica is not in sync yet");
     partitions = [inSync, behind];
     expect(caughtUp.health().ready).toBe(true);
     partitions = [behind, behind];

@@ -9,9 +9,9 @@ import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { RULES } from "../../../src/broker/guard/rules/all.ts";
 import { ADMIN_RULES } from "../../../src/broker/guard/rules/cluster.ts";
 import type { ApiName } from "../../../src/kafka-wire/api-keys.ts";
-import { ERRORS, type ErrorCode, OttlaError } from "../../../src/model/errors.ts";
+import { OttlaError } from "../../../src/model/errors.ts";
 import { aclOf, GuardedBroker } from "./guard-fixture.ts";
-import { GRPC_CASES, KAFKA_CASES } from "./request-cases.ts";
+import { DENIALS, denialsIn, GRPC_CASES, KAFKA_CASES, LOGIN_APIS } from "./request-cases.ts";
 
 const METHODS = {
   ...ADMIN_METHODS,
@@ -19,16 +19,8 @@ const METHODS = {
   ...QUEUE_METHODS,
   ...TRANSACTION_METHODS,
 } as Record<string, AdminMethod<object, object>>;
-/** The connection answers these before a caller exists. */
-const LOGIN = ["SaslHandshake", "SaslAuthenticate"];
 /** Only streams use these operations. revocation.test.ts has their cases. */
 const STREAMED = ["openFetch", "watchGroup"];
-const DENIALS: Record<string, ErrorCode> = {
-  topic: "TOPIC_AUTHORIZATION_FAILED",
-  group: "GROUP_AUTHORIZATION_FAILED",
-  cluster: "CLUSTER_AUTHORIZATION_FAILED",
-  "transactional-id": "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-};
 
 let broker: GuardedBroker;
 const reached = new Set<string>();
@@ -54,16 +46,6 @@ beforeAll(async () => {
   }
 });
 
-/** The authorization errors anywhere in a response. */
-function denialsIn(response: unknown): ErrorCode[] {
-  const text = JSON.stringify(response, (_, value) => (typeof value === "bigint" ? 0 : value));
-  return Object.values(DENIALS).filter(
-    (code) =>
-      text.includes(code) ||
-      new RegExp(`"(partitionE|e)rrorCode":${ERRORS[code].kafka}\\b`).test(text),
-  );
-}
-
 async function check(
   name: string,
   rights: readonly string[],
@@ -84,7 +66,7 @@ async function check(
   expect(denialsIn(await ask(name)), "allowed").toEqual([]);
 }
 
-test.each(Object.keys(HANDLERS).filter((api) => !LOGIN.includes(api)))(
+test.each(Object.keys(HANDLERS).filter((api) => !LOGIN_APIS.includes(api)))(
   "Kafka's %s",
   async (api) => {
     const found = KAFKA_CASES[api];

@@ -1,8 +1,9 @@
 /**
  * Every Kafka request and unary gRPC call, with the rights that it needs. A new request needs a row
- * here, or every-request.test.ts fails.
+ * here, or every-request.test.ts and test/integration/no-rights.test.ts fail.
  */
 import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import { ERRORS, type ErrorCode } from "../../../src/model/errors.ts";
 import { makeBatch } from "../../support/storage.ts";
 
 /** The rights are in the order in which they are checked. None: it is open, or its answer is filtered. */
@@ -14,6 +15,26 @@ export type KafkaCase = readonly [
 /** For a request that names the topic `t` by its id. */
 export type BodyOf = (topicId: string) => object;
 export type GrpcCase = readonly [rights: readonly string[], request: object];
+
+/** The connection answers these before a caller exists. */
+export const LOGIN_APIS = ["SaslHandshake", "SaslAuthenticate"];
+
+export const DENIALS: Record<string, ErrorCode> = {
+  topic: "TOPIC_AUTHORIZATION_FAILED",
+  group: "GROUP_AUTHORIZATION_FAILED",
+  cluster: "CLUSTER_AUTHORIZATION_FAILED",
+  "transactional-id": "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+};
+
+/** The authorization errors anywhere in a response. */
+export function denialsIn(response: unknown): ErrorCode[] {
+  const text = JSON.stringify(response, (_, value) => (typeof value === "bigint" ? 0 : value));
+  return Object.values(DENIALS).filter(
+    (code) =>
+      text.includes(code) ||
+      new RegExp(`"(partitionE|e)rrorCode":${ERRORS[code].kafka}\\b`).test(text),
+  );
+}
 
 const topic = (operation: string, name = "t"): string => `${operation} topic ${name}`;
 const group = (operation: string): string => `${operation} group g`;

@@ -76,6 +76,27 @@ test("the id of a hidden topic does not reveal its name", async () => {
   }
 });
 
+test("a refusal does not name a hidden topic that the request only refers to", async () => {
+  await broker.grant("dan", "read group queue", "create topic secret_b");
+  await broker.settle(broker.as("root").topics(["secret.b"], true));
+  const topicId = broker.bare.image().topicIds.get("secret.b");
+  const shared = await broker.kafka("dan", "ShareFetch", 2, {
+    groupId: "queue",
+    memberId: "m",
+    shareSessionEpoch: 0,
+    maxRecords: 1,
+    topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+    forgottenTopicsData: [],
+  });
+  const topics = [
+    { name: "secret_b", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] },
+  ];
+  const created = await broker.kafka("dan", "CreateTopics", 5, { topics, timeoutMs: 5_000 });
+  expect(shared.responses).toMatchObject([{ partitions: [{ errorCode: 29 }] }]);
+  expect(created.topics).toMatchObject([{ errorCode: 17 }]);
+  expect(JSON.stringify([shared, created])).not.toContain("secret.b");
+});
+
 test("groups and their offsets are filtered, and a commit is refused topic by topic", async () => {
   const topics = ["secret", "open"].map((name) => ({
     name,

@@ -18,7 +18,7 @@ interface Call {
 }
 
 /** Each returns the JSON of its response, or undefined if it has sent the response. */
-const ROUTES: Readonly<Record<string, (call: Call) => unknown>> = {
+export const ROUTES: Readonly<Record<string, (call: Call) => unknown>> = {
   "GET /brokers": ({ exchange }) => ({
     brokers: exchange.broker
       .liveBrokers()

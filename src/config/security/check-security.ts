@@ -46,7 +46,11 @@ function checkListenerKeys({ properties, listeners }: SecuritySources): void {
       throw new OttlaError("INVALID_CONFIG", message, { cause, field });
     }
     const demandsTls = setting === CLIENT_AUTH_KEY && value !== "none";
-    if (!demandsTls && (setting !== MECHANISMS_KEY || value === "")) continue;
+    // Beside a listener with logins, the users of a missing one are only unused.
+    const demandsLogin =
+      setting === MECHANISMS_KEY ||
+      (setting === "sasl.jaas.config" && !listeners.some(({ login }) => login));
+    if (!demandsTls && (!demandsLogin || value === "")) continue;
     const listener = listeners.find(({ name }) => name === listenerName);
     if (listener !== undefined && (listener.tls || !demandsTls)) continue;
     const reason =

@@ -25,6 +25,7 @@ const ACLS = {
 };
 const SASL = { listeners: "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "PLAIN" };
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+const OTHER_JAAS = "listener.name.other.plain.sasl.jaas.config";
 const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const KRAFT = {
   ...STORES,
@@ -154,7 +155,7 @@ describe("security settings", () => {
     [{ ...SASL, "sasl.enabled.mechanisms": "GSSAPI,PLAIN" }, { mechanisms: ["GSSAPI"] }],
     [{ ...ACLS, "super.users": "User:a;User:b,User:c" }, { entries: ["User:b,User:c"] }],
     [{ ...ACLS, "super.users": "User:a;User:" }, { settings: ["super.users"] }],
-    [{ [JAAS]: `${MODULE} user_a="b";` }, { settings: [JAAS] }],
+    [{ ...SASL, [OTHER_JAAS]: `${MODULE} user_a="b";` }, { settings: [OTHER_JAAS] }],
   ])("only warn of %j", (settings, fields) => {
     expect(configWarnings(parse(settings)).map((each) => each.fields)).toContainEqual(fields);
   });

@@ -174,7 +174,7 @@ export const ERRORS = {
   CLUSTER_AUTHORIZATION_FAILED: row(
     31,
     false,
-    "FAILED_PRECONDITION",
+    "PERMISSION_DENIED",
     "Ask an administrator for an ACL on the cluster. Requests between brokers are never allowed on a client listener.",
   ),
   INVALID_TIMESTAMP: row(
@@ -505,7 +505,7 @@ export const ERRORS = {
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: row(
     53,
     false,
-    "FAILED_PRECONDITION",
+    "PERMISSION_DENIED",
     "Ask an administrator for an ACL on the transactional id, and send the id with each transactional batch.",
   ),
   THROTTLING_QUOTA_EXCEEDED: row(

@@ -50,6 +50,12 @@ async function snapshotAfter(edits: readonly Edit[]): Promise<Snapshot> {
   }
 }
 
+/** Wrong results that a later release corrected. docs/upgrading.md names them. */
+const CORRECTED = [
+  "error CLUSTER_AUTHORIZATION_FAILED lost grpc FAILED_PRECONDITION",
+  "error TRANSACTIONAL_ID_AUTHORIZATION_FAILED lost grpc FAILED_PRECONDITION",
+];
+
 let current: Snapshot;
 beforeAll(async () => {
   current = await takeSnapshot(REPOSITORY);
@@ -58,7 +64,9 @@ beforeAll(async () => {
 it.each(RELEASES)("nothing of release $version was removed or changed", (release) => {
   const released = parseSnapshot(readFileSync(snapshotFileOf(release), "utf8"));
   expect(released.size).toBeGreaterThan(3_000);
-  expect(breakingChanges(released, current)).toEqual([]);
+  expect(breakingChanges(released, current).filter((each) => !CORRECTED.includes(each))).toEqual(
+    [],
+  );
 });
 
 describe("a planted breaking change is reported", () => {

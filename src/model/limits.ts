@@ -137,8 +137,9 @@ export const LIMITS = {
   /** In-flight group requests on one client stream, and groups that the stream watches. */
   groupCallsPerStreamCount: 4_096,
   transactionalIdCharacters: 1_024,
-  /** Transactional ids, and transactions that are open or completing, on one coordinating broker. */
+  /** Transactional ids on one coordinating broker. Above this, a new id evicts the longest idle. */
   transactionalIdsCount: 100_000,
+  /** Transactions that are open or completing on one coordinating broker. */
   openTransactionsCount: 20_000,
   /** Partitions in one transaction. They are all in one record. */
   transactionPartitionsCount: 10_000,

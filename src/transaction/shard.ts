@@ -38,8 +38,10 @@ export interface TransactionShardOptions {
   readonly firstProducerEpoch: ProducerEpoch;
   /** Returns an unused producer id, or undefined if none is at hand. */
   readonly takeProducerId: () => ProducerId | undefined;
-  /** Returns an error if the broker may not hold another of these. */
-  readonly limitError: (kind: "transactional-id" | "transaction") => TransactionError | undefined;
+  /** Whether a shard with this many transactional ids must evict one for each new one. */
+  readonly isFull: (idsCount: number) => boolean;
+  /** Returns an error if the broker may not hold another open transaction. */
+  readonly openLimitError: () => TransactionError | undefined;
 }
 
 /** Who ended a transaction. `failover`: an earlier coordinator decided it. */
@@ -91,6 +93,8 @@ export class TransactionShard implements StateMachine {
   readonly #entries = new Map<string, Entry>();
   /** Those that are ongoing or completing. */
   readonly #open = new Set<Entry>();
+  /** All others, the longest idle first. */
+  #idle = new Set<Entry>();
   readonly #timeouts = new DeadlineQueue<Entry>();
   readonly #holds = new DeadlineQueue<Held>();
   #decisions: Decision[] = [];
@@ -141,6 +145,8 @@ export class TransactionShard implements StateMachine {
         this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs - ageMs);
       }
     }
+    const idle = [...this.#entries.values()].filter((entry) => !this.#open.has(entry));
+    this.#idle = new Set(idle.sort((left, right) => left.updateTimeMs - right.updateTimeMs));
     this.#expirationCheckMs = now.monotonicMs;
     this.tick(now);
   }
@@ -167,10 +173,14 @@ export class TransactionShard implements StateMachine {
       this.#reinit(call, known, request, now);
       return;
     }
-    const error = this.#options.limitError("transactional-id");
-    if (error !== undefined || freshId === undefined) {
-      this.#refuseAtOnce(call, error ?? NO_PRODUCER_ID);
+    if (freshId === undefined) {
+      this.#refuseAtOnce(call, NO_PRODUCER_ID);
       return;
+    }
+    if (this.#options.isFull(this.#entries.size)) {
+      // Flink takes a new id for each checkpoint, so a refusal would soon lock out every producer.
+      const [longestIdle] = this.#idle;
+      if (longestIdle !== undefined) this.#remove(longestIdle);
     }
     const entry = this.#put(request.transactionalId, {
       producer: { producerId: freshId, producerEpoch: this.#options.firstProducerEpoch },
@@ -183,6 +193,7 @@ export class TransactionShard implements StateMachine {
       startTimeMs: NONE,
       updateTimeMs: now.wallMs,
     });
+    this.#idle.add(entry);
     this.#log.write(entry);
     this.#log.answer(call, entry.sequence, producerOf(entry));
   }
@@ -274,6 +285,7 @@ export class TransactionShard implements StateMachine {
     entry.marker = undefined;
     entry.updateTimeMs = now.wallMs;
     this.#open.delete(entry);
+    this.#idle.add(entry);
     this.#log.writeCompletion(entry);
     const { held } = entry;
     entry.held = [];
@@ -329,6 +341,8 @@ export class TransactionShard implements StateMachine {
     entry.state = "Empty";
     entry.timeoutMs = request.transactionTimeoutMs;
     entry.startTimeMs = NONE;
+    this.#idle.delete(entry);
+    this.#idle.add(entry);
     entry.updateTimeMs = now.wallMs;
     this.#log.write(entry);
     this.#log.answer(call, entry.sequence, producerOf(entry));
@@ -360,7 +374,7 @@ export class TransactionShard implements StateMachine {
       const begins = entry.state !== "Ongoing";
       const error =
         sizeError(entry.partitions.size + added.size) ??
-        (begins ? this.#options.limitError("transaction") : undefined);
+        (begins ? this.#options.openLimitError() : undefined);
       if (error !== undefined) {
         this.#refuseAtOnce(call, error);
         return;
@@ -376,6 +390,7 @@ export class TransactionShard implements StateMachine {
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
     entry.previous = undefined;
+    this.#idle.delete(entry);
     entry.startTimeMs = now.wallMs;
     this.#open.add(entry);
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
@@ -420,6 +435,7 @@ export class TransactionShard implements StateMachine {
     entry.state = commit ? "PrepareCommit" : "PrepareAbort";
     entry.updateTimeMs = now.wallMs;
     this.#open.add(entry);
+    this.#idle.delete(entry);
     this.#timeouts.set(entry, NEVER);
     const decision = decisionOf(entry, cause);
     this.#log.write(entry, () => this.#decisions.push(decision));
@@ -467,9 +483,14 @@ export class TransactionShard implements StateMachine {
     this.#expirationCheckMs = now.monotonicMs + expirationCheckIntervalMs;
     for (const entry of this.#entries.values()) {
       if (this.#open.has(entry) || now.wallMs - entry.updateTimeMs < idExpirationMs) continue;
-      this.#entries.delete(entry.transactionalId);
-      this.#log.remove(entry);
+      this.#remove(entry);
     }
+  }
+
+  #remove(entry: Entry): void {
+    this.#entries.delete(entry.transactionalId);
+    this.#idle.delete(entry);
+    this.#log.remove(entry);
   }
 }
 

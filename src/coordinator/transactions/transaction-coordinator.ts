@@ -96,7 +96,8 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
           image,
           transport: options.markers,
           takeProducerId: () => this.#spare.take(),
-          limitError: (kind) => this.#limitError(kind),
+          isFull: (idsCount) => this.#isFull(idsCount),
+          openLimitError: () => this.#openLimitError(),
         }),
     });
     registerTransactionMetrics(ports, () => this.shards());
@@ -317,16 +318,20 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     }
   }
 
-  #limitError(kind: "transactional-id" | "transaction"): TransactionError | undefined {
-    const isId = kind === "transactional-id";
+  /** A shard below its share of the limit keeps its ids, which may be much younger than those of the others. */
+  #isFull(idsCount: number): boolean {
+    const counts = [...this.#runtime.shards()].map(({ machine }) => machine.idsCount);
+    const total = counts.reduce((sum, count) => sum + count, 0);
+    const limit = LIMITS.transactionalIdsCount;
+    return total >= limit && idsCount >= limit / counts.length;
+  }
+
+  #openLimitError(): TransactionError | undefined {
     let count = 0;
-    for (const { machine } of this.#runtime.shards()) {
-      count += isId ? machine.idsCount : machine.open.size;
-    }
-    const limit = isId ? LIMITS.transactionalIdsCount : LIMITS.openTransactionsCount;
+    for (const { machine } of this.#runtime.shards()) count += machine.open.size;
+    const limit = LIMITS.openTransactionsCount;
     if (count < limit) return undefined;
-    const what = isId ? "transactional ids" : "open transactions";
-    const message = `broker ${this.#options.self} coordinates ${count} ${what}; the limit is ${limit}`;
+    const message = `broker ${this.#options.self} coordinates ${count} open transactions; the limit is ${limit}`;
     return { code: "POLICY_VIOLATION", message };
   }
 }

@@ -34,7 +34,8 @@ export class ShardFixture {
       expirationCheckIntervalMs: 1_000,
       firstProducerEpoch: 0,
       takeProducerId: () => this.spareIds.shift(),
-      limitError: () => undefined,
+      isFull: () => false,
+      openLimitError: () => undefined,
       ...options,
     };
     this.shard = this.failOver();
@@ -99,8 +100,8 @@ export class ShardFixture {
     };
   }
 
-  init(producer: ProducerIdentity = NEW): Reply {
-    const request = { ...named(producer), transactionTimeoutMs: TIMEOUT_MS };
+  init(producer: ProducerIdentity = NEW, transactionalId = ID): Reply {
+    const request = { ...named(producer), transactionalId, transactionTimeoutMs: TIMEOUT_MS };
     return this.call((token) => this.shard.init(token, request, 7, this.now));
   }
 

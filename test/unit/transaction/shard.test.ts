@@ -144,17 +144,52 @@ describe("partitions", () => {
   });
 
   test("a request beyond a limit changes nothing", () => {
-    let full: string | undefined = "transactional-id";
+    let isFull = true;
     const error = { code: "POLICY_VIOLATION", message: "full" } as const;
-    const f = new ShardFixture({ limitError: (kind) => (kind === full ? error : undefined) });
-    expect([f.init()()?.error, f.state]).toEqual([error, undefined]);
-    full = "transaction";
+    const f = new ShardFixture({ openLimitError: () => (isFull ? error : undefined) });
     const producer = f.logged(f.init());
     expect([f.add(producer, 0)()?.error, f.state]).toEqual([error, "Empty"]);
-    full = undefined;
+    isFull = false;
     const many = Array.from({ length: LIMITS.transactionPartitionsCount + 1 }, (_, index) => index);
     expect([f.add(producer, ...many)()?.error?.code, f.state]).toEqual([error.code, "Empty"]);
     expect(f.logged(f.add(producer, ...many.slice(1))).error).toBeUndefined();
+  });
+});
+
+describe("a full shard", () => {
+  const byText = (left: string, right: string) => left.localeCompare(right);
+  const idsOf = (f: ShardFixture) =>
+    [...f.shard.list()].map((one) => one.transactionalId).sort(byText);
+  const init = (f: ShardFixture, ...ids: string[]): void => {
+    for (const id of ids) {
+      f.advance(1);
+      expect(f.logged(f.init(undefined, id)).error).toBeUndefined();
+    }
+  };
+
+  test.each([false, true])("evicts the longest idle id (failover: %s)", (failsOver) => {
+    const f = new ShardFixture({ isFull: (count) => count >= 3 });
+    init(f, "a", "b", "c", "a");
+    if (failsOver) f.failOver();
+    init(f, "d");
+    expect(idsOf(f)).toEqual(["a", "c", "d"]);
+    f.failOver();
+    expect(idsOf(f)).toEqual(["a", "c", "d"]);
+  });
+
+  test("keeps an id until its transaction is complete, and counts it as idle from then", () => {
+    const f = new ShardFixture({ isFull: (count) => count >= 2 });
+    const producer = f.begun();
+    init(f, "a", "b");
+    f.logged(f.end(producer, true));
+    init(f, "c");
+    expect(idsOf(f)).toEqual(["c", "ledger"]);
+    f.writeMarkers();
+    init(f, "d");
+    expect(idsOf(f)).toEqual(["d", "ledger"]);
+    init(f, "e");
+    f.failOver();
+    expect([idsOf(f), f.decisions]).toEqual([["d", "e"], []]);
   });
 });
 

@@ -386,9 +386,8 @@ export class GroupShard implements StateMachine {
   /** Returns the committed offsets without waiting. See `fetchOffsets`. */
   fetch(request: OffsetFetch, ignoresInFlight = false): OffsetFetchResult {
     const consumer = this.#consumers?.get(request.groupId);
-    const error = consumer
-      ? fetchRefusal(consumer, request)
-      : this.#offsetsRefusal(request.groupId);
+    // As in Kafka, a share group is no error here: lag tools ask for every group that is listed.
+    const error = consumer && fetchRefusal(consumer, request);
     if (error !== undefined) return { error, partitions: [] };
     return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
   }

@@ -80,7 +80,7 @@ export class ShareService implements ShareApi {
     session.fetch?.finish();
     const targets = this.#update(session, request);
     const acknowledged = this.#acknowledge(session, request);
-    if (sessionEpoch === CLOSE_SESSION_EPOCH || maxRecords <= 0) {
+    if (sessionEpoch === CLOSE_SESSION_EPOCH || maxRecords <= 0 || maxBytes <= 0) {
       return { done: acknowledged, finish: () => undefined };
     }
     const fetch = new ShareFetch(this.#ports, {

@@ -3,7 +3,7 @@
  * changes. Each method changes the group in memory, and adds to `records` what must be proposed.
  */
 import { type ProposedRecord, recordBytes } from "../../coordinator-core/proposal-queue.ts";
-import { NONE, type Offset, type TopicId } from "../../model/ids.ts";
+import { NONE, type Offset, type TopicId, type TopicPartition } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import {
   NO_SHARE_STATE,
@@ -30,6 +30,9 @@ export interface StoredShareOffset extends DescribedShareOffset {
   /** The offsets above the start offset that will not be delivered again. */
   readonly finishedCount: number;
 }
+
+/** As in Kafka, an added partition is read from its beginning, whatever `share.auto.offset.reset` is. */
+const ADDED_PARTITION: SharePartitionState = { startOffset: 0, ranges: [] };
 
 export class ShareStates {
   /** It outlives all groups, so that a recreated group never repeats a state epoch. */
@@ -60,13 +63,15 @@ export class ShareStates {
       return refusedState({ code: "FENCED_STATE_EPOCH", message });
     }
     const stateEpoch = stored?.stateEpoch ?? this.#nextStateEpoch(now, records);
-    const state = isWrite ? request.state : (stored?.state ?? NO_SHARE_STATE);
+    const unread = group.states.has(topicId) ? ADDED_PARTITION : NO_SHARE_STATE;
+    const state = isWrite ? request.state : (stored?.state ?? unread);
     const value = { stateEpoch, leaderEpoch, sequence, state };
     const record = stateRecord(request, value);
     if (recordBytes(record) > LIMITS.groupMetadataBytes) {
       const message = `the state of a share partition has ${recordBytes(record)} bytes; the limit is ${LIMITS.groupMetadataBytes}`;
       return refusedState({ code: "LIMIT_EXCEEDED", message });
     }
+    this.#notePartitions(group, request, stateEpoch, records);
     group.setState(request, value);
     records.push(record);
     return { error: undefined, stateEpoch, state: isWrite ? NO_SHARE_STATE : state };
@@ -88,6 +93,7 @@ export class ShareStates {
       // Leaders that were fenced stay fenced.
       const { leaderEpoch, sequence } = group.stateOf(id) ?? { leaderEpoch: NONE, sequence: NONE };
       const value = { stateEpoch, leaderEpoch, sequence, state: { startOffset, ranges: [] } };
+      this.#notePartitions(group, id, stateEpoch, records);
       group.setState(id, value);
       records.push(stateRecord(id, value));
       return { topic, partition, topicId: known.id, error: undefined };
@@ -131,6 +137,27 @@ export class ShareStates {
         .sort(([left], [right]) => left - right)
         .map(([partition, stored]) => describeState({ topic, partition }, topicId, stored));
     });
+  }
+
+  /**
+   * With a group's first state for a topic, the topic's other partitions get one without a start
+   * offset. A partition that has no state later was therefore added after the group began.
+   */
+  #notePartitions(
+    group: ShareGroup,
+    { partition: first, topicId }: TopicPartition,
+    stateEpoch: number,
+    records: ProposedRecord[],
+  ): void {
+    if (group.states.has(topicId)) return;
+    const value = { stateEpoch, leaderEpoch: NONE, sequence: NONE, state: NO_SHARE_STATE };
+    const count = this.#topics.byId(topicId)?.partitionsCount ?? 0;
+    for (let partition = 0; partition < count; partition++) {
+      if (partition === first) continue;
+      const id = { groupId: group.id, topicId, partition };
+      group.setState(id, value);
+      records.push(stateRecord(id, value));
+    }
   }
 
   /** The wall clock keeps epochs apart even if an unclean election loses the last one. */

@@ -47,6 +47,35 @@ const commitOffset = () => {
   return world.call<PartitionsResult>((token) => world.shard.commit(token, request, world.now));
 };
 
+describe("a partition that no leader has read", () => {
+  const startOf = (partition: number) =>
+    world.access(world.request("t", 0, 0, partition)).state.startOffset;
+
+  test.each([
+    ["a read", () => read(0, 0)],
+    ["a reset", () => world.alter("t", 7)],
+  ])("starts at 0 only if it was added after %s of its topic", (_, begin) => {
+    join("a");
+    world.heartbeat("a", -1);
+    begin();
+    world.setTopic("t", 4);
+    expect(startOf(2)).toBe(0);
+    world.compact();
+    world.failOver();
+    expect([1, 2, 3].map(startOf)).toEqual([-1, 0, 0]);
+    world.deleteOffsets("t");
+    expect([3, 2].map(startOf)).toEqual([-1, -1]);
+  });
+});
+
+test("a share group has no committed offsets, which is no error", () => {
+  join("a");
+  expect(world.shard.fetch({ groupId: "g", partitions: null })).toEqual({
+    error: undefined,
+    partitions: [],
+  });
+});
+
 describe("membership", () => {
   test("a join is answered only when it is committed", () => {
     const answer = world.sendHeartbeat("a", 0, ["t"]);

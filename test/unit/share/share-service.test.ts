@@ -27,6 +27,12 @@ function elect(leader: number): Promise<void> {
   return share.broker.publish(image([partition({ leader, leaderEpoch: 2, partitionEpoch: 2 })]));
 }
 
+test("a fetch for 0 bytes acquires nothing", async () => {
+  await share.produce(2);
+  expect(await a.fetch({ maxBytes: 0 })).toBe("");
+  expect(await b.fetch({ maxBytes: 1 })).toBe("0-1#1");
+});
+
 describe("a waiting fetch", () => {
   test("wakes at the high watermark, a release, a moving window and a closed connection", async () => {
     const first = a.start(LONG);

@@ -284,12 +284,6 @@ const NEW_PRODUCERS: readonly Reason[] = [
 
 const NEW_GROUPS: readonly Reason[] = [
   {
-    api: ["ConsumerGroupHeartbeat", "ShareGroupHeartbeat"],
-    path: /^heartbeatIntervalMs$/,
-    ottla: /^1500$/,
-    because: "The default heartbeat interval is shorter, so that a group settles sooner",
-  },
-  {
     api: ["ConsumerGroupHeartbeat", "ConsumerGroupDescribe"],
     label: /^(an empty rack|group type consumer)$/,
     path: /^errorCode$|rackId$/,
@@ -318,14 +312,6 @@ const NEW_GROUPS: readonly Reason[] = [
     kafka: /^2$/,
     because:
       "The first member of a share group gets epoch 1, and 2 in Kafka. Clients only send the epoch back",
-  },
-  {
-    api: "OffsetFetch",
-    label: /group type share$/,
-    path: /errorCode$/,
-    ottla: /^69$/,
-    because:
-      "A share group has no committed offsets, so a consumer that names one gets GROUP_ID_NOT_FOUND. Kafka returns an empty list",
   },
   {
     api: ["ShareFetch", "ShareAcknowledge"],

@@ -15,6 +15,8 @@ const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 /** The coordinator removes a member at its session timeout, so leaving is worth only a short wait. */
 const LEAVE_MS = 2_000;
+/** A member learns of new partitions only from a heartbeat, so it sends them more often than it must. */
+const LONGEST_INTERVAL_MS = 1_500;
 const RETRY = { minMs: 50, maxMs: 1_000 };
 
 export class Membership {
@@ -54,7 +56,8 @@ export class Membership {
         const response = await this.#heartbeat(this.#epoch, { timeoutMs, signal });
         this.#epoch = response.memberEpoch;
         this.failure = undefined;
-        const { assignment, heartbeatIntervalMs: maxMs } = response;
+        const { assignment, heartbeatIntervalMs } = response;
+        const maxMs = Math.min(heartbeatIntervalMs, LONGEST_INTERVAL_MS);
         const topics = assignment?.topics ?? [];
         if (assignment !== null) {
           onAssignment(

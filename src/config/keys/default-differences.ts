@@ -29,23 +29,13 @@ export const DEFAULT_DIFFERENCES: Readonly<
     reason:
       "a new coordinator reads the whole active segment, so small segments keep a failover short.",
   },
-  "group.consumer.heartbeat.interval.ms": {
-    value: "1500",
-    reason:
-      "a member learns from a heartbeat that it must give up a partition, so the interval bounds a rebalance.",
-  },
   "group.consumer.min.heartbeat.interval.ms": {
     value: "500",
-    reason: "the bound must allow the default of group.consumer.heartbeat.interval.ms.",
-  },
-  "group.share.heartbeat.interval.ms": {
-    value: "1500",
-    reason:
-      "a member learns of new partitions from a heartbeat, so the interval bounds how long they wait.",
+    reason: "a group may choose a short interval, which makes its rebalances faster.",
   },
   "group.share.min.heartbeat.interval.ms": {
     value: "500",
-    reason: "the bound must allow the default of group.share.heartbeat.interval.ms.",
+    reason: "a group may choose a short interval, so that its members get new partitions sooner.",
   },
   "socket.listen.backlog.size": {
     value: "1024",

@@ -37,6 +37,8 @@ export interface ConsumerGroupHeartbeat {
   readonly serverAssignor: string | null;
   /** The partitions that the member owns. A join must send an empty list. */
   readonly ownedPartitions: readonly TopicIdPartitions[] | null;
+  /** The member gets the group's heartbeat interval even during a handover. */
+  readonly hasFixedInterval?: boolean;
   /** Set by the ACL check: a pattern matches only topics that the caller may describe. */
   readonly mayDescribe?: ((topic: string) => boolean) | undefined;
 }

@@ -80,7 +80,7 @@ export class Heartbeats {
       }
       const changes = next !== current || !isSameMetadata(present.metadata, metadata);
       if (changes || this.#needsConfirmation(present, request, owned)) return writeRefusal;
-      return this.#accept(group, present, wantsAssignment(present, request));
+      return this.#accept(group, present, request, wantsAssignment(present, request));
     }
     const member = membership.admit(group, present, memberId, metadata);
     this.#notePattern(group, member, request);
@@ -94,7 +94,7 @@ export class Heartbeats {
     membership.renewSession(group, member);
     membership.flush(group, member);
     const isChanged = next.epoch !== before.epoch || !areEqual(before.assigned, next.assigned);
-    return this.#accept(group, member, isChanged || wantsAssignment(member, request));
+    return this.#accept(group, member, request, isChanged || wantsAssignment(member, request));
   }
 
   /**
@@ -140,7 +140,12 @@ export class Heartbeats {
     if (subscribed.staleAtMs <= membership.now.monotonicMs) membership.checkTarget(group);
   }
 
-  #accept(group: ConsumerGroup, member: ConsumerMember, withAssignment: boolean): Accepted {
+  #accept(
+    group: ConsumerGroup,
+    member: ConsumerMember,
+    request: ConsumerGroupHeartbeat,
+    withAssignment: boolean,
+  ): Accepted {
     const { assigned, epoch, state } = member.current;
     const isUnmatched = group.patterns.get(member.metadata.pattern)?.topics === undefined;
     const isPending =
@@ -149,7 +154,7 @@ export class Heartbeats {
       error: undefined,
       memberId: member.id,
       memberEpoch: epoch,
-      heartbeatIntervalMs: this.#intervalMs(group, isPending),
+      heartbeatIntervalMs: this.#intervalMs(group, isPending && request.hasFixedInterval !== true),
       isPending,
       assignment: withAssignment ? withNames(assigned, this.#environment.topics) : null,
     };

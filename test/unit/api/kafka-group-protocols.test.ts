@@ -109,6 +109,19 @@ describe("a consumer group", () => {
     await configure("new", "consumer.heartbeat.interval.ms", "700");
     const member = { groupId: "new", memberId: "m" };
     const joined = await ask("ConsumerGroupHeartbeat", 1, { ...join, ...subscription, ...member });
+    const other = await ask("ConsumerGroupHeartbeat", 1, {
+      ...join,
+      subscribedTopicRegex: "t.*",
+      groupId: "waits",
+      memberId: "m",
+    });
+    expect(other.heartbeatIntervalMs).toBe(5_000);
+    await ask("ConsumerGroupHeartbeat", 1, {
+      ...join,
+      groupId: "waits",
+      memberId: "m",
+      memberEpoch: -1,
+    });
     await broker.sleep(1_100);
     const again = { ...join, ...subscription, ...member, memberEpoch: joined.memberEpoch };
     const beat = await ask("ConsumerGroupHeartbeat", 1, again);
@@ -157,6 +170,7 @@ describe("a share group", () => {
     shareSessionEpoch: 0,
     maxWaitMs: 1_000,
     minBytes: 1,
+    maxBytes: 1_000_000,
     maxRecords: 10,
     batchSize: 10,
     topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],

@@ -19,7 +19,10 @@ export const consumerGroupHeartbeat: Handler<"ConsumerGroupHeartbeat"> = async (
     return heartbeatResponse(refusedHeartbeat({ code, message: denied?.message ?? message }));
   }
   const heartbeat = { ...request, ...clientOf(broker.caller), ownedPartitions: topicPartitions };
-  return heartbeatResponse(await broker.consumerGroupHeartbeat(heartbeat));
+  // librdkafka takes the interval as the timeout of its next heartbeat. When that passes, it closes
+  // the connection, and the commits on it fail.
+  const result = await broker.consumerGroupHeartbeat({ hasFixedInterval: true, ...heartbeat });
+  return heartbeatResponse(result);
 };
 
 /** A classic group is GROUP_ID_NOT_FOUND, at which Java's Admin client tries DescribeGroups. */

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { base64Url, utf8 } from "../../base/bytes.ts";
 import type { ListenerLogin } from "../../broker/login/listener-login.ts";
-import type { Session } from "../../broker/login/session.ts";
+import { REVOKED, type Session } from "../../broker/login/session.ts";
 import type { ItemError } from "../../metadata/commands.ts";
 import type { Ports } from "../../ports/ports.ts";
 
@@ -57,8 +57,10 @@ export class SessionCookies {
     this.#makeRoom(principal);
     const id = base64Url(random.bytes(24));
     const expiresAtMs = Math.min(login.expiresAtMs, clock.wallMs() + COOKIE_LIFETIME_MS);
-    const endedEarly = (): ItemError | undefined =>
-      this.#sessions.has(id) ? login.ended : LOGGED_OUT;
+    const endedEarly = (): ItemError | undefined => {
+      if (!this.#sessions.has(id)) return LOGGED_OUT;
+      return login.isOutdated() ? REVOKED : login.ended;
+    };
     const session = this.#login.sessions.open({ principal, mechanism, expiresAtMs, endedEarly });
     this.#sessions.set(id, session);
     const seconds = Math.ceil((expiresAtMs - clock.wallMs()) / 1_000);

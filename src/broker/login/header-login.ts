@@ -43,7 +43,8 @@ export class HeaderLogin {
     const proof = utf8(header ?? "");
     const last = this.#last.get(connection);
     let session: Session;
-    if (last && !last.session.ended && this.#login.hash.equal(last.proof, proof)) {
+    const isValid = last && !last.session.ended && !last.session.isOutdated();
+    if (isValid && this.#login.hash.equal(last.proof, proof)) {
       session = last.session;
     } else if (header !== undefined) session = sessionOf(await this.#check(caller, header));
     else if (certified !== undefined) session = this.#login.certificate(caller, certified);

@@ -7,6 +7,7 @@ import { type ClientFirst, challenge, verifyClientFinal } from "../../security/s
 import type { ScramMechanism } from "../../security/scram-credential.ts";
 import type { Caller } from "../caller.ts";
 import type { Audit } from "../guard/audit.ts";
+import { watchCredential } from "./credential-watch.ts";
 import { LOGIN_LIMITS } from "./limits.ts";
 import type { PasswordChecks } from "./password-checks.ts";
 import { REVOKED, type Session, type Sessions } from "./session.ts";
@@ -68,6 +69,8 @@ interface Proof {
   readonly user: string;
   readonly expiresAtMs?: number;
   readonly account?: Account;
+  /** What the client sent. SCRAM does not reveal it. */
+  readonly password?: string;
 }
 
 export class ListenerLogin {
@@ -108,7 +111,9 @@ export class ListenerLogin {
     const { mechanism, verifier } = account;
     const result = await passwords.check({ host: caller.host, password, mechanism, verifier });
     if (result === "busy") return this.#defer(attempt, "too many logins are waiting");
-    if (result === "right" && account.isCurrent()) return this.#accept(attempt, { user, account });
+    if (result === "right" && account.isCurrent()) {
+      return this.#accept(attempt, { user, account, password });
+    }
     return this.refuse(attempt, WRONG_PASSWORD);
   }
 
@@ -192,9 +197,10 @@ export class ListenerLogin {
   }
 
   #open(attempt: Attempt, principal: string, proof: Omit<Proof, "user">): Session {
-    const { audit, ports } = this.#shared;
+    const { audit, passwords, ports } = this.#shared;
     const { caller, lifetimeMs, mechanism } = attempt;
-    const { account, expiresAtMs = Number.POSITIVE_INFINITY } = proof;
+    const { account, password, expiresAtMs = Number.POSITIVE_INFINITY } = proof;
+    const isRevoked = account && watchCredential(passwords, { account, password, principal });
     this.#count("succeeded");
     audit.record({ ...caller, principal }, { event: "login", outcome: "succeeded", mechanism });
     return this.sessions.open({
@@ -203,7 +209,8 @@ export class ListenerLogin {
       expiresAtMs: lifetimeMs
         ? Math.min(expiresAtMs, ports.clock.wallMs() + lifetimeMs)
         : expiresAtMs,
-      endedEarly: () => (account === undefined || account.isCurrent() ? undefined : REVOKED),
+      isOutdated: () => account?.isCurrent() === false,
+      endedEarly: () => (isRevoked?.() ? REVOKED : undefined),
     });
   }
 

@@ -1,4 +1,4 @@
-/** A successful login, which lasts until it expires or its credential changes. */
+/** A successful login, which lasts until it expires or is revoked. */
 import type { ItemError } from "../../metadata/commands.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -17,12 +17,15 @@ export interface Session extends CallerSession {
   readonly mechanism: string;
   /** Wall-clock time, or Infinity. */
   readonly expiresAtMs: number;
+  /** The credential was set again, perhaps to the same password. A new request must log in anew. */
+  readonly isOutdated: () => boolean;
 }
 
 export interface SessionTerms {
   readonly principal: string;
   readonly mechanism: string;
   readonly expiresAtMs: number;
+  readonly isOutdated?: () => boolean;
   /** Why the session has ended before its expiry. It is called for each request. */
   readonly endedEarly: () => ItemError | undefined;
 }
@@ -46,6 +49,7 @@ export class Sessions {
     const { clock } = this.#ports;
     let ended: ItemError | undefined;
     const session: Session = {
+      isOutdated: () => false,
       ...terms,
       get ended() {
         ended ??= endedEarly() ?? (clock.wallMs() >= terms.expiresAtMs ? EXPIRED : undefined);

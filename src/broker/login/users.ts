@@ -20,6 +20,8 @@ export interface Account {
   readonly verifier: ScramVerifier;
   /** False once the credential has been changed or deleted. */
   isCurrent(): boolean;
+  /** The account as it is now. Undefined once the credential has been deleted. */
+  latest(): Account | undefined;
 }
 
 export interface UsersOptions {
@@ -66,7 +68,8 @@ export class Users {
       return this.#stored(user, mechanism) ?? this.#madeUp(user, mechanism);
     }
     const verifier = await this.#adminVerifier(adminPassword, mechanism);
-    return { mechanism, verifier, isCurrent: () => true };
+    const account: Account = { mechanism, verifier, isCurrent: () => true, latest: () => account };
+    return account;
   }
 
   #adminVerifier(password: string, mechanism: ScramMechanism): Promise<ScramVerifier> {
@@ -96,7 +99,7 @@ export class Users {
       serverKey: bytesOf(credential.serverKey),
     };
     const isCurrent = (): boolean => sameCredential(find(), credential);
-    return { mechanism, verifier, isCurrent };
+    return { mechanism, verifier, isCurrent, latest: () => this.#stored(user, mechanism) };
   }
 
   /**
@@ -112,6 +115,6 @@ export class Users {
     const salt = hashes["SCRAM-SHA-256"].hmac(key, utf8(`${mechanism},${user}`));
     const keys = keysOf(hashes[mechanism], this.#unguessable);
     const verifier = { salt, iterations: SCRAM_ITERATIONS_DEFAULT, ...keys };
-    return { mechanism, verifier, isCurrent: () => false };
+    return { mechanism, verifier, isCurrent: () => false, latest: () => undefined };
   }
 }

@@ -101,6 +101,20 @@ describe("gRPC", () => {
     expect((await byToken).message).toMatch(/UNAUTHENTICATED.*expired/);
   });
 
+  it("keeps a stream while the password stays the same, and refuses an old one at once", async () => {
+    const { call, principals, setPassword, streamEnd } = await open();
+    let isOpen = true;
+    const ended = streamEnd(ALICE).finally(() => {
+      isOpen = false;
+    });
+    await until(() => principals.length === 1);
+    setPassword("alice", PASSWORDS.alice);
+    expect([await call(ALICE), await call(ALICE), isOpen]).toEqual([null, null, true]);
+    setPassword("alice", "new");
+    expect((await call(ALICE))?.code).toBe(status.UNAUTHENTICATED);
+    expect((await ended).code).toBe(status.UNAUTHENTICATED);
+  });
+
   it("asks for a retry until the broker knows its users, and admits the administrator", async () => {
     const { call, state } = await open();
     state.ready = false;

@@ -236,6 +236,28 @@ describe("a session", () => {
     expect((await plain(connect())).errorCode).toBe(58);
     await metadata(admin);
   });
+
+  it("outlasts the same password under a new salt, and after SCRAM ends only with its user", async () => {
+    const { connect, setPassword } = await open();
+    const [byPlain, byScram] = [connect(), connect()];
+    const [mechanism, bare] = ["SCRAM-SHA-256", "n=alice,r=x"] as const;
+    const serverFirst = text((await begin(byScram, mechanism, `n,,${bare}`)).authBytes);
+    await send(
+      byScram,
+      scramClientFinal({ mechanism, password: PASSWORDS.alice, bare, serverFirst }),
+    );
+    await plain(byPlain);
+    setPassword("alice", PASSWORDS.alice);
+    await metadata(byPlain);
+    // This login waits for the same derivation as the check of the open session.
+    expect((await plain(connect())).errorCode).toBe(0);
+    await metadata(byPlain);
+    setPassword("alice", "new");
+    await until(() => !byPlain.isOpen);
+    await metadata(byScram);
+    setPassword("alice", undefined);
+    await until(() => !byScram.isOpen);
+  });
 });
 
 it("does not start without a readable administrator's password", async () => {

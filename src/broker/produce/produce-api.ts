@@ -16,6 +16,8 @@ export interface ProduceOne {
    * For clients that recover with a new producer id, and so keep their order and write no duplicates.
    */
   readonly refuseForgotten?: boolean;
+  /** The producer has given up its earlier batches, so it may start above sequence 0. */
+  readonly followsRefusal?: boolean;
   /** Required with a transactional batch, and ignored with any other. */
   readonly transaction?: ProduceTransaction;
 }

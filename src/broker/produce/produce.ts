@@ -476,6 +476,8 @@ function checkSequence(
   one: ProduceOne,
   batch: Batch,
 ): DuplicateBatch | undefined {
+  const mayStart = one.followsRefusal === true && !isTransactional(batch.header);
+  if (mayStart && log.producers.get(batch.header.producerId) === undefined) return undefined;
   return isTransactional(batch.header)
     ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
     : log.producers.check(batch.header, one.refuseForgotten);

@@ -1,5 +1,9 @@
 /** Produce: one record batch for each partition of the request. */
-import type { ProduceResult, ProduceTransaction } from "../../../broker/produce/produce-api.ts";
+import type {
+  ProduceOne,
+  ProduceResult,
+  ProduceTransaction,
+} from "../../../broker/produce/produce-api.ts";
 import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
 import { topicByName } from "../../../metadata/image.ts";
 import type { ErrorCode } from "../../../model/errors.ts";
@@ -9,6 +13,7 @@ import { claimsTransaction } from "../../../record/validate.ts";
 import { hintedEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
 import { Disconnect } from "../handler.ts";
+import { refusedBatchesOf } from "../refused-batches.ts";
 import { SMALL_DATA } from "../request-limits.ts";
 import { errorNumber } from "../wire-errors.ts";
 import { codeInVersion } from "./shared/transaction-errors.ts";
@@ -35,7 +40,7 @@ const COMPRESSION_MASK = 7;
 const ZSTD = 4;
 
 export const produce: Handler<"Produce"> = async (request, context) => {
-  const { broker, ports, version } = context;
+  const { ports, version } = context;
   const acks = request.acks as -1 | 0 | 1;
   const { transactionalId } = request;
   const transaction: ProduceTransaction | undefined =
@@ -68,7 +73,7 @@ export const produce: Handler<"Produce"> = async (request, context) => {
       const { index: partition, records: batch } = data;
       const timeoutMs = timeoutFor(request, context, name, partition);
       const one = { topic: name, partition, batch, acks, timeoutMs };
-      pending.push(broker.produce(transaction === undefined ? one : { ...one, transaction }));
+      pending.push(submit(transaction === undefined ? one : { ...one, transaction }, context));
     }
   }
   context.onWaiting();
@@ -82,6 +87,16 @@ export const produce: Handler<"Produce"> = async (request, context) => {
   }
   return undefined;
 };
+
+function submit(one: ProduceOne, { broker, ports }: RequestContext): Promise<ProduceResult> {
+  return broker
+    .produce(one)
+    .then((result) =>
+      result.error === undefined
+        ? result
+        : refusedBatchesOf(ports).settle(one, result, (again) => broker.produce(again)),
+    );
+}
 
 /** Kafka's timeout limits only the wait for followers, never the leader's own write. */
 function timeoutFor(

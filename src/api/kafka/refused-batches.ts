@@ -1,0 +1,87 @@
+/**
+ * A producer that is new to a partition must start at sequence 0, so that its second batch cannot
+ * overtake its first. If the first is refused for good, aiokafka goes on with the next sequence, and
+ * Kafka accepts that. So the listener remembers such refusals, and accepts the batch that follows.
+ */
+import type { ProduceOne, ProduceResult } from "../../broker/produce/produce-api.ts";
+import type { ErrorCode } from "../../model/errors.ts";
+import { LIMITS } from "../../model/limits.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { type BatchHeader, lastSequence, readBatchHeader } from "../../record/batch.ts";
+
+/** Beyond this, the oldest refusal is forgotten. */
+const REMEMBERED_COUNT = 10_000;
+/** Errors at which no client sends the same batch again. */
+const FINAL: ReadonlySet<ErrorCode> = new Set([
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+  "TOPIC_AUTHORIZATION_FAILED",
+]);
+/** At these, Java's producer splits a batch of several records and sends the parts. */
+const TOO_LARGE: ReadonlySet<ErrorCode> = new Set(["MESSAGE_TOO_LARGE", "LIMIT_EXCEEDED"]);
+
+interface Refusal {
+  readonly lastSequence: number;
+  /** The parts of the batch may still come. */
+  mayBeSplit: boolean;
+}
+
+class RefusedBatches {
+  readonly #refusals = new Map<string, Refusal>();
+
+  /** Takes the failure of a batch, and returns the result that its producer gets. */
+  settle(
+    one: ProduceOne,
+    failed: ProduceResult,
+    produce: (one: ProduceOne) => Promise<ProduceResult>,
+  ): ProduceResult | Promise<ProduceResult> {
+    const header = headerOf(one.batch);
+    if (header === undefined || header.producerId < 0 || failed.error === undefined) return failed;
+    // The key holds the name, which a client can make as long as it likes.
+    if (one.topic.length > LIMITS.topicNameCharacters) return failed;
+    const { code } = failed.error;
+    const key = `${header.producerId} ${header.producerEpoch} ${one.partition} ${one.topic}`;
+    if (FINAL.has(code) || TOO_LARGE.has(code)) {
+      const mayBeSplit = TOO_LARGE.has(code) && header.recordsCount > 1;
+      this.#remember(key, header, mayBeSplit);
+      return failed;
+    }
+    const refusal = code === "UNKNOWN_PRODUCER_ID" ? this.#refusals.get(key) : undefined;
+    if (refusal?.lastSequence !== header.baseSequence - 1) return failed;
+    if (!refusal.mayBeSplit) return produce({ followsRefusal: true, ...one });
+    // Every client retries after this error, in the order of its sequences, so the parts come first.
+    refusal.mayBeSplit = false;
+    const message = "the producer's previous batch was too large; send this one again";
+    return { ...failed, error: { code: "NOT_ENOUGH_REPLICAS", message } };
+  }
+
+  /** Only an unbroken run of refusals from sequence 0 counts. An earlier batch may still be retried. */
+  #remember(key: string, header: BatchHeader, mayBeSplit: boolean): void {
+    const before = header.baseSequence === 0 ? undefined : this.#refusals.get(key);
+    if (header.baseSequence !== (before?.lastSequence ?? -1) + 1) return;
+    this.#refusals.set(key, {
+      lastSequence: lastSequence(header),
+      mayBeSplit: mayBeSplit || before?.mayBeSplit === true,
+    });
+    if (this.#refusals.size <= REMEMBERED_COUNT) return;
+    const [oldest = key] = this.#refusals.keys();
+    this.#refusals.delete(oldest);
+  }
+}
+
+const BY_BROKER = new WeakMap<Ports, RefusedBatches>();
+
+/** The refusals of one broker. They outlast the producer's connection. */
+export function refusedBatchesOf(ports: Ports): RefusedBatches {
+  const refused = BY_BROKER.get(ports) ?? new RefusedBatches();
+  BY_BROKER.set(ports, refused);
+  return refused;
+}
+
+function headerOf(batch: Uint8Array): BatchHeader | undefined {
+  try {
+    return readBatchHeader(batch);
+  } catch {
+    return undefined;
+  }
+}

@@ -15,6 +15,8 @@ export interface PatternCost {
   readonly expandedCount: number;
   /** Ranges that may have thousands of characters whose case is ignored. */
   readonly foldedRangesCount: number;
+  /** Uses of `\p` and `\P`. */
+  readonly unicodeClassesCount: number;
 }
 
 export function patternCost(pattern: string): PatternCost {
@@ -42,5 +44,6 @@ export function patternCost(pattern: string): PatternCost {
   return {
     expandedCount: outer.reduce((sum, each) => sum + each, count),
     foldedRangesCount: IGNORES_CASE.test(pattern) ? wideCount : 0,
+    unicodeClassesCount: pattern.match(/\\p/gi)?.length ?? 0,
   };
 }

@@ -6,8 +6,11 @@ import { loadPackage } from "./load-package.ts";
 import { patternCost } from "./pattern-cost.ts";
 
 /** Matching takes time in proportion to the compiled size, which counted repetitions multiply. */
-const PATTERN_CHARACTERS = 1_000;
 const PROGRAM_INSTRUCTIONS_COUNT = 5_000;
+/** librdkafka joins all patterns of a subscription into one, and applications list topics in them. */
+const PATTERN_CHARACTERS = 5_000;
+/** Each takes a third of a millisecond to compile. */
+const UNICODE_CLASSES_COUNT = 333;
 /** The estimate may be too high, so only a pattern far above the limit is refused uncompiled. */
 const EXPANDED_COUNT = 2 * PROGRAM_INSTRUCTIONS_COUNT;
 const FOLDED_RANGES_COUNT = 4;
@@ -17,7 +20,12 @@ export const re2Patterns: Patterns = {
     if (pattern.length > PATTERN_CHARACTERS) {
       throw invalid(`has ${pattern.length} characters; the limit is ${PATTERN_CHARACTERS}`);
     }
-    const { expandedCount, foldedRangesCount } = patternCost(pattern);
+    const { expandedCount, foldedRangesCount, unicodeClassesCount } = patternCost(pattern);
+    if (unicodeClassesCount > UNICODE_CLASSES_COUNT) {
+      throw invalid(
+        `has ${unicodeClassesCount} Unicode classes; the limit is ${UNICODE_CLASSES_COUNT}`,
+      );
+    }
     if (expandedCount > EXPANDED_COUNT) {
       throw invalid(
         `compiles to about ${expandedCount} instructions; the limit is ${PROGRAM_INSTRUCTIONS_COUNT}`,

@@ -43,11 +43,18 @@ export function checkOptions<Options>(options: unknown, rules: OptionRules<Optio
     const value = given[key];
     if (value === undefined || value === null) continue;
     const unknown = unknownKey(key, rules);
-    if (unknown.foreign?.isUnsafe?.(value, given) === true) {
+    if (unknown.foreign?.isUnsafe?.(value, withoutKey(given, key)) === true) {
       throw new OttlaError("INVALID_ARGUMENT", unknown.refusal, { field: unknown.field });
     }
     warnOnce(unknown.warning);
   }
+}
+
+/** An option of the constructor that is given to a method must not count as already set. */
+function withoutKey(options: object, key: string): Readonly<Record<string, unknown>> {
+  const others = Object.assign(Object.create(Object.getPrototypeOf(options)), options);
+  delete others[key];
+  return others;
 }
 
 function unknownKey<Options>(key: string, rules: OptionRules<Options>): UnknownKey {

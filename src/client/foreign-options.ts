@@ -31,6 +31,15 @@ const without =
   (value: unknown, options: Options): boolean =>
     options[name] === undefined && isUnsafe(value);
 
+/** A method's options inherit the constructor's `autoOffsetReset`, whose default skips records. */
+const withoutReset =
+  (isUnsafe: (value: unknown) => boolean) =>
+  (value: unknown, options: Options): boolean => {
+    const { autoOffsetReset } = options;
+    const isDefault = autoOffsetReset === "latest" && !Object.hasOwn(options, "autoOffsetReset");
+    return (autoOffsetReset === undefined || isDefault) && isUnsafe(value);
+  };
+
 const FOREIGN_TLS: ForeignOption = {
   names: ["ssl", "tls", "socketFactory"],
   advice: "set tls in the client's constructor: true, or { caFile, certFile, keyFile }",
@@ -163,13 +172,13 @@ const FOREIGN: readonly ForeignOption[] = [
     scope: "consumer",
     advice: "set autoOffsetReset in new Consumer()",
     // Applications also use this name for settings of their own.
-    isUnsafe: without("autoOffsetReset", (value) => value === "earliest" || value === "manual"),
+    isUnsafe: withoutReset((value) => value === "earliest" || value === "manual"),
   },
   {
     names: ["auto.offset.reset", "fallbackMode"],
     scope: "consumer",
     advice: "set autoOffsetReset in new Consumer()",
-    isUnsafe: without("autoOffsetReset", (value) => value !== "latest" && value !== "committed"),
+    isUnsafe: withoutReset((value) => value !== "latest" && value !== "committed"),
   },
   {
     names: ["group.id", "group"],
@@ -178,17 +187,61 @@ const FOREIGN: readonly ForeignOption[] = [
     isUnsafe: without("groupId"),
   },
   {
-    names: ["deadLetter", "deadLetterTopic", "deadLetterQueue", "dlq", "dlqTopic"],
+    names: [
+      "deadLetter",
+      "deadLetterTopic",
+      "deadLetterQueue",
+      "dlq",
+      "dlqTopic",
+      "errors.deadletterqueue.topic.name",
+    ],
     advice: "set deadLetterTopic in new QueueConsumer(), or deadLetter in Consumer.run()",
     isUnsafe: (value, { deadLetter, deadLetterTopic }) =>
       isOn(value) && [deadLetter, deadLetterTopic].every((set) => !set || set === value),
   },
   {
     // A queue drops a job after its last attempt.
-    names: ["retry", "attempts", "maxAttempts", "deliveryCountLimit"],
+    names: [
+      "attempts",
+      "maxAttempts",
+      "maxDeliver",
+      "maxDeliveries",
+      "maxRetries",
+      "deliveryCountLimit",
+      "share.delivery.count.limit",
+    ],
     scope: "queue",
     advice: "set deliveryCountLimit in new QueueConsumer(), and retryDelayMs in run()",
     isUnsafe: without("deliveryCountLimit"),
+  },
+  {
+    // In a constructor, this is kafkajs's option for requests.
+    names: ["retry"],
+    scope: "queue",
+    advice: "set deliveryCountLimit in new QueueConsumer(), and retryDelayMs in run()",
+    isUnsafe: (_, { groupId }) => groupId === undefined,
+  },
+  {
+    names: [
+      "fromBeginning",
+      "auto.offset.reset",
+      "share.auto.offset.reset",
+      "mode",
+      "fallbackMode",
+    ],
+    scope: "queue",
+    advice: 'set autoOffsetReset: "earliest" in new QueueConsumer()',
+    isUnsafe: (value, { autoOffsetReset }) =>
+      autoOffsetReset !== "earliest" &&
+      /^(?:true|earliest|beginning|smallest|by_duration:.*)$/.test(String(value)),
+  },
+  {
+    names: ["autoAck", "autoCommit", "enable.auto.commit", "share.acknowledgement.mode"],
+    scope: "queue",
+    advice:
+      "run() accepts a message when its handler returns; to acknowledge later, use messages()",
+    isUnsafe: (value, { eachMessage }) =>
+      eachMessage !== undefined && (isOff(value) || value === "explicit"),
   },
   {
     names: ["validateOnly", "dryRun"],
@@ -230,9 +283,9 @@ export function foreignOption(
 ): ForeignOption | undefined {
   const wanted = normalizedName(name);
   const isWanted = (each: string): boolean => normalizedName(each) === wanted;
-  const listed = FOREIGN.find(
-    (each) => (each.scope ?? scope) === scope && each.names.some(isWanted),
-  );
+  const find = (within: OptionScope) =>
+    FOREIGN.find((each) => (each.scope ?? within) === within && each.names.some(isWanted));
+  const listed = find(scope) ?? (scope === "queue" ? find("consumer") : undefined);
   // A record's other fields, such as `username`, are the application's data and protect nothing.
   if (scope === "record") return listed?.isUnsafe === undefined ? listed : undefined;
   if (listed !== undefined) return listed;

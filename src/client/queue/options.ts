@@ -1,7 +1,7 @@
 /** The options of a queue consumer, and of its `run`. */
 import { OttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
-import { checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
+import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type KnownKeys } from "../check-options.ts";
 import {
   CLIENT_OPTION_KEYS,
@@ -117,7 +117,7 @@ const RUN_KEYS: KnownKeys<QueueRunOptions> = {
 
 /** Checks and completes the options. Throws INVALID_ARGUMENT or INVALID_TOPIC_EXCEPTION. */
 export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): ResolvedQueueOptions {
-  checkOptions(options, { call: "new QueueConsumer()", scope: "consumer", known: KNOWN });
+  checkOptions(options, { call: "new QueueConsumer()", scope: "queue", known: KNOWN });
   checkClientOptions(options);
   checkOptional("keyDeserializer", options.keyDeserializer, "function");
   checkOptional("valueDeserializer", options.valueDeserializer, "function");
@@ -172,11 +172,24 @@ function groupConfigsOf(
   return configs.set(DEAD_LETTER_KEY, deadLetterTopic);
 }
 
+/** Checks a method's options. A foreign one is safe to ignore if `settings` already says the same. */
+export function checkQueueCall<Options>(
+  call: string,
+  options: unknown,
+  known: KnownKeys<Options>,
+  settings: Pick<QueueGroupOptions, "autoOffsetReset">,
+): void {
+  checkObject("options", options, `an object for ${call}`);
+  const given: unknown = Object.assign(Object.create(settings), options);
+  checkOptions<Options>(given, { call, scope: "queue", known });
+}
+
 /** Throws INVALID_ARGUMENT. */
 export function queueRunOptions<Key, Value>(
   options: QueueRunOptions<Key, Value>,
+  settings: Pick<QueueGroupOptions, "autoOffsetReset">,
 ): { readonly concurrency: number; readonly retryDelayMs: number } {
-  checkOptions(options, { call: "QueueConsumer.run()", scope: "queue", known: RUN_KEYS });
+  checkQueueCall("QueueConsumer.run()", options, RUN_KEYS, settings);
   const { concurrency, eachMessage, retryDelayMs, signal } = options;
   if (typeof eachMessage !== "function") {
     throw invalidArgument("eachMessage", eachMessage, "a function");

@@ -1,7 +1,6 @@
 /** The public API of share groups: a job queue on topics. */
 import { abortable, onAbort } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
-import { checkOptions } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
 import type { IterationOptions, TopicPartition } from "../consumer/types.ts";
@@ -12,7 +11,9 @@ import { type ClientStatus, type StatusOptions, withProblems } from "../observab
 import { QueueDriver } from "./driver.ts";
 import { type QueueMessage, reasonOf } from "./message.ts";
 import {
+  checkQueueCall,
   type QueueConsumerOptions,
+  type QueueGroupOptions,
   type QueueRunOptions,
   queueOptions,
   queueRunOptions,
@@ -58,12 +59,14 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 {
   readonly #cluster: ClusterClient;
   readonly #driver: QueueDriver<Key, Value>;
+  readonly #settings: Pick<QueueGroupOptions, "autoOffsetReset">;
   readonly #runs = new Set<Promise<unknown>>();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
     const resolved = queueOptions(options);
+    this.#settings = { autoOffsetReset: options.autoOffsetReset };
     this.#cluster = new ClusterClient(options);
     this.#driver = new QueueDriver(this.#cluster, resolved, {
       key: options.keyDeserializer ?? undefined,
@@ -74,7 +77,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /** Calls `eachMessage` for each message. Resolves after `close`, when the handlers have finished. */
   async run(options: QueueRunOptions<Key, Value>): Promise<void> {
-    const { concurrency, retryDelayMs } = queueRunOptions(options);
+    const { concurrency, retryDelayMs } = queueRunOptions(options, this.#settings);
     const { eachMessage, signal } = options;
     const driver = this.#driver;
     const { tracing } = this.#cluster.observer;
@@ -112,7 +115,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
    * and may do so after it has asked for the next one.
    */
   messages(options: IterationOptions = {}): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    checkOptions(options, { call: "messages()", scope: "call", known: { signal: true } });
+    checkQueueCall("messages()", options, { signal: true }, this.#settings);
     const { signal } = options;
     checkSignal(signal);
     const done = { done: true, value: undefined } as const;

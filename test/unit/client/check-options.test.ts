@@ -21,12 +21,35 @@ describe("an option that is unsafe to ignore", () => {
     { deadLetter: { topic: "dead" } },
     { deadLetterTopic: "dead" },
     { retry: { attempts: 50 } },
-  ])("%j would cost a queue its failed jobs", async (options) => {
+    { deliveryCountLimit: 10 },
+    { fromBeginning: true },
+    { autoOffsetReset: "earliest" },
+    { autoAck: false },
+  ])("%j would cost a queue its jobs", async (options) => {
     await using queue = new QueueConsumer({ groupId: "g", topics: ["t"], ...base });
     await expect(queue.run({ eachMessage: () => {}, ...options })).rejects.toMatchObject({
       code: "INVALID_ARGUMENT",
       field: Object.keys(options)[0],
     });
+  });
+
+  it.each([
+    { maxAttempts: 10 },
+    { "share.auto.offset.reset": "earliest" },
+    { "errors.deadletterqueue.topic.name": "dead" },
+  ])("%j is refused by new QueueConsumer()", (options) => {
+    const create = () => new QueueConsumer({ groupId: "g", topics: ["t"], ...base, ...options });
+    expect(create).toThrow(`${Object.keys(options)[0]} is not an option`);
+  });
+
+  it.each([
+    { autoOffsetReset: "earliest" },
+    { "auto.offset.reset": "earliest" },
+    { enableAutoCommit: false },
+  ])("%j is refused by a method if the constructor lacks it", async (options) => {
+    await using consumer = new Consumer({ groupId: "g", ...base });
+    const run = async () => consumer.run({ eachMessage: () => {}, ...options });
+    await expect(run()).rejects.toMatchObject({ field: Object.keys(options)[0] });
   });
 
   it.each([

@@ -155,6 +155,26 @@ describe("records", () => {
     expect((await run("consume copy --from beginning -e --decode")).stdout).toBe(`${big}\nnull\n`);
   });
 
+  it.each([
+    ["record", avro(), '{"id":9007199254740993}'],
+    ["string", '"string"', '"123"'],
+  ])("encodes the decoded %s of an HTTP page again", async (name, schema, json) => {
+    const [from, to] = [`${name}-from`, `${name}-to`];
+    await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
+    await admin.createTopics([from, to].map((topic) => ({ name: topic, partitions: 1 })));
+    await registry.register(`${from}-value`, { schemaType: "AVRO", schema });
+    await run(`produce ${from} --value-subject ${from}-value`, `${json}\n`);
+    let pages = "";
+    for (const encoding of ["auto", "base64"]) {
+      const url = `${cluster.httpUrl}/api/v1/topics/${from}/records?from=beginning&encoding=${encoding}`;
+      pages += `${(await (await fetch(url)).text()).replaceAll("\n", "")}\n`;
+    }
+    await run(`produce ${to} --input json --value-subject ${from}-value`, pages);
+    expect((await run(`consume ${to} --from beginning -e --decode`)).stdout).toBe(
+      `${json}\n${json}\n`,
+    );
+  });
+
   it("loses no record to a registry outage", async () => {
     const { bootstrapServers } = cluster;
     let isDown = true;

@@ -14,6 +14,8 @@ import type { Decoding, PrintableRecord } from "../records/record-format.ts";
 
 type Field = "key" | "value";
 
+const DECODED = { key: "decodedKey", value: "decodedValue" } as const;
+
 export interface EncodingOptions {
   readonly input: "lines" | "json" | "whole";
   readonly keySubject?: string;
@@ -53,7 +55,10 @@ export async function encodingReader(
   return { split: reader.split, parse };
 }
 
-/** `consume --decode --output json` prints decoded fields as JSON. The reader takes them as text. */
+/**
+ * `consume --decode --output json` prints decoded fields as JSON, and the HTTP API prints them beside
+ * the stored bytes. The reader takes them as text.
+ */
 function withFieldsAsText(line: Uint8Array, encoders: readonly Encoder[]): Uint8Array {
   let record: unknown;
   try {
@@ -61,13 +66,39 @@ function withFieldsAsText(line: Uint8Array, encoders: readonly Encoder[]): Uint8
   } catch {
     // The reader reports it.
   }
-  if (!isObject(record)) return line;
+  // kcat prints every field as text.
+  if (!isObject(record) || "payload" in record) return line;
   for (const { field } of encoders) {
     const value = record[field];
-    if (value !== undefined && value !== null) record[field] = printJson(value);
+    const decoded = record[DECODED[field]];
+    if (decoded !== undefined) {
+      record[field] =
+        typeof decoded === "string" ? jsonOfString(decoded, record, field) : printJson(decoded);
+      delete record[`${field}Encoding`];
+    } else if (value !== undefined && value !== null && !(`${field}Encoding` in record)) {
+      record[field] = printJson(value);
+    }
     delete record[`${field}Schema`];
   }
   return Buffer.from(printJson(record));
+}
+
+/**
+ * The HTTP API quotes all decoded JSON unless its encoding is `auto`, so a string is either such JSON
+ * or a value that is a string. The stored bytes end with the latter.
+ */
+function jsonOfString(decoded: string, record: Record<string, unknown>, field: Field): string {
+  const quoted = JSON.stringify(decoded);
+  try {
+    JSON.parse(decoded);
+  } catch {
+    return quoted;
+  }
+  const encoding = record[`${field}Encoding`] === "base64" ? "base64" : "utf8";
+  const stored = Buffer.from(String(record[field]), encoding).toString();
+  const schema = record[`${field}Schema`];
+  const isAvro = isObject(schema) && schema["type"] === "AVRO";
+  return stored.endsWith(isAvro ? decoded : quoted) ? quoted : decoded;
 }
 
 function encoded(parsed: Parsed, { encode, field, label }: Encoder): Parsed {

@@ -9,6 +9,7 @@ import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
 import { Duplex } from "node:stream";
 import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
+import { fastPaths } from "./fast-paths.ts";
 
 /** The compression flag and the length of a message. */
 const PREFIX_BYTES = 5;
@@ -32,10 +33,10 @@ interface Below {
   readonly call?: { readonly stream?: Http2Stream };
 }
 
-/** The HTTP/2 stream of a served call. Undefined if the internals of grpc-js do not have it. */
+/** The HTTP/2 stream of a served call. Undefined if the internals of grpc-js are unusable. */
 export function streamBelow(call: object): Http2Stream | undefined {
   const stream = (call as Below).call?.stream;
-  return stream instanceof Duplex ? stream : undefined;
+  return fastPaths.isEnabled && stream instanceof Duplex ? stream : undefined;
 }
 
 export class DirectWriter {

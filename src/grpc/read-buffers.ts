@@ -5,6 +5,7 @@
  */
 import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { fastPaths } from "./fast-paths.ts";
 
 export interface ReadBuffers {
   /** Where the next bytes go. Never empty. Called at the start, and after each `callback`. */
@@ -23,9 +24,10 @@ const [BUFFER, CALLBACK, GENERATOR] = ["kBuffer", "kBufferCb", "kBufferGen"].map
 
 /**
  * `stream` is a socket or an HTTP/2 stream. Returns false, and changes nothing, if it holds unread
- * data or the internals are missing. Otherwise the stream emits no more `data` events.
+ * data or the internals are unusable. Otherwise the stream emits no more `data` events.
  */
 export function useReadBuffers(stream: Duplex, { buffer, callback }: ReadBuffers): boolean {
+  if (!fastPaths.isEnabled) return false;
   const fields = stream as unknown as Record<string | symbol, unknown>;
   const handle = fields[symbolOf(stream, "kHandle") ?? "_handle"] as Handle | null | undefined;
   if (BUFFER === undefined || CALLBACK === undefined || GENERATOR === undefined) return false;

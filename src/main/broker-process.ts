@@ -20,8 +20,11 @@ import { isErrorCode, OttlaError } from "../model/errors.ts";
 import type { BrokerId } from "../model/ids.ts";
 import { isBrokerVariable } from "./environment.ts";
 import { formatProperties } from "./local-cluster.ts";
-import { NODE_FLAGS } from "./node-flags.ts";
+import { knownNodeFlags, NODE_FLAGS } from "./node-flags.ts";
 import { THREAD_POOL_SIZE } from "./thread-pool.ts";
+
+/** Checked at the first start, for all later ones. */
+let nodeFlags: readonly string[] | undefined;
 
 /** Brokers always run the built code: Node 20 cannot run the sources. */
 const COMMAND_FILE = join(PACKAGE_ROOT, "dist", "cli", "main.js");
@@ -88,12 +91,13 @@ export class BrokerProcess {
     writeFileSync(configFile, formatProperties(options.properties));
     const logFile = join(options.directory, "broker.log");
     setLargeLogAside(logFile);
+    nodeFlags ??= knownNodeFlags(NODE_FLAGS);
     const log = openSync(logFile, "a");
     try {
       const child = spawn(
         process.execPath,
         [
-          ...NODE_FLAGS,
+          ...nodeFlags,
           ...(options.nodeArguments ?? []),
           COMMAND_FILE,
           "broker",

@@ -1,4 +1,5 @@
 /** The V8 flags that a broker runs with. */
+import { spawnSync } from "node:child_process";
 
 /**
  * `--initial-old-space-size`: V8 starts a full collection whenever buffer memory has grown by a
@@ -25,6 +26,8 @@ export const NODE_FLAGS: readonly string[] = [
   "--no-concurrent-array-buffer-sweeping",
 ];
 
+const CHECK_TIMEOUT_MS = 10_000;
+
 /** The parts of `process` that a restart needs. */
 export interface NodeProcess {
   readonly execPath: string;
@@ -46,6 +49,22 @@ export function missingNodeFlags(node: NodeProcess = process): readonly string[]
 }
 
 /**
+ * The flags that this Node knows. V8 drops flags between versions, and Node does not start with an
+ * unknown one. Only Node itself can tell, which takes about 7 ms.
+ */
+export function knownNodeFlags(
+  flags: readonly string[],
+  node: NodeProcess = process,
+): readonly string[] {
+  const env = { ...node.env, NODE_OPTIONS: "" };
+  const options = { env, encoding: "utf8", timeout: CHECK_TIMEOUT_MS } as const;
+  const { status, stderr } = spawnSync(node.execPath, [...flags, "--version"], options);
+  if (status === 0 || status === null) return flags;
+  const known = flags.filter((flag) => !stderr.includes(flag));
+  return known.length < flags.length ? known : [];
+}
+
+/**
  * V8 reads heap flags only at startup, so this replaces the process with one that has them. The
  * process id stays the same. Returns if no flag is missing or the process cannot be replaced.
  */
@@ -53,6 +72,9 @@ export function restartWithNodeFlags(node: NodeProcess = process): void {
   const missing = missingNodeFlags(node);
   // Windows has no execve, and an IPC channel would not survive it.
   if (missing.length === 0 || node.platform === "win32" || node.send !== undefined) return;
-  const args = [node.argv0, ...missing, ...node.execArgv, ...node.argv.slice(1)];
-  node.execve?.(node.execPath, args, node.env);
+  if (node.execve === undefined) return;
+  const added = knownNodeFlags(missing, node);
+  if (added.length === 0) return;
+  const args = [node.argv0, ...added, ...node.execArgv, ...node.argv.slice(1)];
+  node.execve(node.execPath, args, node.env);
 }

@@ -14,6 +14,11 @@ import { clientIdOf } from "./client-id.ts";
 import { statusOf } from "./status.ts";
 
 const OPEN_PREFIX = "/grpc.health.v1.Health/";
+/**
+ * A refused client usually closes its stream. The broker waits for that, because from Node 26 on a
+ * reset discards a status that has not been written yet.
+ */
+const CLOSE_DELAY_MS = 250;
 
 export interface ServedCall {
   getPeer(): string;
@@ -78,7 +83,7 @@ export class Callers {
             call.sendStatus(statusOf(thrown, logger));
             // A stream closes only once it has been read, so the request is discarded.
             stream.removeAllListeners("data").resume();
-            stream.close();
+            setTimeout(() => stream.close(), CLOSE_DELAY_MS).unref();
           });
       };
       return call as ServerInterceptingCall;

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import { NODE_FLAGS, restartWithNodeFlags } from "../../../src/main/node-flags.ts";
+import { knownNodeFlags, NODE_FLAGS, restartWithNodeFlags } from "../../../src/main/node-flags.ts";
 
 function restart(differences = {}) {
   const execve = vi.fn();
@@ -23,6 +23,11 @@ test("the command's first line works with BusyBox, whose env takes no options", 
 test("a broker restarts once with its V8 flags", () => {
   expect(restart()).toEqual([["node", ...NODE_FLAGS, "/ottla", "broker"]]);
   expect(restart({ execArgv: NODE_FLAGS })).toEqual([]);
+});
+
+test("a flag that this Node does not know is left out", () => {
+  const flags = ["--no-such-flag", ...NODE_FLAGS, "--gone-size=4"];
+  expect(knownNodeFlags(flags)).toEqual(NODE_FLAGS);
 });
 
 test("a value that the operator chose is kept", () => {

@@ -1,0 +1,38 @@
+import { Socket } from "node:net";
+import { afterEach, expect, it, vi } from "vitest";
+import { probeFastPaths } from "../../../src/adapters/fast-paths-probe.ts";
+import { DirectWriter } from "../../../src/grpc/direct-writer.ts";
+import { fastPaths } from "../../../src/grpc/fast-paths.ts";
+import { useReadBuffers } from "../../../src/grpc/read-buffers.ts";
+
+/** The class of Node that has `useUserBuffer`, for sockets. */
+function streamPrototype(): { useUserBuffer(): void } {
+  const { LibuvStreamWrap } = Reflect.get(process, "binding")("stream_wrap");
+  return LibuvStreamWrap.prototype;
+}
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  fastPaths.isEnabled = true;
+});
+
+it("keeps the fast paths on this Node, and leaves no handler behind", async () => {
+  const before = process.listenerCount("uncaughtException");
+  expect([await probeFastPaths(), fastPaths.isEnabled]).toEqual([undefined, true]);
+  expect(process.listenerCount("uncaughtException")).toBe(before);
+});
+
+it("turns them off if an internal keeps its name and does nothing", async () => {
+  vi.spyOn(streamPrototype(), "useUserBuffer").mockReturnValue();
+  expect(await probeFastPaths()).toMatch(/changed/);
+  const buffers = { buffer: () => new Uint8Array(1), callback: () => true };
+  expect([useReadBuffers(new Socket(), buffers), fastPaths.isEnabled]).toEqual([false, false]);
+});
+
+it("turns them off if a message is lost", async () => {
+  vi.spyOn(DirectWriter.prototype, "write").mockReturnValue();
+  expect([await probeFastPaths(), fastPaths.isEnabled]).toEqual([
+    "the message did not come back",
+    false,
+  ]);
+});

@@ -1,4 +1,4 @@
-import { Socket } from "node:net";
+import { createServer, Socket } from "node:net";
 import { afterEach, expect, it, vi } from "vitest";
 import { probeFastPaths } from "../../../src/adapters/fast-paths-probe.ts";
 import { DirectWriter } from "../../../src/grpc/direct-writer.ts";
@@ -7,8 +7,11 @@ import { useReadBuffers } from "../../../src/grpc/read-buffers.ts";
 
 /** The class of Node that has `useUserBuffer`, for sockets. */
 function streamPrototype(): { useUserBuffer(): void } {
-  const { LibuvStreamWrap } = Reflect.get(process, "binding")("stream_wrap");
-  return LibuvStreamWrap.prototype;
+  const server = createServer().listen(0);
+  let owner = Reflect.get(server, "_handle");
+  while (!Object.hasOwn(owner, "useUserBuffer")) owner = Object.getPrototypeOf(owner);
+  server.close();
+  return owner;
 }
 
 afterEach(() => {

@@ -5,6 +5,7 @@
 
 import { join } from "node:path";
 import { auditFile } from "../adapters/audit-file.ts";
+import { probeFastPaths } from "../adapters/fast-paths-probe.ts";
 import { NodeByteStreams } from "../adapters/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/package-root.ts";
@@ -67,6 +68,14 @@ const EXIT_AT_ONCE = 143;
 export async function runBroker(config: BrokerConfig, options: RunBrokerOptions): Promise<number> {
   const ports = createNodePorts({ brokerId: config.nodeId, onFatal: endOf });
   const { logger } = ports;
+  const failure = await probeFastPaths();
+  if (failure !== undefined) {
+    const fields = { node: process.version, reason: failure };
+    logger.warn(
+      "the network fast paths do not work on this Node; the broker uses more CPU",
+      fields,
+    );
+  }
   dieOfDefects(logger);
   const stop = stopRequests(logger, options);
   const { withoutEffect = [] } = options;

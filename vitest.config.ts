@@ -23,6 +23,9 @@ const separate = [
     // Needs git and a registry, to build the releases.
     name: "release",
     include: ["test/release/rolling/**/*.test.ts"],
+    globalSetup: "test/release/rolling/build-releases.ts",
+    // The scenarios spend much of their time waiting.
+    maxWorkers: 2,
     // The steps of a scenario depend on each other.
     bail: 1,
     ...timeouts(600_000, 120_000),
@@ -31,6 +34,7 @@ const separate = [
     // Needs git and a registry, to install the packages into empty projects.
     name: "package",
     include: ["test/package/**/*.test.ts"],
+    maxWorkers: 2,
     setupFiles: [OWN_ENVIRONMENT],
     ...timeouts(480_000, 60_000),
   },

@@ -26,6 +26,7 @@ export interface Release extends FixtureSet {
 /** Oldest first. Each has a folder in test/release/fixtures. */
 export const RELEASES: readonly Release[] = [
   { version: "0.1.0", commit: "33b32d4bed45d4d3fd30c87dadc54f979684a392", formatVersion: 1 },
+  { version: "0.2.0", commit: "cf368e457c3d0c5a8e6527d702c2f268bc3feb01", formatVersion: 7 },
 ];
 
 /** Each format after the first has data from the build that introduced it, released or not. */
@@ -74,7 +75,8 @@ export async function buildRelease(release: Release): Promise<Build> {
       await run("tar", ["-xf", archive], { cwd: partial });
       await rm(archive);
       // The `prepare` script builds `dist`.
-      await run("npm", ["ci", "--include=dev", "--no-audit", "--no-fund"], { cwd: partial });
+      const flags = ["--include=dev", "--prefer-offline", "--no-audit", "--no-fund"];
+      await run("npm", ["ci", ...flags], { cwd: partial });
       await rename(partial, root).catch((thrown: unknown) => {
         // A concurrent run may have finished first.
         if (!existsSync(root)) throw thrown;

@@ -1,21 +1,21 @@
-/** A cluster of the latest release is upgraded to the current build under load, then rolled back. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+/** A cluster of a release is upgraded to the current build under load, then rolled back. */
+import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
-import { type Build, buildRelease, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import { HIGHEST_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import { type Build, buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import { expectCommandWorks, expectSdkWorks, runCommand } from "./clients.ts";
 import { GROUP, Load, PARTITIONS, TOPIC, type Writer } from "./load.ts";
 
 const BROKERS = [1, 2, 3];
-const release = RELEASES.at(-1)!;
 
 function keysOf({ acknowledged, name }: Writer): string[] {
   return Array.from({ length: acknowledged }, (_, index) => `${name} ${index}`);
 }
 
-// The tests are the steps of one scenario, and run in order.
-describe(`a cluster of release ${release.version}`, () => {
+/** The tests are the steps of one scenario, and run in order. */
+export function testRollingUpgrade(release: Release): void {
   const load = new Load();
   let released: Build;
   let current: Build;
@@ -91,9 +91,7 @@ describe(`a cluster of release ${release.version}`, () => {
     expect(load.failures).toEqual([]);
   });
 
-  it("has every acknowledged record once and in order", async () => {
-    await load.stopWriting();
-    expect(load.failures).toEqual([]);
+  async function expectEveryRecord(): Promise<void> {
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const stored = await readPartition(current, cluster.bootstrapServers, {
         topic: TOPIC,
@@ -104,6 +102,12 @@ describe(`a cluster of release ${release.version}`, () => {
         expect(keys.filter((key) => key.startsWith(`${writer.name} `))).toEqual(keysOf(writer));
       }
     }
+  }
+
+  it("has every acknowledged record once and in order", async () => {
+    await load.stopWriting();
+    expect(load.failures).toEqual([]);
+    await expectEveryRecord();
   });
 
   it("has delivered every record to the group once, and stored its offsets", async () => {
@@ -128,4 +132,15 @@ describe(`a cluster of release ${release.version}`, () => {
       expect(equal).toHaveLength(PARTITIONS);
     }
   });
-});
+
+  it("keeps its records, and serves the released SDK, at the highest level", async () => {
+    const { bootstrapServers } = cluster;
+    await Promise.all(BROKERS.map((id) => cluster.start(id, current)));
+    await runCommand(current, ["cluster", "upgrade", "--bootstrap-server", bootstrapServers[0]!]);
+    await expect
+      .poll(async () => (await admin.describeCluster()).metadataVersion)
+      .toBe(HIGHEST_METADATA_VERSION);
+    await expectEveryRecord();
+    await expectSdkWorks(released, bootstrapServers, "highest-level");
+  });
+}

@@ -7,7 +7,7 @@ WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json tsconfig.build.json ./
-COPY deploy/bundle.mjs deploy/
+COPY deploy/build.mjs deploy/bundle.mjs deploy/
 COPY proto proto
 COPY src src
 COPY console console
@@ -18,8 +18,7 @@ RUN npm run --silent build \
       ! -name "linux-$(node -p process.arch)" -exec rm -r {} + \
  && rm -rf node_modules/classic-level/deps node_modules/.package-lock.json dist/cjs \
  && find node_modules dist -type f \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' \
-      -o -name '*.map' -o -name '*.md' -o -name '*.flow' \) -delete \
- && chmod 755 dist/cli/ottla.cjs
+      -o -name '*.map' -o -name '*.md' -o -name '*.flow' \) -delete
 
 FROM node:24-bookworm-slim
 # The image has the same version as the package.

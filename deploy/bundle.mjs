@@ -1,32 +1,35 @@
-/** The last step of the build: bundles the compiler's output. Dependencies are not bundled. */
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+/** Bundles the compiler's output. Dependencies are not bundled. */
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { rolldown } from "rolldown";
 
-const options = { platform: "node", external: /^[^./]/ };
+const COMMONJS_TYPES = "dist/cjs/types";
 
-await bundleCommand();
-await bundleCommonJs();
+export const MANIFEST = JSON.parse(readFileSync("package.json", "utf8"));
+/** The `exports` of package.json are the only list of entry points. */
+export const ENTRY_POINTS = Object.values(MANIFEST.exports).filter((entry) => entry.import);
+export const BUNDLE_OPTIONS = { platform: "node", external: /^[^./]/ };
 
 /** Finding and opening hundreds of modules would take a quarter of a broker's startup time. */
-async function bundleCommand() {
-  const bundle = await rolldown({ ...options, input: "dist/cli/main.js" });
+export async function bundleCommand() {
+  const bundle = await rolldown({ ...BUNDLE_OPTIONS, input: "dist/cli/main.js" });
   // The bundle replaces the compiler's output, so the command keeps its path.
   // Comments are about a third of the text that a starting broker would have to scan.
   await bundle.write({ dir: "dist/cli", chunkFileNames: "parts/[name].js", comments: false });
 }
 
-/** For loaders that cannot `require` an ES module, such as Jest's. */
-async function bundleCommonJs() {
-  rmSync("dist/cjs", { recursive: true, force: true });
-  const input = {
-    client: "dist/client/index.js",
-    testing: "dist/testing/index.js",
-    "schema-client": "dist/schema-client/index.js",
-  };
-  const bundle = await rolldown({ ...options, input });
+/**
+ * Adds a CommonJS form of the entry points to the package at `root`, for loaders that cannot `require`
+ * an ES module, such as Jest's.
+ */
+export async function bundleCommonJs(entryPoints, root) {
+  const input = Object.fromEntries(
+    entryPoints.map((entry) => [basename(entry.require.default, ".cjs"), entry.import.default]),
+  );
+  const bundle = await rolldown({ ...BUNDLE_OPTIONS, input, cwd: resolve(root) });
   await bundle.write({
     dir: "dist/cjs",
+    comments: { legal: true, annotation: true, jsdoc: false },
     format: "cjs",
     entryFileNames: "[name].cjs",
     chunkFileNames: "parts/[name].cjs",
@@ -34,15 +37,15 @@ async function bundleCommonJs() {
     dynamicImportInCjs: false,
   });
   // TypeScript takes the module format of a declaration file from the nearest package.json.
-  for (const name of Object.keys(input)) copyDeclarations(`${name}/index.d.ts`);
-  writeFileSync("dist/cjs/types/package.json", '{ "type": "commonjs" }\n');
+  for (const entry of entryPoints) copyDeclarations(entry.import.types, join(root, COMMONJS_TYPES));
+  writeFileSync(join(root, COMMONJS_TYPES, "package.json"), '{ "type": "commonjs" }\n');
 }
 
-/** Copies a declaration file and all that it imports. */
-function copyDeclarations(path) {
-  const [source, copy] = [join("dist", path), join("dist/cjs/types", path)];
+/** Copies a declaration file in `dist`, and all that it imports, to the same places in `folder`. */
+export function copyDeclarations(file, folder) {
+  const copy = join(folder, relative("dist", file));
   if (existsSync(copy)) return;
-  cpSync(source, copy);
-  const imports = readFileSync(source, "utf8").matchAll(/(?:from |import\()"(\.[^"]*)\.[jt]s"/g);
-  for (const [, target] of imports) copyDeclarations(join(dirname(path), `${target}.d.ts`));
+  cpSync(file, copy);
+  const imports = readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]*)\.[jt]s"/g);
+  for (const [, target] of imports) copyDeclarations(join(dirname(file), `${target}.d.ts`), folder);
 }

@@ -1,6 +1,7 @@
 /** Runs the tutorials and the programs in examples/ against one cluster started by `npm start`'s script. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { statSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,9 +79,7 @@ async function runStep({ kind, source }: Step): Promise<string> {
     .replace(/(?<=127\.0\.0\.1:)\d+/g, (port) => String(Number(port) + portOffset))
     .replace(/kill -9 \d+/, `kill -9 ${pid}`);
   if (kind === "program") return outputOf(node("--input-type=module", "--eval", local));
-  // The real npx would link the package into the user's npm cache.
-  const npx = `npx() { shift; "${process.execPath}" ${manifest.bin.ottla} "$@"; }`;
-  const output = await outputOf(start("sh", ["-ec", `${npx}\n${local}`]));
+  const output = await outputOf(start("sh", ["-ec", local]));
   if (source.includes("kill -9")) await eventually("broker 2 restarts", () => readyPid() !== pid);
   return output;
 }
@@ -88,9 +87,16 @@ async function runStep({ kind, source }: Step): Promise<string> {
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ottla-manual-"));
   portOffset = await freeOffset();
-  environment = { OTTLA_BOOTSTRAP_SERVERS: `127.0.0.1:${FIRST_GRPC_PORT + portOffset}` };
+  environment = {
+    OTTLA_BOOTSTRAP_SERVERS: `127.0.0.1:${FIRST_GRPC_PORT + portOffset}`,
+    // The first `npx` links the checkout into npm's cache. An empty cache makes that happen here.
+    npm_config_cache: join(directory, "npm"),
+    npm_config_offline: "true",
+    npm_config_update_notifier: "false",
+  };
   const script = manifest.scripts.start.split(" ").slice(1);
-  dev = node(...script, "--data", directory, "--port-offset", `${portOffset}`, "--output", "json");
+  const data = join(directory, "data");
+  dev = node(...script, "--data", data, "--port-offset", `${portOffset}`, "--output", "json");
   await eventually("the cluster is ready", async () => {
     if (dev.child.exitCode !== null) await dev.succeeded();
     return jsonLines(dev.lines.join("\n")).some(({ event }) => event === "ready");
@@ -108,8 +114,11 @@ it.each(["README.md", "docs/getting-started.md", "docs/concepts.md"])(
   async (page) => {
     const steps = stepsOf(textOf(page));
     expect(steps.length).toBeGreaterThan(4);
+    const builtAt = () => statSync(join(ROOT, manifest.bin.ottla)).mtimeMs;
+    const before = builtAt();
     for (const step of steps) {
       const output = await runStep(step);
+      expect(builtAt(), `${step.source} must not rebuild the running cluster's files`).toBe(before);
       if (step.output === undefined) continue;
       expect(comparable(step, output), step.source).toEqual(comparable(step, step.output));
     }

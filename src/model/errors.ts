@@ -766,6 +766,12 @@ export const ERRORS = {
     "UNAVAILABLE",
     "Check the registry's URL, that it is running, and that the brokers' http.apis includes registry.",
   ),
+  MISSING_PACKAGE: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Run the `npm install` command in the message where the program runs.",
+  ),
 } as const satisfies Record<string, ErrorRow>;
 
 export type ErrorCode = keyof typeof ERRORS;

@@ -8,6 +8,7 @@ import { SCHEMA_ID_HEADERS, unframe, withoutLength } from "../schema/framing.ts"
 import type { ParsedSchema, SchemaType } from "../schema/types.ts";
 import { codecError, isRegistryFault } from "./errors.ts";
 import { checkKeys } from "./options.ts";
+import { checkCanRead, isMissingPackage } from "./packages.ts";
 import type { SchemaRegistry } from "./registry.ts";
 import { schemasOf } from "./schemas.ts";
 
@@ -72,13 +73,14 @@ function factory(
       ...(type === undefined || type === "AVRO" ? ["bytesLengthPrefix"] : []),
       ...(type === "AVRO" ? ["readerSchema"] : []),
     ]);
+    if (type !== undefined) checkCanRead(type);
     const decodeOptions = { reader: readerOf(options) };
     checkOptional("isKey", options.isKey, "boolean");
     checkOptional("bytesLengthPrefix", options.bytesLengthPrefix, "boolean");
     const hasLength = options.bytesLengthPrefix === true;
     const subjectOf = subjectsBy(options);
     const field = options.isKey === true ? "key" : "value";
-    const patience = new OutageWaits(registry.onOutage);
+    const patience = new OutageWaits(registry.onOutage, type === undefined);
     const decode = (schema: ParsedSchema, key: number | string, payload: Uint8Array): Value => {
       if (type !== undefined && schema.type !== type) {
         throw new OttlaError("INVALID_RECORD", `schema ${key} is ${schema.type}, not ${type}`);
@@ -157,17 +159,20 @@ export function framedOf(
 }
 
 /**
- * A consumer skips or dead-letters a record whose deserializer fails. A failure of the registry is
- * not the record's, so the deserializer waits instead, until the consumer closes.
+ * A consumer skips or dead-letters a record whose deserializer fails. A failure of the registry or a
+ * missing package is not the record's, so the deserializer waits instead, until the consumer closes.
  */
 class OutageWaits {
   readonly #onOutage: ((error: OttlaError) => void) | undefined;
   /** The records of a batch share one lookup, and so one report and one pause. */
   readonly #pauses = new WeakMap<OttlaError, Promise<void>>();
+  /** Otherwise a package is missing only for a record of the wrong format. */
+  readonly #readsAnyFormat: boolean;
   #hasWarned = false;
 
-  constructor(onOutage: ((error: OttlaError) => void) | undefined) {
+  constructor(onOutage: ((error: OttlaError) => void) | undefined, readsAnyFormat: boolean) {
     this.#onOutage = onOutage;
+    this.#readsAnyFormat = readsAnyFormat;
   }
 
   async outlast(
@@ -181,7 +186,8 @@ class OutageWaits {
         this.#hasWarned = false;
         return schema;
       } catch (thrown) {
-        if (!isRegistryFault(thrown)) throw thrown;
+        const waits = isRegistryFault(thrown) || (this.#readsAnyFormat && isMissingPackage(thrown));
+        if (!waits) throw thrown;
         await abortable(this.#pause(thrown), signal);
       }
     }

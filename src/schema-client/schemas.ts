@@ -8,6 +8,7 @@ import type { ParsedSchema, ResolvedReference, SchemaSource } from "../schema/ty
 import { LookupCache } from "./cache.ts";
 import { contextPrefix, inContextOf } from "./contexts.ts";
 import { codecError, unlessMissing } from "./errors.ts";
+import { checkCanRead } from "./packages.ts";
 import type { SchemaRegistry } from "./registry.ts";
 import type { Schema } from "./types.ts";
 
@@ -130,6 +131,7 @@ export class Schemas {
 }
 
 function parse(source: SchemaSource, label: string): ParsedSchema {
+  checkCanRead(source.type);
   try {
     return parseSchema(source);
   } catch (thrown) {

@@ -8,6 +8,7 @@ import { LookupCache } from "./cache.ts";
 import { contextPrefix, inContextOf } from "./contexts.ts";
 import { codecError } from "./errors.ts";
 import { checkedInteger, checkKeys } from "./options.ts";
+import { checkCanWrite } from "./packages.ts";
 import type { SchemaRegistry } from "./registry.ts";
 import { type Schemas, schemasOf } from "./schemas.ts";
 import type { Schema, SchemaReference } from "./types.ts";
@@ -116,6 +117,7 @@ class Writers {
 
   constructor(registry: SchemaRegistry, schemaType: SchemaType, options: Options) {
     this.#schemas = schemasOf(registry);
+    checkCanWrite(schemaType);
     this.#registry = registry;
     this.#type = schemaType;
     this.#options = { ...options };

@@ -1,11 +1,31 @@
 // This file is CommonJS because only `require` is lazy, synchronous and followed by bundlers.
-exports.avsc = () => require("avsc");
-exports.ajvDraft4 = () => require("ajv-draft-04");
-exports.ajvDraft6 = () => require("ajv/dist/refs/json-schema-draft-06.json");
-exports.ajvDraft7 = () => require("ajv");
-exports.ajv2019 = () => require("ajv/dist/2019.js");
-exports.ajv2020 = () => require("ajv/dist/2020.js");
-exports.ajvFormats = () => require("ajv-formats");
-exports.buf = () => require("@bufbuild/protobuf");
-exports.bufWire = () => require("@bufbuild/protobuf/wire");
-exports.bufWellKnown = () => require("@bufbuild/protobuf/wkt");
+// Vitest runs it as plain JavaScript, so it has no type annotations.
+// Bundlers accept a package that is not installed only if its `require` stands in a `try` block.
+exports.load = (name = "") => {
+  try {
+    switch (name) {
+      case "avsc":
+        return require("avsc");
+      case "ajvDraft4":
+        return require("ajv-draft-04");
+      case "ajvDraft6":
+        return require("ajv/dist/refs/json-schema-draft-06.json");
+      case "ajvDraft7":
+        return require("ajv");
+      case "ajv2019":
+        return require("ajv/dist/2019.js");
+      case "ajv2020":
+        return require("ajv/dist/2020.js");
+      case "ajvFormats":
+        return require("ajv-formats");
+      case "buf":
+        return require("@bufbuild/protobuf");
+      case "bufWire":
+        return require("@bufbuild/protobuf/wire");
+      case "bufWellKnown":
+        return require("@bufbuild/protobuf/wkt");
+    }
+  } catch (cause) {
+    throw new Error(`the library ${name} cannot be loaded`, { cause });
+  }
+};

@@ -1,7 +1,7 @@
 /** Loads each format's library on first use. */
 import * as libraries from "./libraries.cts";
 
-interface Libraries {
+export interface Libraries {
   avsc: typeof import("avsc");
   ajvDraft4: typeof import("ajv");
   ajvDraft6: object;
@@ -14,10 +14,10 @@ interface Libraries {
   bufWellKnown: typeof import("@bufbuild/protobuf/wkt");
 }
 
-const loaders = libraries as unknown as { [Name in keyof Libraries]: () => Libraries[Name] };
+const { load } = libraries as unknown as { load: typeof library };
 const loaded: Partial<Libraries> = {};
 
 export function library<Name extends keyof Libraries>(name: Name): Libraries[Name] {
-  loaded[name] ??= loaders[name]();
+  loaded[name] ??= load(name);
   return loaded[name] as Libraries[Name];
 }

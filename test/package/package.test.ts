@@ -1,4 +1,5 @@
 /** The installed package runs the examples in every module format, test runner and bundle. */
+import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -11,10 +12,14 @@ import { LongRun, run } from "../../tools/compat/programs.ts";
 import { expectConsoleAndApi } from "../support/served-files.ts";
 import { ROOT } from "../tidy/source-files.ts";
 import {
+  COMMONJS_NODE,
+  EVERY_CODEC,
+  filesIn,
   gitUrl,
   installInto,
   installTools,
   pack,
+  toCommonJs,
   withoutTopLevelAwait,
   write,
 } from "./projects.ts";
@@ -25,9 +30,6 @@ const BANNER =
   'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 const OPTIONAL_PACKAGES =
   /node_modules\/(@opentelemetry|prom-client|@node-rs|snappy|lz4-napi|@bokuweb)(\/|$)/;
-const EVERY_CODEC = COMPRESSIONS.map((name) => `${name}: 2000 bytes`);
-/** Without this flag, Node would load the ES modules for `require`. */
-const COMMONJS_NODE = [process.execPath, "--no-experimental-require-module"];
 const COMPILERS = {
   "TypeScript 5": (tools: string) => join(tools, "node_modules/.bin/tsc"),
   "the project's TypeScript": () => join(ROOT, "node_modules/.bin/tsc"),
@@ -68,14 +70,48 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
+describe("the package installed from git", () => {
+  it("has the same files as the tarball, so the tests of the tarball cover it", () => {
+    const [fromGit, fromTarball] = ["git", "tarball"].map((source) => {
+      const root = join(tools, source, "node_modules/ottla");
+      const hashOf = (file: string) =>
+        createHash("sha256")
+          .update(readFileSync(join(root, file)))
+          .digest("hex");
+      return filesIn(root).map((file) => `${file} ${hashOf(file)}`);
+    });
+    expect(fromGit!.length).toBeGreaterThan(1_000);
+    expect(fromGit).toEqual(fromTarball);
+  });
+});
+
 describe.each(["tarball", "git"])("the package installed from %s", (source) => {
   const project = join(tools, source);
+
+  it("has the command", async () => {
+    const command = [join(project, "node_modules/.bin/ottla"), "topic", "list"];
+    expect((await run(command, { environment })).stdout).toContain("new-orders");
+  });
+
+  it("serves the console and the HTTP API", async () => {
+    const require = createRequire(join(project, "package.json"));
+    const installed: { startCluster: typeof startCluster } = require("ottla/testing");
+    await using served = await installed.startCluster({ brokers: 1 });
+    await expectConsoleAndApi(served.httpUrl);
+  });
+
+  it("has one protobufjs for its own messages and one for the gRPC libraries", () => {
+    const copies = filesIn(project).filter((file) => /(?<!@)protobufjs\/package.json$/.test(file));
+    expect(copies).toHaveLength(2);
+  });
+});
+
+describe("an application with the package", () => {
+  const project = join(tools, "tarball");
   const example = (name: string) =>
     readFileSync(join(project, "node_modules/ottla/examples", name), "utf8");
   const output = async (command: readonly string[], directory = project) =>
     (await run(command, { directory, environment })).stdout.trim();
-  const toCommonJs = (text: string) =>
-    transformSync(withoutTopLevelAwait(text), { format: "cjs" }).code;
 
   async function expectLine(command: readonly string[], line: RegExp): Promise<void> {
     const lines: string[] = [];
@@ -96,18 +132,6 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
     await producer.send({ topic: "new-orders", key, value: '{"quantity":2,"priceCents":450}' });
     await expectLine(commandOf("order-pipeline"), new RegExp(`^invoiced ${key}$`, "m"));
   }
-
-  it("has the command", async () => {
-    const command = [join(project, "node_modules/.bin/ottla"), "topic", "list"];
-    expect(await output(command)).toContain("new-orders");
-  });
-
-  it("serves the console and the HTTP API", async () => {
-    const require = createRequire(join(project, "package.json"));
-    const installed: { startCluster: typeof startCluster } = require("ottla/testing");
-    await using served = await installed.startCluster({ brokers: 1 });
-    await expectConsoleAndApi(served.httpUrl);
-  });
 
   it("runs the examples as ES modules", async () => {
     for (const name of EXAMPLES) write(join(project, `esm/${name}.mjs`), example(`${name}.js`));

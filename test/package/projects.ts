@@ -1,13 +1,36 @@
 /** Empty projects with the package installed, and the tools that users run in them. */
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { transformSync } from "esbuild";
+import { COMPRESSIONS } from "../../src/client/index.ts";
 import { run } from "../../tools/compat/programs.ts";
 import { ROOT } from "../tidy/source-files.ts";
 
 const INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
 /** TypeScript 5 resolves `--module commonjs` without `exports`; the project's own version uses them. */
-const TOOLS = ["jest@30.5.2", "typescript@5.9.3"];
+export const TYPESCRIPT_5 = "typescript@5.9.3";
+const TOOLS = ["jest@30.5.2", TYPESCRIPT_5];
+
+/** What codecs.js prints if every codec works. */
+export const EVERY_CODEC = COMPRESSIONS.map((name) => `${name}: 2000 bytes`);
+/** Without this flag, Node would load the ES modules for `require`. */
+export const COMMONJS_NODE = [process.execPath, "--no-experimental-require-module"];
+
+/** The paths of all files below the directory, relative to it and sorted. */
+export function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((path) => statSync(join(directory, path)).isFile())
+    .sort();
+}
 
 export function write(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true });
@@ -15,7 +38,8 @@ export function write(path: string, text: string): void {
 }
 
 export async function installInto(directory: string, packages: readonly string[]): Promise<void> {
-  write(join(directory, "package.json"), JSON.stringify({ private: true }));
+  const manifest = join(directory, "package.json");
+  if (!existsSync(manifest)) write(manifest, JSON.stringify({ private: true }));
   await run([...INSTALL, ...packages], { directory, timeoutMs: 400_000 });
 }
 
@@ -45,6 +69,10 @@ export async function gitUrl(directory: string): Promise<string> {
     await run([...git, ...step.split(" ")], { directory });
   }
   return `git+${pathToFileURL(directory)}`;
+}
+
+export function toCommonJs(source: string): string {
+  return transformSync(withoutTopLevelAwait(source), { format: "cjs" }).code;
 }
 
 /** CommonJS has no top-level await, so everything after the imports moves into a function. */

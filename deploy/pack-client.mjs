@@ -1,0 +1,104 @@
+/**
+ * `npm run pack:client [-- DIRECTORY]` writes the tarball of `@ottla/client`: the files of `dist`
+ * that the SDK's entry points import, at the same paths as in `ottla`.
+ */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { tmpdir } from "node:os";
+import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { rolldown } from "rolldown";
+import { BUNDLE_OPTIONS, bundleCommonJs, copyDeclarations, MANIFEST } from "./bundle.mjs";
+
+const EXPORTS = pick(MANIFEST.exports, [".", "./schema"]);
+/** Loaded on first use. The application installs those that it needs. */
+const ON_DEMAND = [
+  ...["snappy", "lz4-napi", "@bokuweb/zstd-wasm"],
+  ...["avsc", "ajv", "ajv-formats", "@bufbuild/protobuf"],
+];
+/** Every batch has a checksum, so the native one is installed wherever it has a binary. */
+const WITH_FALLBACK = ["@node-rs/crc32"];
+
+/** The generated messages need only this part of protobufjs, whose whole package takes 4 MB. */
+const PROTOBUF = { specifier: "protobufjs/minimal.js", file: "dist/vendor/protobufjs.cjs" };
+
+const destination = resolve(process.argv[2] ?? ".");
+const root = mkdtempSync(join(tmpdir(), "ottla-client-"));
+try {
+  const entryPoints = Object.values(EXPORTS);
+  const { files, packages } = await followImports(entryPoints.map((entry) => entry.import.default));
+  for (const file of files) copyModule(file);
+  await bundleProtobuf();
+  for (const entry of entryPoints) copyDeclarations(entry.import.types, join(root, "dist"));
+  await bundleCommonJs(entryPoints, root);
+  cpSync("LICENSE", join(root, "LICENSE"));
+  cpSync("deploy/client/README.md", join(root, "README.md"));
+  writeFileSync(join(root, "package.json"), `${JSON.stringify(manifestOf(packages), null, 2)}\n`);
+  mkdirSync(destination, { recursive: true });
+  const words = ["pack", "--silent", "--pack-destination", destination];
+  const name = execFileSync("npm", words, { cwd: root, encoding: "utf8" }).trim();
+  console.log(join(destination, name));
+} finally {
+  rmSync(root, { recursive: true, force: true });
+}
+
+/** Returns the files that the entry points reach, and the packages that load with them. */
+async function followImports(input) {
+  const files = [];
+  const packages = new Set();
+  const moduleParsed = ({ id, importedIds, inputFormat }) => {
+    if (!isAbsolute(id)) return;
+    files.push(relative(".", id));
+    // A CommonJS file exists only to `require` packages on demand.
+    if (inputFormat === "cjs") return;
+    for (const target of importedIds) {
+      if (isAbsolute(target) || isBuiltin(target) || target === PROTOBUF.specifier) continue;
+      packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(target)[0]);
+    }
+  };
+  const plugins = [{ name: "follow-imports", moduleParsed }];
+  await (await rolldown({ ...BUNDLE_OPTIONS, input, plugins })).generate();
+  return { files, packages: [...packages].sort() };
+}
+
+function copyModule(file) {
+  const vendored = `from "./${relative(dirname(file), PROTOBUF.file)}"`;
+  const text = readFileSync(file, "utf8").replaceAll(`from "${PROTOBUF.specifier}"`, vendored);
+  mkdirSync(join(root, dirname(file)), { recursive: true });
+  writeFileSync(join(root, file), text);
+}
+
+async function bundleProtobuf() {
+  const bundle = await rolldown({ platform: "node", input: `node_modules/${PROTOBUF.specifier}` });
+  await bundle.write({ format: "cjs", file: join(root, PROTOBUF.file) });
+  for (const name of ["protobufjs", "long"]) {
+    cpSync(`node_modules/${name}/LICENSE`, join(root, dirname(PROTOBUF.file), `${name}.LICENSE`));
+  }
+}
+
+function manifestOf(packages) {
+  const ranges = Object.entries(pick(MANIFEST.dependencies, ON_DEMAND));
+  const peerDependencies = {
+    ...MANIFEST.peerDependencies,
+    ...Object.fromEntries(ranges.map(([name, version]) => [name, `^${version}`])),
+  };
+  return {
+    name: "@ottla/client",
+    description: "The Node SDK of Ottla, without the broker.",
+    ...pick(MANIFEST, ["version", "license", "type", "engines", "main", "types"]),
+    typesVersions: { "*": pick(MANIFEST.typesVersions["*"], ["schema"]) },
+    exports: { ...EXPORTS, "./package.json": "./package.json" },
+    dependencies: pick(MANIFEST.dependencies, packages),
+    optionalDependencies: pick(MANIFEST.dependencies, WITH_FALLBACK),
+    peerDependencies,
+    peerDependenciesMeta: Object.fromEntries(
+      Object.keys(peerDependencies).map((name) => [name, { optional: true }]),
+    ),
+  };
+}
+
+function pick(object, keys) {
+  const missing = keys.filter((key) => !(key in object));
+  if (missing.length > 0) throw new Error(`package.json lacks ${missing.join(", ")}`);
+  return Object.fromEntries(keys.map((key) => [key, object[key]]));
+}

@@ -114,13 +114,14 @@ export class Gateway {
 
   /**
    * Runs a paged read. Rejects with THROTTLING_QUOTA_EXCEEDED if too many are in progress. A read
-   * does not count while it awaits `aside`, so that costly filters keep no other read out.
+   * does not count while it awaits `aside`, so that costly filters keep no other read out. Each
+   * reader that waits for memory frees a place too.
    */
   async boundedRead<Result>(
     read: (aside: <Value>(work: Promise<Value>) => Promise<Value>) => Promise<Result>,
   ): Promise<Result> {
     const { readsCount } = GATEWAY_LIMITS;
-    if (this.#readsCount >= readsCount) {
+    if (this.#readsCount - this.memory.waiting.size >= readsCount) {
       const message = `the broker is serving ${readsCount} reads, which is its limit; try again`;
       throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
     }

@@ -24,7 +24,7 @@ export const GATEWAY_LIMITS = {
   /** Records that all readers hold. Above this, a reader waits before it opens another batch. */
   readersBytes: 128 * MIB,
   /** Above this, a reader that receives more is refused. */
-  readersMostBytes: 320 * MIB,
+  readersMostBytes: 192 * MIB,
   /** A reader that holds no more than this never waits, and is never refused. */
   smallReaderBytes: MIB / 2,
   memoryWaitMs: 30_000,

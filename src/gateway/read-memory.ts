@@ -25,6 +25,8 @@ export class ReadMemory {
   /** The part of the limits that applies now, from 0 to 1. */
   readonly scale: () => number;
   heldBytes = 0;
+  /** The readers that wait for memory. */
+  readonly waiting = new Set<ReadShare>();
   /** One reader may pass the limits. Otherwise readers that each hold a part could all wait. */
   favored: ReadShare | undefined;
 
@@ -67,7 +69,6 @@ export class ReadShare {
   readonly #stages = { fetched: 0, batch: 0, records: 0, decoded: 0 };
   readonly #ended = new AbortController();
   #bytes = 0;
-  #isWaiting = false;
   /** Set while a batch is being opened, which may have to wait for memory. */
   isBusy = false;
 
@@ -113,12 +114,12 @@ export class ReadShare {
 
   /** Waits until the bytes fit. Rejects with THROTTLING_QUOTA_EXCEEDED if that takes too long. */
   async add(stage: Stage, bytes: number, signal: AbortSignal): Promise<void> {
-    const { change, ports } = this.#memory;
+    const { change, ports, waiting } = this.#memory;
     const deadlineMs = ports.clock.monotonicMs() + GATEWAY_LIMITS.memoryWaitMs;
     while (!this.tryAdd(stage, bytes)) {
       signal.throwIfAborted();
       if (ports.clock.monotonicMs() >= deadlineMs) throw this.#refusal();
-      this.#isWaiting = true;
+      waiting.add(this);
       // No event tells when another reader's client has stalled.
       await new Promise<void>((resolve) => {
         const check = ports.timers.after(CHECK_MS, resolve);
@@ -127,7 +128,7 @@ export class ReadShare {
           resolve();
         });
       });
-      this.#isWaiting = false;
+      waiting.delete(this);
     }
   }
 
@@ -170,8 +171,8 @@ export class ReadShare {
     memory.favored ??= this;
     if (memory.favored === this) return true;
     // Readers behind stalled clients would otherwise keep every new reader out.
-    for (const share of endsWaiting ? memory.shares : []) {
-      if (share === this || !share.#isWaiting || share.#bytes <= smallReaderBytes) continue;
+    for (const share of endsWaiting ? memory.waiting : []) {
+      if (share === this || share.#bytes <= smallReaderBytes) continue;
       share.end(this.#refusal());
       if (fits()) return true;
     }

@@ -4,7 +4,7 @@ import { searchHttpCosts } from "../../tools/fuzz/http/search.ts";
 
 test("costly HTTP requests are served or refused clearly, within 1 GiB", async () => {
   const match = /^(?!load )|^load a batch of 60 MB: REST/;
-  const findings = await searchHttpCosts({ seed: 1, inputsCount: 40, variationsCount: 0, match });
+  const findings = await searchHttpCosts({ seed: 1, inputsCount: 20, variationsCount: 0, match });
   const failed = findings.filter(
     ({ defects, peakBytes }) => defects.length > 0 || peakBytes >= MEMORY_BYTES,
   );

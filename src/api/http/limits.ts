@@ -30,7 +30,7 @@ export const HTTP_LIMITS: HttpLimits = {
   responsesBytes: 64 * MIB,
   recordsCount: 50_000,
   headersCount: 200_000,
-  elementsCount: 400_000,
+  elementsCount: 250_000,
 };
 
 /** Requests that one connection may send ahead of their responses. */

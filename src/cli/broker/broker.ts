@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { brokerExitCodeOf, formatInOneLine } from "../../main/exit-codes.ts";
+import { limitHeapGrowth } from "../../main/heap-growth.ts";
 import { lowerV8ThreadPriority } from "../../main/v8-threads.ts";
 import { toOttlaError } from "../../model/errors.ts";
 import { note } from "../output.ts";
@@ -48,6 +49,7 @@ Examples:
         const resolved = await resolveOverrides(placed.config);
         const warnings = [...given.warnings, ...placed.warnings, ...resolved.warnings];
         lowerV8ThreadPriority();
+        limitHeapGrowth();
         const { runBroker } = await import("../../main/run-broker.ts");
         const { exitWithParent } = options;
         process.exitCode = await runBroker(await withInternalPort(resolved.config), {

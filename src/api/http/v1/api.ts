@@ -18,6 +18,9 @@ import { SUBJECT_ROUTES } from "./subjects.ts";
 import { TOPIC_ROUTES } from "./topics.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
 
+/** By listener. Building the OpenAPI document takes tens of milliseconds. */
+const DOCUMENTS = new WeakMap<object, ReturnType<typeof openApiDocument>>();
+
 export const ROUTES: readonly Route[] = [
   route({
     method: "GET",
@@ -36,8 +39,11 @@ export const ROUTES: readonly Route[] = [
     summary: "Describe the routes that this listener serves",
     response: z.looseObject({}),
     handle: async ({ exchange }) => {
+      const { context } = exchange;
       const served = ROUTES.filter((each) => isEnabled(each, exchange));
-      return openApiDocument(served, exchange.context.version);
+      const document = DOCUMENTS.get(context) ?? openApiDocument(served, context.version);
+      DOCUMENTS.set(context, document);
+      return document;
     },
   }),
   ...SESSION_ROUTES,

@@ -96,7 +96,7 @@ describe("alone", () => {
 
   it("exports what `ottla` and `ottla/schema` export", () => {
     const require = createRequire(join(project, "package.json"));
-    const names = (module: object) => Object.keys(module).sort();
+    const names = (module: object) => new Set(Object.keys(module));
     expect(names(require("@ottla/client"))).toEqual(names(sdk));
     expect(names(require("@ottla/client/schema"))).toEqual(names(schemaSdk));
   });

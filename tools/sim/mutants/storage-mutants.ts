@@ -140,7 +140,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-not-compared-with-the-mark",
-    file: "src/storage/log/level-logs.ts",
+    file: "src/storage/log/replica-loader.ts",
     find: "return !hasGap && end >= directory.marks.get(key).end;",
     replace: "return !hasGap && end >= 0;",
     scenario: "journal-damage",

@@ -28,8 +28,8 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "registered-before-it-is-fenced",
-    file: "src/controller/controller.ts",
-    find: "this.#fencing?.isAboutToFence(brokerId) === true",
+    file: "src/controller/request-handler.ts",
+    find: "this.#options.fencing()?.isAboutToFence(brokerId) === true",
     replace: "false",
     scenario: "outage-first-back-stays-eligible",
     seeds: "cluster",

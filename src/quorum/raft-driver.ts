@@ -3,11 +3,12 @@
  * applied to the core immediately. The resulting work runs once per event loop turn (`#turn`), so
  * that inputs that arrive together share messages and fsyncs.
  */
+
 import { assert } from "../base/assert.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { VoterAddress } from "../config/broker-config.ts";
 import { BOOTSTRAP_SERVERS } from "../config/quorum-bootstrap.ts";
-import { OttlaError, toOttlaError } from "../model/errors.ts";
+import { OttlaError } from "../model/errors.ts";
 import { type BrokerId, type ClusterId, type LogIndex, NONE, type Term } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { HistogramName } from "../model/metrics.ts";
@@ -15,51 +16,32 @@ import { isMuchFaster, STUCK_MS } from "../model/slow-disk.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Ports } from "../ports/ports.ts";
 import { decodeVoters, includesNode } from "../raft/membership.ts";
-import {
-  type RaftEntry,
-  type RaftMessage,
-  type RaftNode,
-  type SnapshotHead,
-  sameNode,
-} from "../raft/messages.ts";
-import { majorityCount } from "../raft/quorum.ts";
+import { type RaftEntry, type RaftMessage, type RaftNode, sameNode } from "../raft/messages.ts";
 import { Raft } from "../raft/raft.ts";
 import type { PersistedState, RaftWrite, SnapshotInstall } from "../raft/state.ts";
 import { OncePerTurn } from "../scheduling/once-per-turn.ts";
 import { RaftLog } from "../storage/raft/raft-log.ts";
 import { nextFormationStep } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";
+import { ConfiguredVoters, type ConfiguredVotersOptions } from "./configured-voters.ts";
+import { EarlyCampaigns } from "./early-campaigns.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
-import { compactionIndex } from "./trailing-entries.ts";
+import { type SnapshotSettings, SnapshotWriter } from "./raft-snapshot-writer.ts";
+import { TICK_MS } from "./raft-tick.ts";
 
-export interface RaftDriverOptions {
-  readonly brokerId: BrokerId;
-  /** Holds `raft/`, `snapshots/` and `raft-mark`. */
-  readonly dataDirectory: string;
-  /**
-   * `controller.quorum.voters`. A broker that is not listed is an observer, or a former voter that
-   * is about to be removed from the voter set.
-   */
-  readonly voters: readonly VoterAddress[];
-  /** Voters that are known by address only; `addVoter` reports each one later. Default 0. */
-  readonly undiscoveredCount?: number;
+export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSettings {
   /** A follower campaigns after one to two timeouts without hearing from a leader. At least 200. */
   readonly electionTimeoutMs: number;
   /** A leader is considered dead if its streams break and do not reconnect within this time. */
   readonly reconnectGraceMs: number;
-  /** Bytes of committed entries after which a snapshot is taken. */
-  readonly snapshotBytes: number;
-  /** Entries kept in the log before a snapshot, for slightly lagging followers. Default 1,000. */
-  readonly trailingEntriesCount?: number;
   /** The cluster that the data directory belongs to, or undefined if there is none yet. */
   readonly clusterId: ClusterId | undefined;
   readonly stateMachine: MetadataStateMachine;
 }
 
-const TICK_MS = 50;
 const HEARTBEAT_MS = 200;
 /** A tick this late means that the event loop stalled and input is waiting to be read. */
 const STALL_MS = 250;
@@ -69,10 +51,6 @@ const STALL_MS = 250;
  * link, because an interrupted message is resent from its start.
  */
 const SILENCE_MS = 10_000;
-/** Spreads the campaigns of followers that lost their leader at the same moment. */
-const CAMPAIGN_JITTER_MS = 60;
-/** A voter that has been unreachable for this long is not merely restarting or rebooting. */
-const RESTART_MS = 5 * 60_000;
 /** After this time, a node that still has no metadata logs the reason. */
 const NO_LEADER_WARNING_MS = 10_000;
 /** Limit on the messages that are buffered until this node has persisted its cluster formation. */
@@ -85,12 +63,11 @@ export class RaftDriver implements MetadataLog {
   readonly #peers: RaftPeers;
   readonly #proposals = new RaftProposals();
   readonly #sender: SnapshotSender;
+  readonly #snapshots: SnapshotWriter;
+  readonly #voters: ConfiguredVoters;
+  readonly #campaigns: EarlyCampaigns;
   readonly #turns: OncePerTurn;
   readonly #tickTimer: Timer;
-  readonly #voters: VoterAddress[];
-  #undiscoveredCount: number;
-  /** A node that is not a configured voter leads only if no other can, and hands over at once. */
-  #isConfiguredVoter: boolean;
   #raft: Raft;
   #clusterId: ClusterId | undefined;
   /** The core runs only when `joined`. Until then it does not know its voters and must not send. */
@@ -101,8 +78,6 @@ export class RaftDriver implements MetadataLog {
   #activeTerm: Term | undefined;
   #announced: { readonly leaderId: BrokerId; readonly term: Term };
   #appliedVoters: readonly RaftNode[];
-  #bytesSinceSnapshot = 0;
-  #savingSnapshot: boolean;
   /** `othersMs`: how long the other voters took to commit the write's first entry without this one. */
   #writing: { sinceMs: number; othersMs?: number; readonly done: Promise<void> } | undefined;
 
@@ -111,7 +86,6 @@ export class RaftDriver implements MetadataLog {
   #lastTickMs: number;
   #tickDebtMs = 0;
   #recovering: boolean;
-  #campaignTimer: Timer | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -124,18 +98,16 @@ export class RaftDriver implements MetadataLog {
     this.#options = options;
     this.#log = log;
     this.#clusterId = options.clusterId;
-    this.#voters = [...options.voters];
-    this.#undiscoveredCount = options.undiscoveredCount ?? 0;
-    this.#isConfiguredVoter = options.voters.some(({ id }) => id === options.brokerId);
+    this.#voters = new ConfiguredVoters(ports, options);
     const isNew = log.isPristine && options.clusterId === undefined;
-    this.#membership = this.#mayVote && isNew ? "unformed" : "joined";
+    this.#membership = this.#voters.mayVote && isNew ? "unformed" : "joined";
     this.#raft = this.#newRaft(persisted);
     this.#appliedVoters = persisted.snapshot?.voters ?? [];
     this.#announced = { leaderId: NONE, term: this.#raft.term };
     this.#turns = new OncePerTurn(ports, () => this.#turn());
     this.#sender = new SnapshotSender(ports, log, {
       send: (message) => this.#peers.send(message),
-      onDamaged: () => this.#takeSnapshot(),
+      onDamaged: () => this.#snapshots.take(),
     });
     this.#peers = new RaftPeers(ports, {
       self: this.#raft.self,
@@ -146,7 +118,7 @@ export class RaftDriver implements MetadataLog {
         clusterId: this.#clusterId,
         empty: log.isPristine && this.#clusterId === undefined,
         formation: log.formation,
-        observer: !this.#mayVote,
+        observer: !this.#voters.mayVote,
         recoveries: options.stateMachine.recoveries ?? [],
         committed: committedDigest(this.#raft, ports.codecs.crc32c),
       }),
@@ -156,7 +128,15 @@ export class RaftDriver implements MetadataLog {
       onMessage: (message) => this.#onMessage(message),
       onLost: (node) => this.#onLost(node),
     });
-    this.#savingSnapshot = false;
+    const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
+    this.#snapshots = new SnapshotWriter(ports, log, { ...options, ...core });
+    this.#campaigns = new EarlyCampaigns(ports, {
+      ...core,
+      peers: this.#peers,
+      voters: this.#voters,
+      reconnectGraceMs: options.reconnectGraceMs,
+      onCampaign: () => this.#turns.schedule(),
+    });
     this.#recovering = false;
     this.#openedMs = ports.clock.monotonicMs();
     this.#lastTickMs = this.#openedMs;
@@ -201,25 +181,18 @@ export class RaftDriver implements MetadataLog {
 
   /** The configured voters whose ids are known. */
   get knownVoters(): readonly VoterAddress[] {
-    return this.#voters;
+    return this.#voters.known;
   }
 
   /** Adds a voter that discovery has identified. It is one of `undiscoveredCount`. */
   addVoter(voter: VoterAddress): void {
-    assert(this.#undiscoveredCount > 0, "a voter is discovered once");
+    assert(this.#voters.hasUndiscovered, "a voter is discovered once");
     if (this.#closing !== undefined) return;
-    this.#undiscoveredCount--;
-    this.#voters.push(voter);
-    if (voter.id === this.#options.brokerId) this.#isConfiguredVoter = true;
+    this.#voters.addDiscovered(voter);
     this.#peers.addVoter(voter);
-    if (this.#mayVote) this.#onHello();
+    if (this.#voters.mayVote) this.#onHello();
     else if (this.#membership === "unformed") this.#join();
     else this.#peers.sayHelloAgain();
-  }
-
-  /** An address that has not answered yet may be this node's own. */
-  get #mayVote(): boolean {
-    return this.#isConfiguredVoter || this.#undiscoveredCount > 0;
   }
 
   /** Whether this node founded its cluster alone and is still the only voter. */
@@ -318,7 +291,7 @@ export class RaftDriver implements MetadataLog {
 
   async #close(): Promise<void> {
     this.#tickTimer.cancel();
-    this.#campaignTimer?.cancel();
+    this.#campaigns.cancel();
     this.#peers.close();
     this.#resign();
     await this.#writing?.done;
@@ -360,61 +333,13 @@ export class RaftDriver implements MetadataLog {
     if (this.#peers.isSuperseded || this.#peers.lacksCommitted(this.#raft.lastIndex)) {
       this.#raft.resign();
     }
-    if (this.#membership === "joined") this.#maybeCampaignAtStart();
+    if (this.#membership === "joined") this.#campaigns.maybeCampaignAtStart();
     else this.#maybeForm();
   }
 
   #onLost(node: RaftNode): void {
-    const { leader } = this.#raft;
     this.#raft.setContacts(this.#peers.connected());
-    if (leader === undefined || leader.id !== node.id || this.#raft.role === "leader") return;
-    if (leader.directoryId !== node.directoryId) return;
-    // This node grants votes from now on, but delays its own campaign in case the stream
-    // reconnects.
-    this.#raft.leaderUnreachable();
-    if (!this.#isConfiguredVoter) return;
-    const delayMs = this.#options.reconnectGraceMs + this.#ports.random.below(CAMPAIGN_JITTER_MS);
-    this.#campaignAfter(delayMs, () => !this.#peers.isConnected(leader));
-  }
-
-  /**
-   * Avoids waiting for an election timeout when the whole cluster starts. As soon as a majority is
-   * reachable and there is no leader, the voters request pre-votes in the order of their ids. If a
-   * leader exists but has not yet contacted this node, the other voters refuse.
-   */
-  #maybeCampaignAtStart(): void {
-    const { voters, leader, role, self } = this.#raft;
-    if (leader !== undefined || role !== "follower" || this.#campaignTimer !== undefined) return;
-    if (!this.#isConfiguredVoter) return;
-    const reachable = voters.filter((node) => this.#peers.isConnected(node)).length + 1;
-    if (reachable < majorityCount(voters.length)) return;
-    const rank = voters.findIndex((node) => node.id === self.id);
-    this.#campaignAfter(rank * CAMPAIGN_JITTER_MS, () => true);
-  }
-
-  #campaignAfter(delayMs: number, isWanted: () => boolean): void {
-    const { leader, term } = this.#raft;
-    this.#campaignTimer?.cancel();
-    const timer = this.#ports.timers.after(delayMs, () => {
-      this.#campaignIfStill(() => {
-        const raft = this.#raft;
-        return raft.term === term && raft.leader?.id === leader?.id && isWanted();
-      })
-        .catch((error: unknown) => this.#ports.fatal("a campaign failed", error))
-        .finally(() => {
-          if (this.#campaignTimer === timer) this.#campaignTimer = undefined;
-        });
-    });
-    this.#campaignTimer = timer;
-  }
-
-  /** Processes pending input first, since it may hold a message or a new stream from the leader. */
-  async #campaignIfStill(isWanted: () => boolean): Promise<void> {
-    await this.#ports.timers.yield();
-    await this.#ports.timers.yield();
-    if (this.#closing !== undefined || !isWanted() || this.#raft.role !== "follower") return;
-    this.#raft.campaign();
-    this.#turns.schedule();
+    this.#campaigns.onLost(node);
   }
 
   #onTick(): void {
@@ -463,7 +388,9 @@ export class RaftDriver implements MetadataLog {
           otherVotersMs: this.#writing?.othersMs,
         });
         this.#raft.resign();
-      } else if (this.#isConfiguredVoter || !this.#handOver()) this.#maybeReplaceVoter();
+      } else if (this.#voters.includesSelf || !this.#voters.handOver(this.#raft, this.#peers)) {
+        this.#voters.maybeReplaceVoter(this.#raft, this.#peers);
+      }
     }
     this.#endSilentStreams(nowMs - SILENCE_MS);
     this.#sender.forgetIdle(nowMs);
@@ -507,56 +434,6 @@ export class RaftDriver implements MetadataLog {
     this.#turns.schedule();
   }
 
-  /**
-   * Transfers leadership to a configured voter that has all committed entries. The choice is random
-   * because, during a rolling restart, the chosen node may not know yet that it is a configured
-   * voter and may transfer leadership back.
-   */
-  #handOver(): boolean {
-    const { commitIndex, followers } = this.#raft;
-    const candidates = followers.filter(
-      ({ node, voter, matchIndex }) =>
-        voter &&
-        matchIndex >= commitIndex &&
-        this.#peers.isConnected(node) &&
-        this.#voters.some(({ id }) => id === node.id),
-    );
-    if (candidates.length === 0) return false;
-    const target = candidates[this.#ports.random.below(candidates.length)];
-    return this.#raft.transferLeadership(target?.node);
-  }
-
-  #maybeReplaceVoter(): void {
-    const next = this.#raft.replacementStep([...this.#desiredVoterIds()]);
-    if (next === undefined) return;
-    const result = this.#raft.proposeVoters(next);
-    if ("index" in result) {
-      this.#ports.logger.info("Changing the voter set of the metadata quorum", {
-        index: result.index,
-        voters: next.map(({ id, directoryId }) => `${id}@${directoryId}`),
-      });
-    }
-  }
-
-  /**
-   * Returns the ids that should be voters: those in the local configuration, current voters that
-   * still consider themselves voters, and current voters that may only be restarting. A leader
-   * whose configuration lists too few voters must not remove the others.
-   */
-  #desiredVoterIds(): Set<BrokerId> {
-    const ids = new Set(this.#voters.map(({ id }) => id));
-    // A voter that is down may be behind an address that has not answered: it keeps its vote.
-    if (this.#undiscoveredCount > 0) for (const { id } of this.#raft.voters) ids.add(id);
-    const hellos = this.#peers.hellos();
-    for (const { node, voter, lastContactTicksAgo } of this.#raft.followers) {
-      if (!voter) continue;
-      const hello = hellos.find((other) => sameNode(other.node, node));
-      const stays = hello ? !hello.observer : lastContactTicksAgo * TICK_MS < RESTART_MS;
-      if (stays) ids.add(node.id);
-    }
-    return ids;
-  }
-
   // ---- Forming a cluster ----
 
   /** Logs once why there is no leader, so that the operator does not have to guess. */
@@ -564,9 +441,9 @@ export class RaftDriver implements MetadataLog {
     this.#loggedNoLeader = true;
     const { leader, self, voters } = this.#raft;
     // The discovery reports the addresses that have not answered.
-    if (leader !== undefined || voters.length > 0 || this.#undiscoveredCount > 0) return;
+    if (leader !== undefined || voters.length > 0 || this.#voters.hasUndiscovered) return;
     const reached = this.#peers.connected().map(({ id }) => id);
-    const missing = this.#voters
+    const missing = this.#voters.known
       .map(({ id }) => id)
       .filter((id) => id !== self.id && !reached.includes(id));
     const { logger } = this.#ports;
@@ -585,9 +462,9 @@ export class RaftDriver implements MetadataLog {
 
   #maybeForm(): void {
     if (this.#membership !== "unformed" || this.#closing !== undefined) return;
-    const voterIds = this.#voters.map(({ id }) => id);
+    const voterIds = this.#voters.known.map(({ id }) => id);
     // No hello matches NONE, so a new cluster waits until every address has answered.
-    if (this.#undiscoveredCount > 0) voterIds.push(NONE);
+    if (this.#voters.hasUndiscovered) voterIds.push(NONE);
     const step = nextFormationStep(this.#raft.self, voterIds, this.#peers.hellos());
     switch (step.type) {
       case "wait":
@@ -613,7 +490,7 @@ export class RaftDriver implements MetadataLog {
       voters: voters.map(({ id, directoryId }) => `${id}@${directoryId}`),
     });
     this.#join();
-    this.#maybeCampaignAtStart();
+    this.#campaigns.maybeCampaignAtStart();
   }
 
   #join(): void {
@@ -657,7 +534,7 @@ export class RaftDriver implements MetadataLog {
     if (ready.write !== undefined) this.#startWrite(ready.write);
     if (ready.committed.length > 0) {
       this.#apply(ready.committed);
-      this.#maybeTakeSnapshot();
+      this.#snapshots.maybeTake();
     }
     this.#reportRole();
     // There may be more to apply than one turn should take.
@@ -703,7 +580,7 @@ export class RaftDriver implements MetadataLog {
     this.#options.stateMachine.load({ index: head.index, term: head.term, bytes });
     this.#peers.sayHelloAgain();
     this.#appliedVoters = head.voters;
-    this.#bytesSinceSnapshot = 0;
+    this.#snapshots.onLoaded();
   }
 
   #apply(entries: readonly RaftEntry[]): void {
@@ -715,7 +592,7 @@ export class RaftDriver implements MetadataLog {
       })),
     );
     for (const entry of entries) {
-      this.#bytesSinceSnapshot += entry.payload.length;
+      this.#snapshots.onApplied(entry);
       const proposedMs = this.#proposals.applied(entry.index, entry.term);
       if (proposedMs !== undefined) this.#observe("ottla_raft_commit_duration_seconds", proposedMs);
       if (entry.kind === "config") this.#voterSetApplied(decodeVoters(entry.payload));
@@ -745,8 +622,7 @@ export class RaftDriver implements MetadataLog {
       this.#announced = { leaderId, term: raft.term };
       if (leaderId !== NONE) {
         this.#ports.meter.count("ottla_raft_leader_changes_total", {}, 1);
-        this.#campaignTimer?.cancel();
-        this.#campaignTimer = undefined;
+        this.#campaigns.cancel();
       }
       stateMachine.leaderChanged(leaderId, raft.term);
     }
@@ -764,49 +640,6 @@ export class RaftDriver implements MetadataLog {
     // Other nodes may hold the entries and commit them in the next term.
     const message = `Leadership of term ${term} ended before the entry was committed`;
     this.#proposals.rejectAll(new OttlaError("REQUEST_TIMED_OUT", message));
-  }
-
-  #maybeTakeSnapshot(): void {
-    if (this.#bytesSinceSnapshot >= this.#options.snapshotBytes) this.#takeSnapshot();
-  }
-
-  #takeSnapshot(): void {
-    if (this.#savingSnapshot || this.#closing !== undefined) return;
-    const head = this.#raft.snapshotHead();
-    if (head === undefined) return;
-    this.#bytesSinceSnapshot = 0;
-    this.#savingSnapshot = true;
-    this.#saveSnapshot(head).catch((error: unknown) => {
-      if (this.#closing === undefined) {
-        this.#ports.fatal("failed to write a metadata snapshot", error);
-      }
-    });
-  }
-
-  async #saveSnapshot(of: Omit<SnapshotHead, "sizeBytes">): Promise<void> {
-    const bytes = await this.#options.stateMachine.save();
-    const head = { ...of, sizeBytes: bytes.length };
-    try {
-      await this.#log.saveSnapshot({ head, bytes });
-    } catch (thrown) {
-      if (toOttlaError(thrown).code !== "DISK_FULL") throw thrown;
-      // No data is lost, because the log keeps the entries until the next snapshot succeeds.
-      this.#ports.logger.error(
-        "Not enough disk space for a metadata snapshot. The metadata log will grow until space is freed",
-        { directory: this.#options.dataDirectory, sizeBytes: bytes.length },
-      );
-      return;
-    } finally {
-      this.#savingSnapshot = false;
-    }
-    // A newer snapshot may have been installed in the meantime, and the log then starts after it.
-    if (this.#closing !== undefined || this.#raft.baseIndex > head.index) return;
-    const { trailingEntriesCount = LIMITS.raftTrailingEntriesCount } = this.#options;
-    const index = compactionIndex(this.#raft, head.index, trailingEntriesCount);
-    const term = this.#raft.termAt(index);
-    if (term === undefined) return;
-    this.#raft.compact(head, index);
-    await this.#log.compact({ index, term });
   }
 }
 

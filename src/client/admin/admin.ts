@@ -1,21 +1,16 @@
-/** Administration of a cluster: topics, configuration, offsets, leaders, consumer groups. */
+/**
+ * The public methods of `Admin`. Each checks its arguments and runs one call. The files beside this
+ * one convert the messages, and make the calls that take several requests.
+ */
 
 import type { BrokerId } from "../../model/ids.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
-import { ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
-import { retryDelayMs } from "../cluster/core/retry-delay.ts";
-import { callLeaders, QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
-import type {
-  ConfigEntryMessage,
-  ErrorMessage,
-  TopicMessage,
-  UnaryCalls,
-  UnaryName,
-} from "../cluster/messages.ts";
+import { ClusterClient } from "../cluster/cluster-client.ts";
+import type { UnaryCalls, UnaryName } from "../cluster/messages.ts";
 import type { CallOptions as Call } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";
-import { closedError, errorFrom } from "../errors.ts";
+import { closedError } from "../errors.ts";
 import type { ClientEvents, Listener } from "../observability/events.ts";
 import type { ClientStatus, StatusOptions } from "../observability/status.ts";
 import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
@@ -29,8 +24,16 @@ import {
   type ReplicaLogDir,
   replicaLogDirs,
 } from "./broker-calls.ts";
+import { describedCluster } from "./cluster-admin.ts";
+import {
+  alterationMessage,
+  configEntry,
+  describedConfigs,
+  groupOperations,
+  resourceMessage,
+} from "./config-admin.ts";
 import { planDecommission, planRebalance } from "./core/planner.ts";
-import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
+import { CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
 import * as groups from "./group-admin.ts";
 import { parseGroupConfigs, parseGroupId } from "./group-config-arguments.ts";
@@ -40,6 +43,8 @@ import {
   listGroups,
   listReachableGroups,
 } from "./group-listing.ts";
+import { throwFirst, throwItem } from "./item-errors.ts";
+import * as logs from "./log-admin.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import * as jobs from "./reassignment-admin.ts";
 import * as parseJob from "./reassignment-arguments.ts";
@@ -67,6 +72,7 @@ import type {
 import * as security from "./security-admin.ts";
 import type { ShareGroupOffset, ShareGroupOffsetChange } from "./share-offsets.ts";
 import * as shares from "./share-offsets.ts";
+import { createdTopics, describedTopic, newTopicMessage, TopicLookup } from "./topic-admin.ts";
 import type {
   ListTransactionsOptions,
   PartitionProducers,
@@ -99,7 +105,6 @@ import type {
   NewPartitions,
   NewTopic,
   OffsetQuery,
-  QuorumMember,
   RecordDeletion,
   ResourceConfig,
   TopicDescription,
@@ -114,8 +119,6 @@ const ADMIN_RULES: OptionRules<AdminOptions> = {
   known: CLIENT_OPTION_KEYS,
 };
 
-/** How long a topic that this Admin created may take to reach the broker that answers. */
-const PROPAGATION_MS = 5_000;
 /** Longer than a failover. A partition that has no leader after this time may stay offline. */
 const LIST_PATIENCE_MS = 5_000;
 
@@ -131,8 +134,7 @@ const LIST_PATIENCE_MS = 5_000;
  */
 export class Admin implements AsyncDisposable {
   readonly #cluster: ClusterClient;
-  /** When this instance created each recent topic. */
-  readonly #createdMs = new Map<string, number>();
+  readonly #topics: TopicLookup;
   readonly #pending = new PendingCalls();
   #closing = false;
 
@@ -140,6 +142,7 @@ export class Admin implements AsyncDisposable {
     checkOptions(options, ADMIN_RULES);
     checkClientOptions(options);
     this.#cluster = new ClusterClient(options);
+    this.#topics = new TopicLookup(this.#cluster);
     this.#cluster.observer.start("admin", () => this.#cluster.status());
   }
 
@@ -157,34 +160,12 @@ export class Admin implements AsyncDisposable {
       validateOnly = false,
       ...call
     } = parse.createTopicsOptions(options);
-    const request = {
-      topics: wanted.map(({ assignment = [], configs = {}, name, ...counts }) => ({
-        name,
-        partitions: counts.partitions ?? -1,
-        replicationFactor: counts.replicationFactor ?? -1,
-        assignment: assignment.map((replicas) => ({ replicas })),
-        configs: Object.fromEntries(
-          Object.entries(configs).map(([key, value]) => [key, String(value)]),
-        ),
-      })),
-      validateOnly,
-    };
+    const request = { topics: wanted.map(newTopicMessage), validateOnly };
     const response = await this.#change("CreateTopics", request, call);
     throwFirst(response.topics, ifNotExists ? "TOPIC_ALREADY_EXISTS" : undefined);
-    const nowMs = this.#cluster.nowMs();
-    for (const [name, createdMs] of this.#createdMs) {
-      if (nowMs - createdMs > PROPAGATION_MS) this.#createdMs.delete(name);
-    }
     // A topic that exists may be as new as one that this call created.
-    if (!validateOnly) for (const { name } of response.topics) this.#createdMs.set(name, nowMs);
-    return response.topics
-      .filter(({ error }) => error === null)
-      .map(({ id, name, partitions, replicationFactor }) => ({
-        name,
-        id,
-        partitions,
-        replicationFactor,
-      }));
+    this.#topics.onCreated(validateOnly ? [] : response.topics);
+    return createdTopics(response);
   }
 
   /**
@@ -216,29 +197,7 @@ export class Admin implements AsyncDisposable {
     const wanted = parse.names(names, "names");
     const checked = parse.callOptions(options);
     if (wanted.length === 0) return [];
-    return await this.#run(checked, (call) => this.#describeTopics(wanted, call));
-  }
-
-  async #describeTopics(
-    names: readonly string[],
-    call: Call,
-  ): Promise<readonly TopicDescription[]> {
-    const { timers } = this.#cluster.environment;
-    const startMs = this.#cluster.nowMs();
-    for (;;) {
-      const request = { topics: names, noTopics: false, allowAutoTopicCreation: false };
-      const { topics } = await this.#cluster.find("Metadata", request, { ...call, hedge: true });
-      const refused = topics.find(({ error }) => error !== null);
-      if (refused === undefined) {
-        return names
-          .flatMap((name) => topics.filter((each) => each.name === name).slice(0, 1))
-          .map(describedTopic);
-      }
-      const nowMs = this.#cluster.nowMs();
-      const fresh = nowMs - (this.#createdMs.get(refused.name) ?? -Infinity) < PROPAGATION_MS;
-      if (!fresh || refused.error?.code !== "UNKNOWN_TOPIC_OR_PARTITION") throwFirst(topics);
-      await timers.sleep(retryDelayMs(nowMs - startMs, RETRY_LIMITS), call.signal);
-    }
+    return await this.#run(checked, (call) => this.#topics.describe(wanted, call));
   }
 
   /** Adds partitions to a topic. `partitions` is the new total and must exceed the current one. */
@@ -264,12 +223,7 @@ export class Admin implements AsyncDisposable {
     const response = await this.#run(parse.callOptions(options), (call) =>
       describeConfigs(this.#cluster, request, call),
     );
-    for (const { error, resource } of response.resources) throwItem(error, resource?.name ?? "");
-    return response.resources.map(({ entries, resource }) => ({
-      type: resource?.type === CONFIG_RESOURCE_TYPE.broker ? "broker" : "topic",
-      name: resource?.name ?? "",
-      entries: entries.map(configEntry),
-    }));
+    return describedConfigs(response);
   }
 
   /** Changes the named settings and leaves all others as they are (KIP-339). */
@@ -279,17 +233,7 @@ export class Admin implements AsyncDisposable {
   ): Promise<void> {
     const wanted = parse.configAlterations(alterations, "alterations");
     const { validateOnly = false, ...call } = parse.changeOptions(options);
-    const request = {
-      resources: wanted.map((each) => ({
-        resource: resourceMessage(each),
-        operations: each.changes.map(({ key, operation, value }) => ({
-          key,
-          operation: CONFIG_OPERATION[operation],
-          value: value === undefined ? "" : String(value),
-        })),
-      })),
-      validateOnly,
-    };
+    const request = { resources: wanted.map(alterationMessage), validateOnly };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
     for (const { error, resource } of response.resources) throwItem(error, resource?.name ?? "");
   }
@@ -315,13 +259,7 @@ export class Admin implements AsyncDisposable {
     options: ChangeOptions = {},
   ): Promise<void> {
     const name = parseGroupId(groupId);
-    const operations = Object.entries(parseGroupConfigs(configs, "configs")).map(
-      ([key, value]) => ({
-        key,
-        operation: CONFIG_OPERATION[value === null ? "delete" : "set"],
-        value: String(value ?? ""),
-      }),
-    );
+    const operations = groupOperations(parseGroupConfigs(configs, "configs"));
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const resource = { type: CONFIG_RESOURCE_TYPE.group, name };
     const request = { resources: [{ resource, operations }], validateOnly };
@@ -333,64 +271,24 @@ export class Admin implements AsyncDisposable {
     queries: readonly OffsetQuery[],
     options: ListOffsetsOptions = {},
   ): Promise<readonly ListedOffset[]> {
-    const items = parse.offsetQueries(queries, "queries").map(({ offset, partition, topic }) => ({
-      topic,
-      partition,
-      timestamp: timestampQuery(offset),
-      ...(typeof offset === "object" && "fromOffset" in offset ? offset : {}),
-    }));
+    const wanted = parse.offsetQueries(queries, "queries");
     const { isolationLevel, ...checked } = parse.listOffsetsOptions(options);
-    const isolation = isolationLevel === "read_committed" ? { readCommitted: true } : {};
-    const results = await this.#run(checked, (whole) =>
-      callLeaders(
-        this.#cluster,
-        {
-          items,
-          attemptMs: QUICK_ATTEMPT_MS,
-          send: async (connection, partitions, call) =>
-            (await connection.call("ListOffsets", { partitions, ...isolation }, call)).partitions,
-        },
-        whole,
-      ),
+    const readCommitted = isolationLevel === "read_committed";
+    const results = await this.#run(checked, (call) =>
+      logs.listOffsets(this.#cluster, wanted, { readCommitted }, call),
     );
-    return results.map(({ leaderEpoch, offset, partition, timestamp, topic }) => ({
-      topic,
-      partition,
-      offset,
-      timestamp,
-      leaderEpoch,
-    }));
+    return results.map(logs.listedOffset);
   }
 
   async deleteRecords(
     deletions: readonly RecordDeletion[],
     options: CallOptions = {},
   ): Promise<readonly DeletedRecords[]> {
-    const items = parse
-      .recordDeletions(deletions, "deletions")
-      .map(({ beforeOffset, partition, topic }) => ({
-        topic,
-        partition,
-        beforeOffset: beforeOffset === "high-watermark" ? -1 : beforeOffset,
-      }));
-    const results = await this.#run(parse.callOptions(options), (whole) =>
-      callLeaders(
-        this.#cluster,
-        {
-          items,
-          send: async (connection, partitions, call) => {
-            const request = { partitions, timeoutMs: Math.ceil(call.timeoutMs) };
-            return (await connection.call("DeleteRecords", request, call)).partitions;
-          },
-        },
-        whole,
-      ),
+    const wanted = parse.recordDeletions(deletions, "deletions");
+    const results = await this.#run(parse.callOptions(options), (call) =>
+      logs.deleteRecords(this.#cluster, wanted, call),
     );
-    return results.map(({ lowWatermark, partition, topic }) => ({
-      topic,
-      partition,
-      lowWatermark,
-    }));
+    return results.map(logs.deletedRecords);
   }
 
   /**
@@ -677,33 +575,7 @@ export class Admin implements AsyncDisposable {
 
   async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
     const response = await this.#read("DescribeCluster", {}, parse.callOptions(options));
-    const { brokers, clusterId, controllerId, metadataVersion, quorum } = response;
-    return {
-      clusterId,
-      controllerId,
-      brokers: brokers.map((broker) => ({
-        id: broker.id,
-        endpoints: broker.endpoints.map(({ host, name, port }) => ({ name, host, port })),
-        rack: broker.rack,
-        fenced: broker.fenced,
-        inControlledShutdown: broker.inControlledShutdown,
-        brokerEpoch: broker.brokerEpoch,
-        ...(broker.maxMetadataVersion > 0 && {
-          metadataVersions: { min: broker.minMetadataVersion, max: broker.maxMetadataVersion },
-        }),
-      })),
-      quorum:
-        quorum === null
-          ? null
-          : {
-              leaderId: quorum.leaderId,
-              term: quorum.term,
-              commitIndex: quorum.commitIndex,
-              voters: quorum.voters.map(quorumMember),
-              observers: quorum.observers.map(quorumMember),
-            },
-      metadataVersion,
-    };
+    return describedCluster(response);
   }
 
   /**
@@ -958,56 +830,4 @@ export class Admin implements AsyncDisposable {
       this.#cluster.find(name, request, { ...call, hedge: false }),
     );
   }
-}
-
-function throwItem(error: ErrorMessage | null, name: string): void {
-  if (error === null) return;
-  throw errorFrom(error, error.message.includes(name) ? "" : `${name}: `);
-}
-
-function throwFirst(
-  items: readonly { readonly name: string; readonly error: ErrorMessage | null }[],
-  ignoredCode?: string,
-): void {
-  for (const { error, name } of items) if (error?.code !== ignoredCode) throwItem(error, name);
-}
-
-function describedTopic({ id, name, partitions }: TopicMessage): TopicDescription {
-  return {
-    name,
-    id,
-    partitions: partitions
-      .map((each) => ({
-        partition: each.partition,
-        leader: each.leader,
-        leaderEpoch: each.leaderEpoch,
-        replicas: each.replicas,
-        isr: each.isr,
-        elr: each.elr,
-        lastKnownElr: each.lastKnownElr,
-        offlineReplicas: each.offlineReplicas,
-      }))
-      .sort((left, right) => left.partition - right.partition),
-  };
-}
-
-function quorumMember(member: QuorumMember): QuorumMember {
-  const { directoryId, id, lastContactMs, matchIndex } = member;
-  return { id, directoryId, matchIndex, lastContactMs };
-}
-
-function configEntry(entry: ConfigEntryMessage): ConfigEntry {
-  const { documentation, hasEffect, key, readOnly, source, type, value } = entry;
-  return { key, value, source, readOnly, type, documentation, hasEffect };
-}
-
-function resourceMessage({ name, type }: ConfigResource) {
-  return { type: CONFIG_RESOURCE_TYPE[type], name };
-}
-
-function timestampQuery(offset: OffsetQuery["offset"]): number {
-  if (offset === "end") return -1;
-  if (offset === "beginning") return -2;
-  if (offset === "max-timestamp") return -3;
-  return "fromOffset" in offset ? -2 : offset.timestampMs;
 }

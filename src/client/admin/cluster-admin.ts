@@ -1,0 +1,39 @@
+import type { UnaryCalls } from "../cluster/messages.ts";
+import type { ClusterDescription, QuorumMember } from "./types.ts";
+
+export function describedCluster(
+  response: UnaryCalls["DescribeCluster"]["response"],
+): ClusterDescription {
+  const { brokers, clusterId, controllerId, metadataVersion, quorum } = response;
+  return {
+    clusterId,
+    controllerId,
+    brokers: brokers.map((broker) => ({
+      id: broker.id,
+      endpoints: broker.endpoints.map(({ host, name, port }) => ({ name, host, port })),
+      rack: broker.rack,
+      fenced: broker.fenced,
+      inControlledShutdown: broker.inControlledShutdown,
+      brokerEpoch: broker.brokerEpoch,
+      ...(broker.maxMetadataVersion > 0 && {
+        metadataVersions: { min: broker.minMetadataVersion, max: broker.maxMetadataVersion },
+      }),
+    })),
+    quorum:
+      quorum === null
+        ? null
+        : {
+            leaderId: quorum.leaderId,
+            term: quorum.term,
+            commitIndex: quorum.commitIndex,
+            voters: quorum.voters.map(quorumMember),
+            observers: quorum.observers.map(quorumMember),
+          },
+    metadataVersion,
+  };
+}
+
+function quorumMember(member: QuorumMember): QuorumMember {
+  const { directoryId, id, lastContactMs, matchIndex } = member;
+  return { id, directoryId, matchIndex, lastContactMs };
+}

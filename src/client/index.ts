@@ -94,8 +94,8 @@ export {
   type RawRecord,
 } from "./consumer/core/messages.ts";
 export type { StartOffset } from "./consumer/core/partition-state.ts";
-export type { RebalanceCallback, RebalanceCallbacks } from "./consumer/group/driver.ts";
 export type { AssignorName, GroupOptions, GroupProtocol } from "./consumer/group/options.ts";
+export type { RebalanceCallback, RebalanceCallbacks } from "./consumer/group/rebalance-steps.ts";
 export { headerBytes, headerText, type WithHeaders } from "./consumer/headers.ts";
 export type { MessageBatch } from "./consumer/message-reader.ts";
 export type { AsyncConsumerOptions, ConsumerOptions, IsolationLevel } from "./consumer/options.ts";

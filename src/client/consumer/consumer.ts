@@ -31,7 +31,8 @@ import type { PartitionState, StartOffset } from "./core/partition-state.ts";
 import { Deliveries } from "./core/unacknowledged.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ConsumerDriver } from "./driver.ts";
-import { GroupDriver, type RebalanceCallbacks } from "./group/driver.ts";
+import { GroupDriver } from "./group/driver.ts";
+import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
 import { Iterators } from "./iterators.ts";
 import { type MessageBatch, MessageReader } from "./message-reader.ts";
 import {
@@ -302,7 +303,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const group = this.#grouped("commit");
     if (offsets === undefined) {
       this.#deliveries.clear();
-      await group.commitProcessed();
+      await group.offsets.commitProcessed();
       return;
     }
     const seen = new Set<string>();
@@ -323,7 +324,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       const topicId = state?.topicId ?? "";
       return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };
     });
-    await group.commit(commits.map(({ commit }) => commit));
+    await group.offsets.commit(commits.map(({ commit }) => commit));
     for (const { state, commit } of commits) {
       if (state !== undefined) this.#deliveries.committed(state, commit);
     }
@@ -335,7 +336,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   ): Promise<readonly CommittedOffset[]> {
     this.#checkOpen();
     const group = this.#grouped("committed");
-    const found = await group.committed(
+    const found = await group.offsets.committed(
       partitionsOf("partitions", partitions).map(({ partition, topic }) => ({ topic, partition })),
     );
     return found.map(({ leaderEpoch, metadata, offset, partition, topic }) => ({
@@ -543,7 +544,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   async #commitLast(group: GroupDriver, timeoutMs: number): Promise<void> {
     const given = new AbortController();
     const late = this.#cluster.environment.timers.sleep(timeoutMs, given.signal);
-    await Promise.race([group.commitLast(), late]).catch(() => undefined);
+    await Promise.race([group.offsets.commitLast(), late]).catch(() => undefined);
     given.abort();
     await late.catch(() => undefined);
   }

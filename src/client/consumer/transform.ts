@@ -106,7 +106,7 @@ export class Transformer<Key, Value> {
   async #loop(transform: Transform<Key, Value>): Promise<void> {
     const { cluster, group } = this.#parts;
     const { stop } = transform;
-    await group.stopAutoCommit();
+    await group.offsets.stopAutoCommit();
     let failingSinceMs: number | undefined;
     while (await this.#prepare(transform)) {
       if (await this.#transact(transform)) {
@@ -140,7 +140,7 @@ export class Transformer<Key, Value> {
   /** The transaction has ended by now, so the group's offsets tell how. */
   async #resolveDoubt(inputs: TransformInputs): Promise<void> {
     const ranges = inputs.ranges();
-    const committed = await this.#parts.group.committed(
+    const committed = await this.#parts.group.offsets.committed(
       ranges.map(({ state: { partition, topic } }) => ({ topic, partition })),
     );
     if (this.#inDoubt !== inputs) return;
@@ -167,7 +167,7 @@ export class Transformer<Key, Value> {
     const intake: Intake<Key, Value> = { ...iterators.open(settings), end, inputs };
     const forget = onAbort(stop, () => end.abort());
     if (stop.aborted) end.abort();
-    const unblock = group.blockRevocation(() => end.abort());
+    const unblock = group.rebalance.blockRevocation(() => end.abort());
     try {
       // An idle consumer holds no transaction open.
       const first = await this.#next(intake);
@@ -197,7 +197,7 @@ export class Transformer<Key, Value> {
         });
         await this.#addOffsets(inputs, output);
       });
-      this.#parts.group.onCommitted(inputs.ranges());
+      this.#parts.group.offsets.onCommitted(inputs.ranges());
       return true;
     } catch (error) {
       this.#rewind(inputs);

@@ -2,7 +2,7 @@
 import type { Offset, PartitionIndex } from "../../model/ids.ts";
 import type { Message, RawRecord } from "./core/messages.ts";
 import type { StartOffset } from "./core/partition-state.ts";
-import type { RebalanceCallbacks } from "./group/driver.ts";
+import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
 import type { MessageBatch } from "./message-reader.ts";
 
 export interface TopicPartition {

@@ -10,7 +10,7 @@ import {
   type TopicPartition,
   type Transaction,
 } from "../../src/client/index.ts";
-import type { ClientLife } from "../sim/clients/client-process.ts";
+import type { ClientInstance } from "../sim/clients/client-process.ts";
 import { type ClientShared, errorCode } from "../sim/clients/client-shared.ts";
 import { HistoryReader } from "../sim/clients/history-reader.ts";
 import { expectPossible, RecordedTransaction } from "../sim/clients/transaction-history.ts";
@@ -53,7 +53,7 @@ export class Bank {
   }
 
   /** Runs one producer until it is fenced or the run ends. */
-  async transfer(teller: string, life: ClientLife): Promise<void> {
+  async transfer(teller: string, life: ClientInstance): Promise<void> {
     await using producer = this.#producer(teller);
     while (!life.ending && (await this.#transferOnce(producer, teller, life))) {
       await life.sleep(life.prng.between(...PAUSE_MS));
@@ -61,14 +61,14 @@ export class Bank {
   }
 
   /** Follows the accounts while faults are injected. */
-  async audit(life: ClientLife): Promise<void> {
+  async audit(life: ClientInstance): Promise<void> {
     const ledger = this.#ledger();
     await this.#read(life, ledger, () => life.ending);
     this.#counts.during += ledger.audited;
   }
 
   /** Once the tellers have stopped: waits until no transaction is open, and audits everything. */
-  async auditFinally(life: ClientLife): Promise<void> {
+  async auditFinally(life: ClientInstance): Promise<void> {
     const { bootstrapServers, cluster } = this.#shared;
     await using admin = new Admin({ bootstrapServers, requestTimeoutMs: REQUEST_MS });
     let obstacle = "no broker answered";
@@ -104,7 +104,7 @@ export class Bank {
   }
 
   /** Returns false if the producer is fenced. */
-  async #transferOnce(producer: Producer, teller: string, life: ClientLife): Promise<boolean> {
+  async #transferOnce(producer: Producer, teller: string, life: ClientInstance): Promise<boolean> {
     const { prng, process } = life;
     const recorded = new RecordedTransaction(this.#shared, process);
     const transfer = this.#transfers++;
@@ -165,7 +165,7 @@ export class Bank {
   }
 
   async #read(
-    life: ClientLife,
+    life: ClientInstance,
     ledger: Ledger,
     isDone: (reader: HistoryReader) => boolean,
   ): Promise<void> {

@@ -8,7 +8,7 @@ import { clientEnvironment } from "../../src/client/environment.ts";
 import { Admin } from "../../src/client/index.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import { HistoryAdmin } from "../sim/clients/admin-life.ts";
-import type { ClientLife } from "../sim/clients/client-process.ts";
+import type { ClientInstance } from "../sim/clients/client-process.ts";
 import { type ClientShared, historyKey } from "../sim/clients/client-shared.ts";
 import { consume } from "../sim/clients/consume-life.ts";
 import { readAll } from "../sim/clients/final-read.ts";
@@ -173,7 +173,7 @@ export class Crew {
     return false;
   }
 
-  #begin(name: string, live: (life: ClientLife) => Promise<void>): void {
+  #begin(name: string, live: (life: ClientInstance) => Promise<void>): void {
     const lives = async (): Promise<void> => {
       for (let life = 1; !this.#ending; life++) {
         const process = `${name}.${life}`;
@@ -188,7 +188,7 @@ export class Crew {
     this.#running.push(lives());
   }
 
-  #life(process: string, ending: () => boolean): ClientLife {
+  #life(process: string, ending: () => boolean): ClientInstance {
     return {
       process,
       environment: clientEnvironment(),
@@ -202,7 +202,7 @@ export class Crew {
   }
 
   /** Topics come and go, a setting flips, things are looked at. */
-  async #administer(life: ClientLife): Promise<void> {
+  async #administer(life: ClientInstance): Promise<void> {
     const { topic } = this.#options;
     const { prng } = life;
     const admin = new HistoryAdmin(this.#shared, life, { requestTimeoutMs: 10_000 });

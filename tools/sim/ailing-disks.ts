@@ -1,6 +1,6 @@
 /**
- * L12 for disks whose trouble only one watch can notice. In the faulty phase so much goes wrong at
- * once that another would: a broker that hangs as a whole is fenced for either of its logs.
+ * L12 for disk failures that only one detector can notice. The faulty phase cannot test these,
+ * because its failures overlap: a broker that hangs as a whole is fenced for either of its logs.
  */
 
 import { utf8 } from "../../src/base/bytes.ts";
@@ -11,7 +11,7 @@ import type { SimBroker } from "./cluster/cluster.ts";
 import { isInJournalOnly, STATES_PATH } from "./cluster/observed-journal.ts";
 import { logEnd, partitionByKey } from "./cluster/run-context.ts";
 import { loseJournaled } from "./faults/journal-damage.ts";
-import { FirstPartition, type LateStep } from "./late-step.ts";
+import { type FinalStep, FirstPartition } from "./late-step.ts";
 import { crc32c } from "./world/sim-codecs.ts";
 
 const FENCED_MS = 15_000;
@@ -21,21 +21,21 @@ const LOST_MAX = 3;
 const RESTART_GAP_MS = 1_000;
 const EVER = Number.POSITIVE_INFINITY;
 
-export const AILMENTS = [stallIdleDisk, stallLogs, startWithoutLogs] as const;
+export const DISK_FAILURE_STEPS = [stallIdleDisk, stallLogs, startWithoutLogs] as const;
 
 /**
  * The databases of a broker stall while nobody writes, and the metadata log grows by an entry. It would
  * never hear that it is elected, and so must not look alive.
  */
-async function stallIdleDisk(step: LateStep): Promise<void> {
-  const { cluster, come, prng } = step;
-  const [broker, asker] = prng.shuffle(cluster.brokers) as [SimBroker, SimBroker];
+async function stallIdleDisk(step: FinalStep): Promise<void> {
+  const { cluster, waitUntil, prng } = step;
+  const [broker, requester] = prng.shuffle(cluster.brokers) as [SimBroker, SimBroker];
   cluster.world.note(`broker ${broker.id} has nothing to write, and databases that stall`);
   broker.node.disk.stallStores(EVER);
-  const brokerEpoch = cluster.newestImage().brokers.get(asker.id)?.epoch;
-  const body = { brokerId: asker.id, brokerEpoch };
+  const brokerEpoch = cluster.newestImage().brokers.get(requester.id)?.epoch;
+  const body = { brokerId: requester.id, brokerEpoch };
   askController(cluster, prng, { from: "asker", name: "allocate-producer-ids", body }, () => {});
-  await come(
+  await waitUntil(
     "L12 who is idle is fenced once its disk hangs",
     () => cluster.isFenced(broker),
     FENCED_MS,
@@ -44,20 +44,20 @@ async function stallIdleDisk(step: LateStep): Promise<void> {
 }
 
 /** The logs of a leader take no writes, while its metadata log does. */
-async function stallLogs(step: LateStep): Promise<void> {
-  const { cluster, come } = step;
+async function stallLogs(step: FinalStep): Promise<void> {
+  const { cluster, waitUntil } = step;
   const partition = new FirstPartition(step);
   const producer = await partition.newProducer();
   const broker = cluster.broker(partition.state.leader);
   cluster.world.note(`the logs of broker ${broker.id} stall`);
   broker.node.disk.stallLogs(EVER);
   partition.send(producer);
-  await come("L12 whose logs hang is fenced", () => cluster.isFenced(broker), FENCED_MS);
+  await waitUntil("L12 whose logs hang is fenced", () => cluster.isFenced(broker), FENCED_MS);
   await mend(step, broker);
 }
 
 /** A clean log opens no database. A crash just before a write to its segment leaves it like this. */
-function clearCleanFlag(cluster: LateStep["cluster"], { node }: SimBroker, key: string): void {
+function clearCleanFlag(cluster: FinalStep["cluster"], { node }: SimBroker, key: string): void {
   const head = cluster.states.head(node.name, key);
   if (head?.journalId === undefined) return;
   const value = encodeChecked({ ...head, cleanEnd: null }, crc32c);
@@ -66,13 +66,13 @@ function clearCleanFlag(cluster: LateStep["cluster"], { node }: SimBroker, key: 
 }
 
 /** To unfence a broker is to count on its replicas: first the controller has to know that they fail. */
-async function startWithoutLogs(step: LateStep): Promise<void> {
-  const { cluster, come, prng } = step;
+async function startWithoutLogs(step: FinalStep): Promise<void> {
+  const { cluster, waitUntil, prng } = step;
   const partition = new FirstPartition(step);
   await partition.write(await partition.newProducer());
   const broker = cluster.broker(prng.pick(partition.state.replicas));
   cluster.kill(broker, "crash");
-  await come("a dead broker is noticed", () => cluster.isFenced(broker));
+  await waitUntil("a dead broker is noticed", () => cluster.isFenced(broker));
   cluster.world.note(`broker ${broker.id} will not be able to open its logs`);
   clearCleanFlag(cluster, broker, partition.key);
   broker.node.disk.arm("open-error", { path: "/logs/", times: EVER });
@@ -87,7 +87,7 @@ async function startWithoutLogs(step: LateStep): Promise<void> {
     },
   ]);
   cluster.start(broker);
-  await come("a broker whose logs fail is unfenced", () => isTold !== undefined);
+  await waitUntil("a broker whose logs fail is unfenced", () => isTold !== undefined);
   if (isTold === false) {
     const detail = `broker ${broker.id} is unfenced, and cannot open ${partition.key}`;
     cluster.fail("L12 failures are told before a broker is unfenced", detail);
@@ -99,16 +99,16 @@ async function startWithoutLogs(step: LateStep): Promise<void> {
  * A replica comes back without batches that its mark vouches for, and has to say so (S3). No drawn
  * fault does this: under load the last batches lie above the mark, where nobody could miss them.
  */
-export async function loseVouchedTail(step: LateStep): Promise<void> {
-  const { cluster, come, prng } = step;
+export async function loseDurableTail(step: FinalStep): Promise<void> {
+  const { cluster, waitUntil, prng } = step;
   const partition = new FirstPartition(step);
   const { key } = partition;
   await partition.write(await partition.newProducer());
   const broker = cluster.broker(prng.pick(partition.state.replicas));
   const { name } = broker.node;
   const end = logEnd(cluster, name, key);
-  const isVouched = (): boolean => (cluster.states.marks(name).get(key)?.end ?? 0) >= end;
-  await come("S3 the mark follows the log", isVouched, MARK_MS);
+  const isMarkedDurable = (): boolean => (cluster.states.marks(name).get(key)?.end ?? 0) >= end;
+  await waitUntil("S3 the mark follows the log", isMarkedDurable, MARK_MS);
   cluster.kill(broker, "crash");
   loseLastBatches(step, broker, key);
   cluster.start(broker);
@@ -119,7 +119,7 @@ export async function loseVouchedTail(step: LateStep): Promise<void> {
  * All brokers die just after a write, and one replica loses its last batches. Its mark is too old to
  * show that, so only the comparison of the logs keeps it from being elected (P1).
  */
-export async function loseTailInOutage(step: LateStep): Promise<void> {
+export async function loseTailInOutage(step: FinalStep): Promise<void> {
   const { cluster, prng } = step;
   const partition = new FirstPartition(step);
   await partition.write(await partition.newProducer());
@@ -137,7 +137,7 @@ export async function loseTailInOutage(step: LateStep): Promise<void> {
   await mend(step, damaged);
 }
 
-function loseLastBatches(step: LateStep, broker: SimBroker, key: string, from = 0): void {
+function loseLastBatches(step: FinalStep, broker: SimBroker, key: string, from = 0): void {
   const { cluster, prng } = step;
   const { disk, name } = broker.node;
   const end = logEnd(cluster, name, key);
@@ -152,7 +152,7 @@ function loseLastBatches(step: LateStep, broker: SimBroker, key: string, from = 
   }
 }
 
-async function mend({ cluster, come }: LateStep, broker: SimBroker): Promise<void> {
+async function mend({ cluster, waitUntil }: FinalStep, broker: SimBroker): Promise<void> {
   broker.node.disk.disarm();
-  await come("a broker whose disk is well again comes back", () => cluster.atRest);
+  await waitUntil("a broker whose disk is well again comes back", () => cluster.atRest);
 }

@@ -1,4 +1,7 @@
-/** A machine that belongs to nobody asks the active controller one thing, as whoever it says it is. */
+/**
+ * Sends one request to the active controller from a machine outside the cluster, under any broker
+ * id.
+ */
 import type { Prng } from "../../src/base/prng.ts";
 import type { ControllerRequestName } from "../../src/metadata/commands.ts";
 import type { ControllerDown } from "../../src/metadata/session-messages.ts";
@@ -11,7 +14,7 @@ const ANSWER_MS = 5_000;
 
 type Reply = Extract<ControllerDown, { readonly type: "reply" }>;
 
-export interface Question {
+export interface RawRequest {
   /** Of the machine. */
   readonly from: string;
   readonly name: ControllerRequestName;
@@ -22,7 +25,7 @@ export interface Question {
 export function askController(
   cluster: Cluster,
   prng: Prng,
-  { from, name, body }: Question,
+  { from, name, body }: RawRequest,
   onReply: (reply: Reply) => void,
 ): () => boolean {
   const active = cluster.brokers.find(({ node }) => cluster.quorumOf(node.name)?.role === "leader");

@@ -1,8 +1,8 @@
 /**
- * A consumer that has its place from a new leader, and its metadata from before: a group's commit without
- * a leader epoch makes such consumers. The leader that has not heard of its fall lacks that offset, and
- * must not call it out of range, at which the consumer would skip records or read all again (KIP-320 helps
- * only those who know an epoch).
+ * A consumer has its position from a new leader, but older metadata. A commit without a leader
+ * epoch causes this. The deposed leader lacks that offset, and must not answer that it is out of
+ * range: the consumer would then skip records or read them all again. KIP-320 protects only
+ * consumers that know an epoch.
  */
 import type { ListenerApi } from "../../src/broker/broker-api.ts";
 import type { ItemError } from "../../src/metadata/commands.ts";
@@ -12,7 +12,7 @@ import type { Cluster, SimBroker } from "./cluster/cluster.ts";
 const MAX_BYTES = 1_024;
 
 /** To be called once others lead for `fallen`. Asks it in both ways of fetching. */
-export function sendEarlyReader(cluster: Cluster, fallen: SimBroker): void {
+export function fetchAheadOfLeader(cluster: Cluster, fallen: SimBroker): void {
   const api = fallen.running?.api;
   if (api === undefined) return;
   const now = cluster.newestImage();

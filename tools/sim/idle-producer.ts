@@ -1,11 +1,11 @@
 /**
- * I8: who wrote last is known however long ago that was, longer than `producer.id.expiration.ms` too, and
- * also to a replica that never saw its records, so that its retries are still recognized. All but the
- * last few are forgotten then, or a log's memory would grow for ever (KIP-854).
+ * I8: a log remembers its last producers beyond `producer.id.expiration.ms`, even on a replica that
+ * never saw their records, so that their retries are still recognized. All but the last few expire,
+ * or the log's memory would grow forever (KIP-854).
  */
 import { LIMITS } from "../../src/model/limits.ts";
 import type { Cluster } from "./cluster/cluster.ts";
-import { FirstPartition, type LateStep } from "./late-step.ts";
+import { type FinalStep, FirstPartition } from "./late-step.ts";
 
 /** Longer than idle producers and offsets without a group are remembered, and than clocks were off by. */
 const HOURS_MS = 13 * 3_600_000;
@@ -19,7 +19,7 @@ export function passHours(cluster: Cluster): void {
 }
 
 /** Hours pass on every clock, perhaps after a crowd has written, and a producer goes on where it was. */
-export async function returnLate(step: LateStep): Promise<void> {
+export async function returnLate(step: FinalStep): Promise<void> {
   const { cluster, prng, topic } = step;
   const partition = new FirstPartition(step);
   // Where the groups were made to age the hours have passed already.
@@ -52,24 +52,24 @@ export async function returnLate(step: LateStep): Promise<void> {
 }
 
 /** All records are deleted while a replica is away. It comes to lead, and who wrote last goes on. */
-export async function outliveRecords(step: LateStep): Promise<void> {
-  const { cluster, come, prng, topic } = step;
+export async function outliveRecords(step: FinalStep): Promise<void> {
+  const { cluster, waitUntil, prng, topic } = step;
   const partition = new FirstPartition(step);
   const { leader, replicas } = partition.state;
   const heir = cluster.broker(replicas.find((id) => id !== leader) ?? leader);
   const producer = await partition.newProducer();
   cluster.kill(heir, prng.pick(["crash", "power loss"] as const));
-  await come("a dead broker is noticed", () => cluster.isFenced(heir));
+  await waitUntil("a dead broker is noticed", () => cluster.isFenced(heir));
   await partition.write(producer);
   await partition.ask("delete records", (api) =>
     api.deleteRecords([{ topic, partition: 0, beforeOffset: -1 }], DELETE_MS),
   );
   cluster.start(heir);
-  await come("a broker comes back to a log that was emptied", () => cluster.atRest);
+  await waitUntil("a broker comes back to a log that was emptied", () => cluster.atRest);
   const former = cluster.broker(partition.state.leader);
   cluster.kill(former, "crash");
-  await come("the others take over", () => !cluster.leads(former));
+  await waitUntil("the others take over", () => !cluster.leads(former));
   await partition.write(producer);
   cluster.start(former);
-  await come("the cluster comes to rest again", () => cluster.atRest);
+  await waitUntil("the cluster comes to rest again", () => cluster.atRest);
 }

@@ -1,12 +1,12 @@
 /**
- * G3: a member that is still in its group commits with the generation before. Clients that behave
- * hardly ever do: one that has slept through a rebalance is out, and refused as a stranger.
+ * G3: a current member commits with the previous generation. Correct clients rarely do this: a
+ * member that misses a rebalance is removed, and is then refused as unknown.
  */
 import type { Cluster } from "./cluster/cluster.ts";
 import type { CallOf } from "./cluster/group-calls.ts";
 
 /** The returned function repeats so the last commit that was taken, if its broker runs. G3 judges. */
-export function watchForLateCommit(cluster: Cluster): () => void {
+export function watchForStaleCommit(cluster: Cluster): () => void {
   let last: CallOf<"commit"> | undefined;
   cluster.watch([
     {

@@ -1,6 +1,6 @@
 /**
- * What is tried once a run's clients have gone and its history is complete, on the logs and memories
- * that it has left. A step finds everybody well and nobody writing, and leaves it so.
+ * A step that runs after the clients have stopped and the history is complete, on the state that
+ * the run has left. It starts and ends with a healthy cluster and no producers.
  */
 import type { Prng } from "../../src/base/prng.ts";
 import type { ListenerApi } from "../../src/broker/broker-api.ts";
@@ -8,14 +8,14 @@ import type { PartitionImage } from "../../src/metadata/image.ts";
 import { isTransactional, lastSequence, readBatchHeader } from "../../src/record/batch.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import { keyByName, partitionByKey } from "./cluster/run-context.ts";
-import { type Sent, StoryClients, type StoryProducer } from "./scenarios/story-clients.ts";
+import { ScriptedClients, type ScriptedProducer, type Sent } from "./scenarios/story-clients.ts";
 
 /** Plays on until the condition holds; fails the run and throws if it does not in time. */
-export type Come = (what: string, condition: () => boolean, maxMs?: number) => Promise<void>;
+export type WaitUntil = (what: string, condition: () => boolean, maxMs?: number) => Promise<void>;
 
-export interface LateStep {
+export interface FinalStep {
   readonly cluster: Cluster;
-  readonly come: Come;
+  readonly waitUntil: WaitUntil;
   readonly prng: Prng;
   /** Its first partition is written to. */
   readonly topic: string;
@@ -27,15 +27,15 @@ const UNKNOWN = new Set(["UNKNOWN_PRODUCER_ID", "OUT_OF_ORDER_SEQUENCE_NUMBER"])
 
 /** Of the step's topic, with a client that asks whoever leads it. */
 export class FirstPartition {
-  readonly #step: LateStep;
+  readonly #step: FinalStep;
   readonly key: string;
-  readonly #clients: StoryClients;
+  readonly #clients: ScriptedClients;
 
-  constructor(step: LateStep) {
+  constructor(step: FinalStep) {
     const { cluster, topic } = step;
     this.#step = step;
     this.key = keyByName(cluster.newestImage(), topic, 0) ?? "";
-    this.#clients = new StoryClients(cluster, { topic, minIsr: 1 });
+    this.#clients = new ScriptedClients(cluster, { topic, minIsr: 1 });
   }
 
   get state(): PartitionImage {
@@ -45,7 +45,7 @@ export class FirstPartition {
   }
 
   /** Who wrote last, with its next sequence; undefined if the leader's log has nobody's batch. */
-  lastProducer(): StoryProducer | undefined {
+  lastProducer(): ScriptedProducer | undefined {
     const { cluster } = this.#step;
     const log = cluster.logs.log(cluster.nodeOf(this.state.leader), this.key);
     const last = log?.batches.findLast(({ producerId }) => producerId >= 0);
@@ -55,31 +55,31 @@ export class FirstPartition {
     return { producerId, producerEpoch, sequence: lastSequence(readBatchHeader(last.bytes)) + 1 };
   }
 
-  async newProducer(): Promise<StoryProducer> {
+  async newProducer(): Promise<ScriptedProducer> {
     return { sequence: 0, ...(await this.ask("init producer id", (api) => api.initProducerId())) };
   }
 
   /** Of the leader. */
   async ask<Value>(label: string, run: (api: ListenerApi) => Promise<Value>): Promise<Value> {
     const called = this.#clients.call(await this.#leader(), label, run);
-    await this.#step.come(`${label} is answered`, () => called.settled);
+    await this.#step.waitUntil(`${label} is answered`, () => called.settled);
     if (called.value === undefined) throw new Error(`${label}: ${String(called.error)}`);
     return called.value;
   }
 
   /** One record, whatever becomes of it. */
-  send(producer: StoryProducer): void {
+  send(producer: ScriptedProducer): void {
     this.#clients.dispatch(this.#prepare(producer), { to: this.state.leader });
   }
 
   /** One record, again until it is acknowledged. */
-  async write(producer: StoryProducer): Promise<void> {
-    const { cluster, come, topic } = this.#step;
+  async write(producer: ScriptedProducer): Promise<void> {
+    const { cluster, waitUntil, topic } = this.#step;
     const what = `sequence ${producer.sequence} of producer ${producer.producerId} in ${topic}-0`;
     const sent = this.#prepare(producer);
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !UNKNOWN.has(sent.outcome); attempt++) {
       this.#clients.dispatch(sent, { to: await this.#leader() });
-      await come("a late record is answered", () => sent.outcome !== "waiting");
+      await waitUntil("a late record is answered", () => sent.outcome !== "waiting");
       if (sent.outcome === "acknowledged") return;
       await cluster.world.runFor(RETRY_MS);
     }
@@ -88,13 +88,13 @@ export class FirstPartition {
   }
 
   /** By the brokers' time, however many hours have passed. */
-  #prepare(producer: StoryProducer): Sent {
+  #prepare(producer: ScriptedProducer): Sent {
     this.#clients.wallOffsetMs = this.#step.cluster.broker(1).node.wallOffsetMs;
     return this.#clients.prepare("late", { producer });
   }
 
   async #leader(): Promise<number> {
-    await this.#step.come("somebody leads", () => this.state.leader !== -1);
+    await this.#step.waitUntil("somebody leads", () => this.state.leader !== -1);
     return this.state.leader;
   }
 }

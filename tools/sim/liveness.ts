@@ -52,19 +52,19 @@ export class Liveness {
     reachable: readonly SimBroker[] = members,
   ): Promise<void> {
     const stage = this.#stage;
-    await this.#come("a healed broker starts", START_MS, () =>
+    await this.#waitUntil("a healed broker starts", START_MS, () =>
       members.every((broker) => stage.isUp(broker)),
     );
-    await this.#come(
+    await this.#waitUntil(
       "L1 the metadata quorum has a leader",
       LEADER_ELECTION_TIMEOUTS * this.#electionTimeoutMs,
       () => this.#isLed(members, reachable),
     );
     const stop = this.#watchLeaders(members);
-    await this.#come("a healed broker is unfenced", UNFENCED_MS, () =>
+    await this.#waitUntil("a healed broker is unfenced", UNFENCED_MS, () =>
       members.every((broker) => !this.#cluster.isFenced(broker)),
     );
-    await this.#come(
+    await this.#waitUntil(
       "L3 replicas are in sync",
       IN_SYNC_MS + this.#bytesBehind() / BYTES_PER_MS,
       () => this.#inSync(members),
@@ -85,7 +85,7 @@ export class Liveness {
   }
 
   /** L8: the core alone keeps the bounds, and whoever is cut off from it does not disturb it. */
-  async demandCore(core: readonly SimBroker[], { heal }: FaultPlan): Promise<void> {
+  async expectCoreLive(core: readonly SimBroker[], { heal }: FaultPlan): Promise<void> {
     const isHeard = heal.mode === "core" && HEARD.has(heal.rest);
     await this.demand(core, isHeard ? this.#cluster.brokers : core);
     await this.#undisturbed(core);
@@ -173,7 +173,7 @@ export class Liveness {
     return bytes;
   }
 
-  async #come(what: string, maxMs: number, condition: () => boolean): Promise<void> {
+  async #waitUntil(what: string, maxMs: number, condition: () => boolean): Promise<void> {
     const cluster = this.#cluster;
     if (await cluster.world.runUntil(condition, maxMs)) return;
     cluster.fail(what, `not within ${maxMs} ms: ${cluster.describe()}`);

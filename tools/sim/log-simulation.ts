@@ -31,7 +31,7 @@ import { describe, type TimelineLine, type World } from "./world/world.ts";
 export interface LogSimulationOptions {
   readonly seed: number;
   /** Lives of the process, each of up to a few seconds. Default 12. */
-  readonly lives?: number;
+  readonly boots?: number;
   readonly onNote?: (line: TimelineLine) => void;
 }
 
@@ -112,10 +112,10 @@ class LogRun implements Play {
 
   async play(): Promise<void> {
     const world = this.#world;
-    const lives = this.#options.lives ?? 12;
-    for (let life = 1; life <= lives; life++) {
+    const boots = this.#options.boots ?? 12;
+    for (let boot = 1; boot <= boots; boot++) {
       const { ports, incarnation } = createIncarnation(this.#node, this.#network);
-      world.note(`life ${life}`);
+      world.note(`life ${boot}`);
       let over = false;
       this.#live(ports).then(
         () => {
@@ -145,12 +145,12 @@ class LogRun implements Play {
     if (world.failure !== undefined) throw world.failure;
   }
 
-  tell(): ReturnType<Play["tell"]> {
+  summary(): ReturnType<Play["summary"]> {
     return { acknowledgedCount: this.#appendedCount, faultsCount: this.#faultsCount };
   }
 
   /** As the disk has it: below, everything was fsynced, and a start counts on it. */
-  #vouchedEnd(): Offset {
+  #reportedDurableEnd(): Offset {
     const { disk } = this.#node;
     const key = partitionKey(REPLICA.topicId, REPLICA.partition);
     const marks = disk.node("/data/marks");
@@ -167,7 +167,7 @@ class LogRun implements Play {
    */
   #tear(): void {
     const { disk } = this.#node;
-    const end = this.#vouchedEnd();
+    const end = this.#reportedDurableEnd();
     const stores = [...disk.below("/data/logs")].flatMap(([, node]) =>
       node.type === "store" ? [node.state] : [],
     );

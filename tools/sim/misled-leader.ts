@@ -1,8 +1,8 @@
 /**
- * A leader that is behind the controller, or ahead of it, or has not heard that a follower lives
- * another life: late messages and fallen controllers make such leaders. What it proposes for an ISR is
- * refused, and for the right reason, since what a leader does next follows from that. Sources:
- * KAFKA-14154 (a proposal from the future), KIP-497 (partition epochs), KIP-903 (broker epochs).
+ * A leader proposes an ISR while it is behind the controller, ahead of it, or unaware that a
+ * follower has restarted. Delayed messages and deposed controllers cause this. The proposal must be
+ * refused with the right error, because the leader's next step depends on it. Sources: KAFKA-14154
+ * (a proposal from the future), KIP-497 (partition epochs), KIP-903 (broker epochs).
  */
 import type { Prng } from "../../src/base/prng.ts";
 import type { AlterPartitionItem, AlterPartitionResult } from "../../src/metadata/commands.ts";
@@ -12,7 +12,7 @@ import type { Cluster } from "./cluster/cluster.ts";
 import { partitionByKey, partitionsOf } from "./cluster/run-context.ts";
 
 /** Until everybody has heard of what the controller decided at the same time. */
-const HEARD_MS = 300;
+const PROPAGATION_MS = 300;
 
 interface Form {
   readonly what: string;
@@ -49,7 +49,7 @@ const FORMS: readonly Form[] = [
 ];
 
 /** To be called while everybody is well. The returned function says whether it is over. */
-export function sendMisledLeader(cluster: Cluster, prng: Prng): () => boolean {
+export function sendStaleIsrProposal(cluster: Cluster, prng: Prng): () => boolean {
   const { brokers } = cluster.newestImage();
   const epochOf = (id: number): number => brokers.get(id)?.epoch ?? -1;
   const [key, state] = prng.pick([...partitionsOf(cluster.newestImage())]);
@@ -82,7 +82,7 @@ export function sendMisledLeader(cluster: Cluster, prng: Prng): () => boolean {
     const { partitions } = answer as { readonly partitions: readonly AlterPartitionResult[] };
     const found = partitions[0]?.error?.code;
     judging = true;
-    cluster.world.schedule(HEARD_MS, "a misled leader is judged", () => {
+    cluster.world.schedule(PROPAGATION_MS, "a misled leader is judged", () => {
       judging = false;
       judge(found);
     });

@@ -177,7 +177,7 @@ class QuorumRun implements Play {
       allowed: options.faults ?? FAULTS,
       durationMs: options.faultsMs ?? FAULTS_MS,
       brokersCount: cluster.brokers.length,
-      mayGoBeyond: false,
+      mayExceedLossBudget: false,
     });
     this.#nemesis = new Nemesis({
       cluster,
@@ -196,15 +196,15 @@ class QuorumRun implements Play {
     );
     for (const broker of cluster.brokers) cluster.start(broker);
     this.#propose();
-    await this.#come("a quorum forms", () => this.#committed.size > 0, 30_000);
+    await this.#waitUntil("a quorum forms", () => this.#committed.size > 0, 30_000);
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
     await this.#heal();
     const before = this.#committed.size;
-    await this.#come("proposals are committed again", () => this.#committed.size > before + 5);
+    await this.#waitUntil("proposals are committed again", () => this.#committed.size > before + 5);
     this.#stopping = true;
     await world.runFor(1_000);
-    await this.#come("all nodes catch up", () => cluster.atRest);
+    await this.#waitUntil("all nodes catch up", () => cluster.atRest);
     cluster.rest();
     cluster.finish();
     this.#check();
@@ -216,9 +216,9 @@ class QuorumRun implements Play {
     const core = this.#nemesis.healCore();
     if (core !== undefined) {
       this.#probes.hit("core-healed-alone");
-      await liveness.demandCore(core, this.#nemesis.plan);
+      await liveness.expectCoreLive(core, this.#nemesis.plan);
       const before = this.#committed.size;
-      await this.#come("L8 a core commits", () => this.#committed.size > before + 5, CORE_MS);
+      await this.#waitUntil("L8 a core commits", () => this.#committed.size > before + 5, CORE_MS);
     }
     this.#nemesis.heal();
     await liveness.demand(this.#cluster.brokers);
@@ -237,7 +237,7 @@ class QuorumRun implements Play {
     );
   }
 
-  tell(): ReturnType<Play["tell"]> {
+  summary(): ReturnType<Play["summary"]> {
     return {
       acknowledgedCount: this.#committed.size,
       faultsCount: this.#nemesis.injectedCount,
@@ -289,7 +289,7 @@ class QuorumRun implements Play {
     }
   }
 
-  async #come(what: string, condition: () => boolean, maxMs = HEAL_MS): Promise<void> {
+  async #waitUntil(what: string, condition: () => boolean, maxMs = HEAL_MS): Promise<void> {
     if (await this.#world.runUntil(condition, maxMs)) return;
     const statuses = this.#cluster.brokers.map(({ id, running }) => {
       const status = (running as QuorumNode | undefined)?.driver.status();

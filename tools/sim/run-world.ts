@@ -32,7 +32,7 @@ export interface SimulationResult {
 export interface Play {
   play(): Promise<void>;
   /** What only this kind of run knows of itself. */
-  tell(): Pick<
+  summary(): Pick<
     SimulationResult,
     "acknowledgedCount" | "faultsCount" | "plan" | "probes" | "injected" | "history" | "unknown"
   >;
@@ -75,7 +75,7 @@ export async function runWorld(
     traceHash: world.traceHash,
     virtualMs: world.nowMs,
     eventsCount: world.eventsCount,
-    ...play.tell(),
+    ...play.summary(),
     failure: failure && { invariant: failure.invariant, message: failure.message },
     ...(unknown === undefined ? {} : { unknown }),
     timeline: world.timeline,

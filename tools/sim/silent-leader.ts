@@ -1,23 +1,27 @@
 /**
- * Ways in which a leader may fall silent while its process lives and all else is well (L12): it stands
- * still, its disk hangs or takes nothing, or it hears clients and no broker.
+ * L12: a leader stops responding while its process is alive and the rest of the cluster is healthy.
+ * It freezes, its disk hangs or refuses writes, or it can reach only clients.
  */
 import type { Cluster, SimBroker } from "./cluster/cluster.ts";
 import { partitionsOf, topicOfKey } from "./cluster/run-context.ts";
 import { linksBetween } from "./faults/stage.ts";
 
-export const SILENCES = ["stands still", "has a disk that hangs", "hears no broker"] as const;
+export const LEADER_FAILURES = [
+  "stands still",
+  "has a disk that hangs",
+  "hears no broker",
+] as const;
 /** Shows with the next write of each partition, and by itself. */
 export const REFUSES = "has a disk that takes nothing";
-export type Silence = (typeof SILENCES)[number] | typeof REFUSES;
+export type LeaderFailure = (typeof LEADER_FAILURES)[number] | typeof REFUSES;
 
-export interface Silenced {
+export interface FailedLeader {
   /** Whether others lead what it cannot lead any more. */
   readonly isReplaced: () => boolean;
   readonly mend: () => void;
 }
 
-export function silence(cluster: Cluster, broker: SimBroker, how: Silence): Silenced {
+export function failLeader(cluster: Cluster, broker: SimBroker, how: LeaderFailure): FailedLeader {
   const { node } = broker;
   const isReplaced = (): boolean => !cluster.leads(broker);
   switch (how) {

@@ -4,7 +4,7 @@
  * and at the end.
  */
 import { Prng } from "../../src/base/prng.ts";
-import { AILMENTS, loseTailInOutage, loseVouchedTail } from "./ailing-disks.ts";
+import { DISK_FAILURE_STEPS, loseDurableTail, loseTailInOutage } from "./ailing-disks.ts";
 import { ACL_PROPERTIES } from "./clients/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "./clients/acl-workload.ts";
 import { FIRST_GROUP_SEED } from "./clients/consumer-group-plan.ts";
@@ -26,23 +26,23 @@ import { highWatermarkTap } from "./cluster/high-watermark-tap.ts";
 import { watchProbes } from "./cluster/probe-taps.ts";
 import type { ProbeCounts } from "./cluster/probes.ts";
 import { partitionsOf } from "./cluster/run-context.ts";
-import { sendEarlyReader } from "./early-reader.ts";
-import { Beyond } from "./faults/beyond.ts";
+import { fetchAheadOfLeader } from "./early-reader.ts";
+import { ExcessLoss } from "./faults/beyond.ts";
 import { FAULTS } from "./faults/catalogue.ts";
 import { Nemesis } from "./faults/nemesis.ts";
 import { drawPlan, type FaultPlan } from "./faults/plan.ts";
 import { outliveRecords, passHours, returnLate } from "./idle-producer.ts";
 import { allInvariants } from "./invariants/all.ts";
 import { requestsEnd } from "./invariants/l4-requests-end.ts";
-import { stalledJudge } from "./invariants/l11-stalled-judge.ts";
+import { noFencingAfterStall } from "./invariants/l11-stalled-judge.ts";
 import { hangingIn } from "./invariants/t8-stable-offset.ts";
-import { watchForLateCommit } from "./late-commit.ts";
-import type { LateStep } from "./late-step.ts";
+import { watchForStaleCommit } from "./late-commit.ts";
+import type { FinalStep } from "./late-step.ts";
 import { Liveness } from "./liveness.ts";
-import { sendMisledLeader } from "./misled-leader.ts";
+import { sendStaleIsrProposal } from "./misled-leader.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
-import { REFUSES, SILENCES, silence } from "./silent-leader.ts";
-import { sendTwin } from "./twin.ts";
+import { failLeader, LEADER_FAILURES, REFUSES } from "./silent-leader.ts";
+import { registerDuplicateBroker } from "./twin.ts";
 import type { TimelineLine, World } from "./world/world.ts";
 
 export type { SimulationResult } from "./run-world.ts";
@@ -61,7 +61,7 @@ export interface SimulationOptions {
   readonly verbose?: boolean;
 }
 
-const TOLD_MESSAGES = new Set([
+const NOTED_MESSAGES = new Set([
   "start",
   "stop",
   "refuse",
@@ -179,13 +179,13 @@ class Run implements Play {
   readonly #drawn: Drawn;
   readonly #cluster: Cluster;
   readonly #nemesis: Nemesis;
-  readonly #beyond: Beyond;
+  readonly #excessLoss: ExcessLoss;
   readonly #probes: ProbeCounts;
   readonly #workload: Workload;
   readonly #acls: AclWorkload | undefined;
   readonly #queue: QueueWorkload | undefined;
   readonly #jobs: JobWorkload | undefined;
-  readonly #commitLate: () => void;
+  readonly #commitStale: () => void;
   #unknown: string | undefined;
 
   constructor(world: World, options: SimulationOptions) {
@@ -197,11 +197,11 @@ class Run implements Play {
     const cluster = new Cluster({ world, shape: drawn.shape, startBroker });
     this.#cluster = cluster;
     this.#probes = watchProbes(cluster);
-    cluster.watch([...allInvariants(cluster), requestsEnd(cluster), stalledJudge(cluster)]);
+    cluster.watch([...allInvariants(cluster), requestsEnd(cluster), noFencingAfterStall(cluster)]);
     cluster.watch([highWatermarkTap(cluster.invariants)]);
-    this.#commitLate = watchForLateCommit(cluster);
+    this.#commitStale = watchForStaleCommit(cluster);
     this.#watchLogs();
-    if (options.verbose === true) this.#tellMessages();
+    if (options.verbose === true) this.#noteMessages();
     const prng = world.prng.fork("workload");
     this.#workload = new Workload({ cluster, prng, plan: drawn.workload });
     this.#acls = seedHasAcls(options.seed)
@@ -218,19 +218,19 @@ class Run implements Play {
       allowed: options.faults ?? FAULTS,
       durationMs: options.faultsMs ?? FAULTS_MS,
       brokersCount: drawn.shape.brokersCount,
-      mayGoBeyond: options.faults === undefined,
+      mayExceedLossBudget: options.faults === undefined,
     });
     const minIsr = drawn.mayLoseDisks ? 2 : 1;
     this.#nemesis = new Nemesis({ cluster, plan: options.plan ?? plan, minIsr });
-    this.#beyond = new Beyond(this.#nemesis.stage);
+    this.#excessLoss = new ExcessLoss(this.#nemesis.stage);
   }
 
   async play(): Promise<void> {
     const world = this.#world;
     world.note(`${JSON.stringify(this.#drawn, jsonMap)} faults ${this.#nemesis.kinds.join(" ")}`);
     await this.#form();
-    await this.#acls?.createTopic((what, condition) => this.#come(what, condition));
-    await this.#queue?.createTopics((what, condition) => this.#come(what, condition));
+    await this.#acls?.createTopic((what, condition) => this.#waitUntil(what, condition));
+    await this.#queue?.createTopics((what, condition) => this.#waitUntil(what, condition));
     this.#workload.start();
     this.#queue?.start();
     this.#acls?.start();
@@ -238,8 +238,8 @@ class Run implements Play {
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
     this.#jobs?.stop();
-    if (this.#beyond.happened) {
-      await this.#endBeyond();
+    if (this.#excessLoss.happened) {
+      await this.#endAfterExcessLoss();
       return;
     }
     this.#queue?.heal();
@@ -247,32 +247,38 @@ class Run implements Play {
     this.#workload.heal();
     await world.runFor(1_500);
     const jobs = this.#jobs;
-    if (jobs !== undefined) await this.#come("J5 the reassignment job ends", () => jobs.ended);
+    if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
     this.#workload.endWriters();
     this.#acls?.stop();
-    await this.#come("every producer is answered", () => this.#workload.writersEnded);
-    await this.#come("T10 every transaction ends", () => hangingIn(this.#cluster) === undefined);
-    await this.#come("the cluster comes to rest", () => this.#cluster.atRest);
-    await this.#come("deleted replicas leave the disks", () => this.#cluster.strays.length === 0);
-    await this.#queue?.drain((what, condition) => this.#come(what, condition));
+    await this.#waitUntil("every producer is answered", () => this.#workload.writersEnded);
+    await this.#waitUntil(
+      "T10 every transaction ends",
+      () => hangingIn(this.#cluster) === undefined,
+    );
+    await this.#waitUntil("the cluster comes to rest", () => this.#cluster.atRest);
+    await this.#waitUntil(
+      "deleted replicas leave the disks",
+      () => this.#cluster.strays.length === 0,
+    );
+    await this.#queue?.drain((what, condition) => this.#waitUntil(what, condition));
     const drained = this.#workload.drainGroups();
-    await this.#come("every group has read everything", () => this.#workload.groupsCaughtUp);
+    await this.#waitUntil("every group has read everything", () => this.#workload.groupsCaughtUp);
     if (this.#options.seed >= FIRST_GROUP_SEED)
-      await this.#come("G15 every partition is assigned", this.#workload.watchAssignments());
+      await this.#waitUntil("G15 every partition is assigned", this.#workload.watchAssignments());
     drained();
-    this.#commitLate();
+    this.#commitStale();
     await this.#loseOneAfterAnother();
-    const isAnswered = sendTwin(this.#cluster, this.#world.prng.fork("twin"));
-    await this.#come("a twin is turned away", isAnswered);
-    const isRefused = sendMisledLeader(this.#cluster, this.#own("misled leader"));
-    await this.#come("a misled leader is answered", isRefused);
+    const isAnswered = registerDuplicateBroker(this.#cluster, this.#world.prng.fork("twin"));
+    await this.#waitUntil("a twin is turned away", isAnswered);
+    const isRefused = sendStaleIsrProposal(this.#cluster, this.#own("misled leader"));
+    await this.#waitUntil("a misled leader is answered", isRefused);
     if (this.#drawn.workload.groupsAge) await this.#ageGroups();
     this.#workload.endReaders();
-    await this.#come("every client comes to its end", () => this.#workload.ended);
+    await this.#waitUntil("every client comes to its end", () => this.#workload.ended);
     this.#workload.readFinally();
-    await this.#come("everything is read at the end", () => this.#workload.finallyRead);
-    await this.#tryAfterwards();
+    await this.#waitUntil("everything is read at the end", () => this.#workload.finallyRead);
+    await this.#runFinalSteps();
     this.#judge();
     this.#cluster.rest();
     this.#cluster.finish();
@@ -280,12 +286,12 @@ class Run implements Play {
   }
 
   /** More was lost than is promised to survive: little is left to demand, and that is demanded. */
-  async #endBeyond(): Promise<void> {
+  async #endAfterExcessLoss(): Promise<void> {
     this.#acls?.stop();
     this.#queue?.heal();
     this.#nemesis.heal();
     this.#workload.heal();
-    await this.#beyond.demand();
+    await this.#excessLoss.demand();
     if (this.#world.failure !== undefined) throw this.#world.failure;
   }
 
@@ -295,13 +301,13 @@ class Run implements Play {
     const core = this.#nemesis.healCore();
     if (core !== undefined) {
       this.#probes.hit("core-healed-alone");
-      await liveness.demandCore(core, this.#nemesis.plan);
+      await liveness.expectCoreLive(core, this.#nemesis.plan);
     }
     this.#nemesis.heal();
     await liveness.demand(this.#cluster.brokers);
   }
 
-  tell(): ReturnType<Play["tell"]> {
+  summary(): ReturnType<Play["summary"]> {
     return {
       acknowledgedCount: this.#workload.acknowledgedCount,
       history: this.#workload.lines,
@@ -314,10 +320,10 @@ class Run implements Play {
   }
 
   /** The messages that begin and end things; what flows all the time is left out. */
-  #tellMessages(): void {
+  #noteMessages(): void {
     this.#cluster.network.onSend.push(({ from, to, channel, message }) => {
       const { type } = message as { readonly type: string };
-      if (!TOLD_MESSAGES.has(type)) return;
+      if (!NOTED_MESSAGES.has(type)) return;
       const text = `${from.node.name} -> ${to} ${channel} ${JSON.stringify(message)}`;
       this.#world.onNote({ atMs: this.#world.nowMs, text });
     });
@@ -347,10 +353,10 @@ class Run implements Play {
     for (const broker of cluster.brokers) cluster.start(broker);
     this.#workload.createTopics();
     const formed = (): boolean => this.#workload.ready && cluster.atRest;
-    await this.#come("a cluster forms and takes a topic", formed, FORM_MS);
+    await this.#waitUntil("a cluster forms and takes a topic", formed, FORM_MS);
   }
 
-  async #come(what: string, condition: () => boolean, maxMs = HEAL_MS): Promise<void> {
+  async #waitUntil(what: string, condition: () => boolean, maxMs = HEAL_MS): Promise<void> {
     const came = await this.#world.runUntil(condition, maxMs);
     if (came) return;
     this.#cluster.fail(
@@ -369,18 +375,18 @@ class Run implements Play {
     const prng = this.#world.prng.fork("lose a leader");
     if (!prng.chance(1, 2)) return;
     // What broke just before everything healed may be noticed only now.
-    await this.#come("a healed cluster stays in sync", () => cluster.atRest);
+    await this.#waitUntil("a healed cluster stays in sync", () => cluster.atRest);
     const leaders = [...partitionsOf(cluster.newestImage())].map(([, { leader }]) => leader);
     const broker = cluster.broker(prng.pick(leaders));
-    const drawn = prng.pick(SILENCES);
+    const drawn = prng.pick(LEADER_FAILURES);
     const how = prng.chance(1, 4) ? REFUSES : drawn;
     this.#world.note(`broker ${broker.id} ${how}`);
-    const { isReplaced, mend } = silence(cluster, broker, how);
+    const { isReplaced, mend } = failLeader(cluster, broker, how);
     if (how === REFUSES) await this.#world.runFor(REFUSED_MS);
-    await this.#come(`L12 others lead for who ${how}`, isReplaced, TAKEOVER_MS);
-    sendEarlyReader(cluster, broker);
+    await this.#waitUntil(`L12 others lead for who ${how}`, isReplaced, TAKEOVER_MS);
+    fetchAheadOfLeader(cluster, broker);
     const isSettled = this.#workload.openSends();
-    await this.#come(`L12 producers leave who ${how}`, isSettled, SETTLE_MS);
+    await this.#waitUntil(`L12 producers leave who ${how}`, isSettled, SETTLE_MS);
     mend();
   }
 
@@ -395,30 +401,30 @@ class Run implements Play {
     if (first === undefined || second === undefined) return;
     cluster.kill(first, "crash");
     if (this.#drawn.mayLoseDisks && prng.chance(1, 2)) cluster.wipe(first);
-    await this.#come("a dead broker is noticed", () => cluster.isFenced(first), TAKEOVER_MS);
+    await this.#waitUntil("a dead broker is noticed", () => cluster.isFenced(first), TAKEOVER_MS);
     cluster.start(first);
-    await this.#come("a broker comes back", () => cluster.atRest);
+    await this.#waitUntil("a broker comes back", () => cluster.atRest);
     cluster.kill(second, "crash");
-    await this.#come("the others take over", () => !cluster.leads(second), TAKEOVER_MS);
+    await this.#waitUntil("the others take over", () => !cluster.leads(second), TAKEOVER_MS);
     cluster.start(second);
-    await this.#come("the cluster comes to rest again", () => cluster.atRest);
+    await this.#waitUntil("the cluster comes to rest again", () => cluster.atRest);
   }
 
-  async #tryAfterwards(): Promise<void> {
+  async #runFinalSteps(): Promise<void> {
     const prng = this.#own("late steps");
-    const step: LateStep = {
+    const step: FinalStep = {
       cluster: this.#cluster,
-      come: (what, condition, maxMs) => this.#come(what, condition, maxMs),
+      waitUntil: (what, condition, maxMs) => this.#waitUntil(what, condition, maxMs),
       prng,
       topic: prng.pick(this.#workload.topics),
     };
-    if (prng.chance(1, 3)) await prng.pick(AILMENTS)(step);
+    if (prng.chance(1, 3)) await prng.pick(DISK_FAILURE_STEPS)(step);
     // A cleaner keeps nothing for producers that have expired, which P20 does not know of.
     if (FEATURES.compaction(this.#drawn.workload)) return;
     if (prng.chance(1, 4)) await outliveRecords(step);
     if (prng.chance(1, 4)) await returnLate(step);
-    if (prng.chance(1, 4) && this.#nemesis.stage.atlas.isSound) await loseVouchedTail(step);
-    const mayDamage = this.#drawn.mayLoseDisks && this.#nemesis.stage.atlas.isSound;
+    if (prng.chance(1, 4) && this.#nemesis.stage.lossBudget.isSound) await loseDurableTail(step);
+    const mayDamage = this.#drawn.mayLoseDisks && this.#nemesis.stage.lossBudget.isSound;
     if (prng.chance(1, 3) && mayDamage) await loseTailInOutage(step);
   }
 

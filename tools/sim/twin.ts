@@ -1,13 +1,13 @@
 /**
- * A second process that says it is a broker which lives: a copied machine, or a configuration with the
- * wrong `node.id`. It is turned away as long as the broker's session stands (KAFKA-9672).
+ * A second process registers with the id of a live broker, as a cloned machine or a wrong `node.id`
+ * would. It is rejected while the broker's session lasts (KAFKA-9672).
  */
 import type { Prng } from "../../src/base/prng.ts";
 import { askController } from "./asker.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 
-/** To be called while everybody is well. The returned function says whether the twin has its answer. */
-export function sendTwin(cluster: Cluster, prng: Prng): () => boolean {
+/** Call it on a healthy cluster. The returned function says whether the duplicate was answered. */
+export function registerDuplicateBroker(cluster: Cluster, prng: Prng): () => boolean {
   const registration = cluster.newestImage().brokers.get(prng.pick(cluster.brokers).id);
   if (registration === undefined) return () => true;
   const { id: brokerId, directories, endpoints, features } = registration;

@@ -11,7 +11,7 @@ import type { Ports } from "../../src/ports/ports.ts";
 import type { SimMeter } from "../sim/world/sim-meter.ts";
 import { SimNetwork } from "../sim/world/sim-network.ts";
 import { type LogLine, SimNode } from "../sim/world/sim-node.ts";
-import { createIncarnation, type SimLife } from "../sim/world/sim-ports.ts";
+import { createIncarnation, type SimProcess } from "../sim/world/sim-ports.ts";
 import { World } from "../sim/world/world.ts";
 
 export interface MemoryPortsOptions {
@@ -52,7 +52,7 @@ export function createMemoryPorts(options: MemoryPortsOptions = {}): MemoryPorts
   const fatals: string[] = [];
   node.onLog = (line) => logs.push(line);
   node.onFatal = (reason) => fatals.push(reason);
-  let life: SimLife = createIncarnation(node, network);
+  let life: SimProcess = createIncarnation(node, network);
   const stop = (options.auto ?? true) && options.world === undefined ? world.startAuto() : () => {};
   return {
     get ports() {

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { OttlaError } from "../../../src/model/errors.ts";
 import { HistoryAdmin } from "../../../tools/sim/clients/admin-life.ts";
-import type { ClientLife } from "../../../tools/sim/clients/client-process.ts";
+import type { ClientInstance } from "../../../tools/sim/clients/client-process.ts";
 import type { ClientShared } from "../../../tools/sim/clients/client-shared.ts";
 
 test("a refusal is certain only where no earlier attempt can have been taken", async () => {
   const outcomes: string[] = [];
   const history = { write: ({ type }: { readonly type: string }) => outcomes.push(type) };
   const shared = { bootstrapServers: ["broker-1:9092"], history } as unknown as ClientShared;
-  const admin = new HistoryAdmin(shared, { process: "admin" } as ClientLife, {
+  const admin = new HistoryAdmin(shared, { process: "admin" } as ClientInstance, {
     requestTimeoutMs: 1_000,
   });
   for (const code of ["INVALID_REPLICATION_FACTOR", "INVALID_CONFIG"] as const) {

@@ -1,39 +1,39 @@
 import { expect, test } from "vitest";
 import type { PartitionState } from "../../../src/metadata/records.ts";
-import { Atlas } from "../../../tools/sim/faults/atlas.ts";
-import { KEY, partitionState, Stage } from "../../../tools/sim/invariants/stage.ts";
+import { LossBudget } from "../../../tools/sim/faults/atlas.ts";
+import { Fixture, KEY, partitionState } from "../../../tools/sim/invariants/stage.ts";
 
 // A run beyond the promise is excused its losses, so whatever leads there must be no more than it has to be.
 
-interface Story {
+interface Script {
   /** The broker whose disk was wiped before, if any. */
   readonly lost: number | undefined;
   readonly hasFailingDisk: boolean;
   readonly state: Partial<PartitionState>;
 }
 
-const TWO_COPIES_GONE: Story = { lost: 3, hasFailingDisk: true, state: {} };
+const TWO_COPIES_GONE: Script = { lost: 3, hasFailingDisk: true, state: {} };
 
 /** Whether the run is beyond the promise once broker 2 has put its log into quarantine. */
-async function isBeyond({ lost, hasFailingDisk, state }: Story): Promise<boolean> {
-  const stage = new Stage(() => ({}));
-  const { cluster } = stage;
-  const atlas = new Atlas({ cluster, minIsr: 2, whole: () => false });
-  await stage.start();
-  await stage.cluster3(partitionState(state));
-  if (lost !== undefined) atlas.lose(cluster.broker(lost));
+async function isBeyond({ lost, hasFailingDisk, state }: Script): Promise<boolean> {
+  const fixture = new Fixture(() => ({}));
+  const { cluster } = fixture;
+  const lossBudget = new LossBudget({ cluster, minIsr: 2, whole: () => false });
+  await fixture.start();
+  await fixture.cluster3(partitionState(state));
+  if (lost !== undefined) lossBudget.lose(cluster.broker(lost));
   const { node } = cluster.broker(2);
   if (hasFailingDisk) node.disk.faultsCount++;
   const message = "replica quarantined: it must be rebuilt from its peers";
   node.onLog({ atMs: 0, node: node.name, level: "warn", message, fields: { replica: KEY } });
-  return atlas.beyond;
+  return lossBudget.isExceeded;
 }
 
 test("a log that a failing disk costs beside a lost disk is beyond the promise", async () => {
   expect(await isBeyond(TWO_COPIES_GONE)).toBe(true);
 });
 
-test.each<[string, Partial<Story>]>([
+test.each<[string, Partial<Script>]>([
   ["no other disk is lost", { lost: undefined }],
   ["the lost disk is the same one", { lost: 2 }],
   ["nothing was done to its disk", { hasFailingDisk: false }],

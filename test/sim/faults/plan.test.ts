@@ -7,7 +7,7 @@ import { drawPlan, parsePlan } from "../../../tools/sim/faults/plan.ts";
 // Plans are drawn whole from the seed, and survive a file.
 
 function planOf(seed: number, allowed: readonly string[] = FAULTS) {
-  const options = { durationMs: 60_000, brokersCount: 5, mayGoBeyond: true };
+  const options = { durationMs: 60_000, brokersCount: 5, mayExceedLossBudget: true };
   return drawPlan({ prng: new Prng(seed), allowed, ...options });
 }
 

@@ -32,7 +32,7 @@ test("A2 refuses records after a revocation", () => {
 test("A3 allows old ACLs only on a broker that ran when they changed", () => {
   const deniesLate = (restarted: string) => (acls: AclInvariants) => {
     acls.onMetadata({ before: NO_ACLS, after: GRANTED });
-    acls.onLife({ node: { name: restarted } });
+    acls.onProcessStart({ node: { name: restarted } });
     acls.onAnswer(ACCESS, NO_ACLS, DENIAL);
   };
   expect(broken(deniesLate("a"))).toEqual(["A3"]);

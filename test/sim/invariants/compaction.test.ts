@@ -6,11 +6,11 @@ import { cleanedIsCommitted } from "../../../tools/sim/invariants/p19-cleaned-co
 import { compaction } from "../../../tools/sim/invariants/p20-compaction.ts";
 import {
   bytesOf,
+  type Fixture,
   KEY,
   type MadeBatch,
   partitionState,
   play,
-  type Stage,
   TOPIC,
 } from "../../../tools/sim/invariants/stage.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
@@ -33,21 +33,21 @@ test("P20: a cleaner that removes what nobody wrote again, or changes what is le
     });
     return [...left, dense.finish()].flatMap((batch) => (batch === undefined ? [] : [batch.bytes]));
   };
-  const story =
+  const script =
     (removed: readonly number[], changed: Partial<MadeBatch> = {}) =>
-    async (stage: Stage) => {
-      await stage.cluster3();
+    async (fixture: Fixture) => {
+      await fixture.cluster3();
       const policy = { key: "cleanup.policy", value: "compact" };
-      await stage.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
-      for (const id of [1, 3]) for (const each of made) await stage.batch(id, each);
-      for (const bytes of cleaned(removed, changed)) await stage.stored(2, bytes);
-      await stage.tell(1, "atEnd");
+      await fixture.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+      for (const id of [1, 3]) for (const each of made) await fixture.batch(id, each);
+      for (const bytes of cleaned(removed, changed)) await fixture.stored(2, bytes);
+      await fixture.emit(1, "atEnd");
     };
-  expect(await play(compaction, story([]))).toBeUndefined();
-  expect(await play(compaction, story([0]))).toBeUndefined();
-  expect(await play(compaction, story([1]))).toMatch(/^P20 .* the last of its key/);
-  expect(await play(compaction, story([2]))).toMatch(/^P20 .* the last of its key/);
-  expect(await play(compaction, story([0], { value: "x" }))).toMatch(
+  expect(await play(compaction, script([]))).toBeUndefined();
+  expect(await play(compaction, script([0]))).toBeUndefined();
+  expect(await play(compaction, script([1]))).toMatch(/^P20 .* the last of its key/);
+  expect(await play(compaction, script([2]))).toMatch(/^P20 .* the last of its key/);
+  expect(await play(compaction, script([0], { value: "x" }))).toMatch(
     /^P20 .* not what was written/,
   );
 });
@@ -60,35 +60,35 @@ test("P20: a copy that arrives when all disks are lost may lack what a cleaner t
   const dense = new DenseBatches({ crc32c, isReferenced: () => false });
   dense.remove(readBatchHeader(bytesOf(made[0] as MadeBatch)));
   const emptied = (dense.finish() as Batch).bytes;
-  const story =
+  const script =
     ({ wasCleaned, isCopy }: { wasCleaned: boolean; isCopy: boolean }) =>
-    async (stage: Stage) => {
-      await stage.cluster3();
+    async (fixture: Fixture) => {
+      await fixture.cluster3();
       const policy = { key: "cleanup.policy", value: "compact" };
-      await stage.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
-      for (const id of [1, 3]) for (const each of made) await stage.batch(id, each);
-      if (wasCleaned) await stage.stored(1, emptied, 1);
+      await fixture.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+      for (const id of [1, 3]) for (const each of made) await fixture.batch(id, each);
+      if (wasCleaned) await fixture.stored(1, emptied, 1);
       for (const id of [1, 3]) {
-        stage.crash(id);
-        stage.cluster.wipe(stage.cluster.broker(id));
+        fixture.crash(id);
+        fixture.cluster.wipe(fixture.cluster.broker(id));
       }
-      if (!isCopy) await stage.batch(2, made[0] as MadeBatch);
-      await stage.stored(2, emptied, isCopy ? 0 : 1);
+      if (!isCopy) await fixture.batch(2, made[0] as MadeBatch);
+      await fixture.stored(2, emptied, isCopy ? 0 : 1);
     };
-  expect(await play(compaction, story({ wasCleaned: true, isCopy: true }))).toBeUndefined();
+  expect(await play(compaction, script({ wasCleaned: true, isCopy: true }))).toBeUndefined();
   const lastOfItsKey = /^P20 .* broker-2 .* the last of its key/;
-  expect(await play(compaction, story({ wasCleaned: false, isCopy: true }))).toMatch(lastOfItsKey);
-  expect(await play(compaction, story({ wasCleaned: true, isCopy: false }))).toMatch(lastOfItsKey);
+  expect(await play(compaction, script({ wasCleaned: false, isCopy: true }))).toMatch(lastOfItsKey);
+  expect(await play(compaction, script({ wasCleaned: true, isCopy: false }))).toMatch(lastOfItsKey);
 });
 
 test("P19: a cleaner that is ahead of what enough replicas have", async () => {
-  const story = (holders: readonly number[]) => async (stage: Stage) => {
-    await stage.cluster3();
-    for (const id of holders) await stage.batch(id, { base: 0, epoch: 0 });
-    await stage.tell(1, "onCleaned", "broker-1", KEY, 1, false);
+  const script = (holders: readonly number[]) => async (fixture: Fixture) => {
+    await fixture.cluster3();
+    for (const id of holders) await fixture.batch(id, { base: 0, epoch: 0 });
+    await fixture.emit(1, "onCleaned", "broker-1", KEY, 1, false);
   };
-  expect(await play(cleanedIsCommitted, story([1]))).toMatch(/^P19/);
-  expect(await play(cleanedIsCommitted, story([1, 3]))).toBeUndefined();
+  expect(await play(cleanedIsCommitted, script([1]))).toMatch(/^P19/);
+  expect(await play(cleanedIsCommitted, script([1, 3]))).toBeUndefined();
 });
 
 test("P20: a tombstone that goes too early, or that a member of the ISR has missed", async () => {
@@ -109,18 +109,18 @@ test("P20: a tombstone that goes too early, or that a member of the ISR has miss
     );
     return [...done, out.finish()].flatMap((batch) => (batch === undefined ? [] : [batch.bytes]));
   };
-  const compacted = async (stage: Stage, retentionMs: number, isr: readonly number[]) => {
-    await stage.cluster3(partitionState({ isr }));
+  const compacted = async (fixture: Fixture, retentionMs: number, isr: readonly number[]) => {
+    await fixture.cluster3(partitionState({ isr }));
     for (const [key, text] of [
       ["cleanup.policy", "compact"],
       ["delete.retention.ms", `${retentionMs}`],
     ] as const) {
-      await stage.commit({ type: "config", resource: "topic", name: TOPIC, key, value: text });
+      await fixture.commit({ type: "config", resource: "topic", name: TOPIC, key, value: text });
     }
-    for (const id of [1, 3]) for (const each of made) await stage.batch(id, each);
+    for (const id of [1, 3]) for (const each of made) await fixture.batch(id, each);
   };
-  const cleanedTwice = (retentionMs: number) => async (stage: Stage) => {
-    await compacted(stage, retentionMs, [1, 2, 3]);
+  const cleanedTwice = (retentionMs: number) => async (fixture: Fixture) => {
+    await compacted(fixture, retentionMs, [1, 2, 3]);
     // Whatever the topic says, it may go at once.
     const rules = { mappedEnd: 3, nowMs: WALL_EPOCH_MS, deleteRetentionMs: 0 };
     const lastOffsets = { get: () => 1 };
@@ -130,16 +130,16 @@ test("P20: a tombstone that goes too early, or that a member of the ISR has miss
     });
     // Each into a segment of its own, as cleaners do.
     for (const bytes of dense(undefined, batchOf(left.survivors(), undefined, crc32c), other)) {
-      await stage.stored(1, bytes, 1);
+      await fixture.stored(1, bytes, 1);
     }
-    for (const bytes of dense(undefined, undefined, other)) await stage.stored(1, bytes, 2);
+    for (const bytes of dense(undefined, undefined, other)) await fixture.stored(1, bytes, 2);
   };
   expect(await play(compaction, cleanedTwice(60_000))).toMatch(/^P20 .* a tombstone before/);
   expect(await play(compaction, cleanedTwice(0))).toBeUndefined();
-  const copied = (isr: readonly number[]) => async (stage: Stage) => {
-    await compacted(stage, 0, isr);
-    await stage.stored(2, value.bytes);
-    for (const bytes of dense(value, undefined, other)) await stage.stored(2, bytes);
+  const copied = (isr: readonly number[]) => async (fixture: Fixture) => {
+    await compacted(fixture, 0, isr);
+    await fixture.stored(2, value.bytes);
+    for (const bytes of dense(value, undefined, other)) await fixture.stored(2, bytes);
   };
   expect(await play(compaction, copied([1, 2, 3]))).toMatch(/^P20 .* a tombstone before/);
   expect(await play(compaction, copied([1, 3]))).toBeUndefined();

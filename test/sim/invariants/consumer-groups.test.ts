@@ -9,10 +9,10 @@ import {
   whatIsUnassigned,
 } from "../../../tools/sim/invariants/g14-consumer-group-log.ts";
 import {
+  type Fixture,
   type Make,
   partitionState,
   play,
-  type Stage,
   TOPIC,
   TOPIC_ID,
 } from "../../../tools/sim/invariants/stage.ts";
@@ -27,7 +27,7 @@ interface LogRecord {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
-type Step = (stage: Stage) => Promise<void>;
+type Step = (fixture: Fixture) => Promise<void>;
 
 /** Writes the records as one batch to the ISR, or to `brokers`, and then takes the steps. */
 function run(
@@ -36,8 +36,8 @@ function run(
   steps: readonly Step[],
   brokers = [1, 2, 3],
 ) {
-  return play(make, async (stage) => {
-    await stage.commit(
+  return play(make, async (fixture) => {
+    await fixture.commit(
       { type: "feature-level", name: "metadata.version", level: 1 },
       { type: "topic", topicId, name: TOPIC },
       { type: "topic", topicId: TOPIC_ID, name: OFFSETS_TOPIC },
@@ -47,8 +47,8 @@ function run(
     for (const each of records) builder.append({ timestamp: 1, headers: [], ...each });
     const unsigned = { producerId: -1, producerEpoch: -1, baseSequence: -1 };
     const bytes = builder.seal({ codec: "none", crc32c, ...unsigned });
-    for (const id of brokers) await stage.stored(id, bytes);
-    for (const step of steps) await step(stage);
+    for (const id of brokers) await fixture.stored(id, bytes);
+    for (const step of steps) await step(fixture);
   });
 }
 
@@ -96,10 +96,10 @@ function epochs(epoch: number, target = epoch): LogRecord[] {
 }
 
 function answered(name: string, request: object, result: object): Step {
-  return async (stage) => {
-    const call = { node: "broker-1", life: 1, name, request: { groupId, ...request } };
-    await stage.tell(1, "onGroupCall", call as never);
-    await stage.tell(1, "onGroupAnswer", { ...call, call, result } as never);
+  return async (fixture) => {
+    const call = { node: "broker-1", boot: 1, name, request: { groupId, ...request } };
+    await fixture.emit(1, "onGroupCall", call as never);
+    await fixture.emit(1, "onGroupAnswer", { ...call, call, result } as never);
   };
 }
 
@@ -184,7 +184,7 @@ test("G13: a restarted static member has owned what its predecessor owned", asyn
 
 test("G14: two owners, epochs out of order, and half a conversion", async () => {
   const logged = (...records: readonly LogRecord[][]) =>
-    run(consumerGroupLog, records.flat(), [(stage) => stage.tell(1, "atEnd")]);
+    run(consumerGroupLog, records.flat(), [(fixture) => fixture.emit(1, "atEnd")]);
   const classic = {
     key: encodeGroupKey(groupId),
     value: encodeGroupValue({

@@ -16,10 +16,10 @@ import { fencedMembers } from "../../../tools/sim/invariants/g3-fenced-members.t
 import { offsets } from "../../../tools/sim/invariants/o1-offsets.ts";
 import { offsetsStay } from "../../../tools/sim/invariants/o4-offsets-stay.ts";
 import {
+  type Fixture,
   type Make,
   partitionState,
   play,
-  type Stage,
   TOPIC,
   TOPIC_ID,
 } from "../../../tools/sim/invariants/stage.ts";
@@ -32,18 +32,18 @@ const WHO = { groupId: GROUP, groupInstanceId: null } as const;
 const CONSUMER = { protocolType: "consumer", protocolName: "range" } as const;
 
 /** Broker 1 leads the only partition of the coordinators' topic. */
-async function coordinated(stage: Stage): Promise<void> {
-  await stage.cluster3();
+async function coordinated(fixture: Fixture): Promise<void> {
+  await fixture.cluster3();
   const topicId = "BBBBBBBBBBBBBBBBBBBBBB";
-  const partition = stage.image.topics.get(TOPIC_ID)?.partitions[0];
-  await stage.commit({ type: "topic", topicId, name: "__consumer_offsets" }, {
+  const partition = fixture.image.topics.get(TOPIC_ID)?.partitions[0];
+  await fixture.commit({ type: "topic", topicId, name: "__consumer_offsets" }, {
     type: "partition",
     topicId,
     partition: 0,
     directories: ["D1", "D2", "D3"],
     ...partition,
-  } as Parameters<Stage["commit"]>[0]);
-  for (let base = 0; base < 10; base++) await stage.batch(1, { base, epoch: 0 });
+  } as Parameters<Fixture["commit"]>[0]);
+  for (let base = 0; base < 10; base++) await fixture.batch(1, { base, epoch: 0 });
 }
 
 interface Spoken {
@@ -58,22 +58,22 @@ function ask<Name extends GroupAnswered["name"]>(
   result: object,
   id = 1,
 ): Spoken & { readonly id: number } {
-  const call = { node: `broker-${id}`, life: 1, name, request };
+  const call = { node: `broker-${id}`, boot: 1, name, request };
   return { id, call, result: { error: undefined, ...result } };
 }
 
-async function speak(stage: Stage, { call, result }: Spoken, hook?: "call" | "answer") {
+async function speak(fixture: Fixture, { call, result }: Spoken, hook?: "call" | "answer") {
   const { name, request, node } = call as { name: string; request: object; node: string };
-  const id = stage.cluster.brokerIdOf(node);
-  if (hook !== "answer") await stage.tell(id, "onGroupCall", call as never);
+  const id = fixture.cluster.brokerIdOf(node);
+  if (hook !== "answer") await fixture.emit(id, "onGroupCall", call as never);
   if (hook === "call") return;
-  await stage.tell(id, "onGroupAnswer", { call, name, request, result } as never);
+  await fixture.emit(id, "onGroupAnswer", { call, name, request, result } as never);
 }
 
 function told(make: Make, ...spoken: readonly Spoken[]): Promise<string | undefined> {
-  return play(make, async (stage) => {
-    await coordinated(stage);
-    for (const each of spoken) await speak(stage, each);
+  return play(make, async (fixture) => {
+    await coordinated(fixture);
+    for (const each of spoken) await speak(fixture, each);
   });
 }
 
@@ -126,13 +126,13 @@ test("G2: a generation that falls, or has two leaders", async () => {
   const other = join("b", 2);
   const led = { ...other, result: { ...other.result, leader: "b" } };
   expect(await told(generations, join("a", 2), led)).toMatch(/^G2/);
-  const late = play(generations, async (stage) => {
-    await coordinated(stage);
-    await speak(stage, join("b", 1), "call");
+  const late = play(generations, async (fixture) => {
+    await coordinated(fixture);
+    await speak(fixture, join("b", 1), "call");
     const before = join("b", 1);
-    await speak(stage, before, "call");
-    await speak(stage, join("a", 2));
-    await speak(stage, before, "answer");
+    await speak(fixture, before, "call");
+    await speak(fixture, join("a", 2));
+    await speak(fixture, before, "answer");
   });
   expect(await late).toBeUndefined();
 });
@@ -156,12 +156,12 @@ test("G6: a static member that was replaced", async () => {
 
   // The answer of a coordinator whose disk hung, while its successor let "b" take the place.
   const joinedLate = (successor: Spoken, ...then: readonly Spoken[]) =>
-    play(fencedMembers, async (stage) => {
-      await coordinated(stage);
-      await speak(stage, first, "call");
-      await speak(stage, { ...successor, call: { ...successor.call, life: 2 } });
-      await speak(stage, first, "answer");
-      for (const each of then) await speak(stage, each);
+    play(fencedMembers, async (fixture) => {
+      await coordinated(fixture);
+      await speak(fixture, first, "call");
+      await speak(fixture, { ...successor, call: { ...successor.call, boot: 2 } });
+      await speak(fixture, first, "answer");
+      for (const each of then) await speak(fixture, each);
     });
   const next = { ...instance, memberId: "b", generationId: 2 };
   expect(await joinedLate(join("b", 2, instance), commit(1, next))).toBeUndefined();
@@ -170,14 +170,14 @@ test("G6: a static member that was replaced", async () => {
 
   // Both were waiting as another member heard of the second generation.
   const twoAtOnce = (taken: Spoken) =>
-    play(fencedMembers, async (stage) => {
-      await coordinated(stage);
+    play(fencedMembers, async (fixture) => {
+      await coordinated(fixture);
       const second = join("b", 2, instance);
-      for (const each of [first, second]) await speak(stage, each, "call");
-      await speak(stage, first, "answer");
-      await speak(stage, join("c", 2));
-      await speak(stage, second, "answer");
-      await speak(stage, taken);
+      for (const each of [first, second]) await speak(fixture, each, "call");
+      await speak(fixture, first, "answer");
+      await speak(fixture, join("c", 2));
+      await speak(fixture, second, "answer");
+      await speak(fixture, taken);
     });
   expect(await twoAtOnce(commit(1, next))).toBeUndefined();
   expect(await twoAtOnce(commit(1, instance))).toMatch(/^G3/);
@@ -194,11 +194,11 @@ test("O1: an offset that is older than the last commit, or gone", async () => {
   expect(await told(offsets, commit(1), fetch(-1))).toMatch(/^O1/);
   expect(await told(offsets, commit(1), fetch(1, 2))).toBeUndefined();
   const underWay = (...seen: readonly number[]) =>
-    play(offsets, async (stage) => {
-      await coordinated(stage);
-      await speak(stage, commit(1));
-      await speak(stage, commit(2), "call");
-      for (const offset of seen) await speak(stage, fetch(offset));
+    play(offsets, async (fixture) => {
+      await coordinated(fixture);
+      await speak(fixture, commit(1));
+      await speak(fixture, commit(2), "call");
+      for (const offset of seen) await speak(fixture, fetch(offset));
     });
   expect(await underWay(1, 2, 2)).toBeUndefined();
   expect(await underWay(1, 2, 1)).toMatch(/^O1/);
@@ -252,9 +252,9 @@ test("O4: an offset that is removed while its group has members", async () => {
   const removed = (topic: string) => record(encodeOffsetKey(GROUP, topic, 0), null);
   const log =
     (...records: readonly ReturnType<typeof record>[]) =>
-    async (stage: Stage): Promise<void> => {
+    async (fixture: Fixture): Promise<void> => {
       const topicId = "BBBBBBBBBBBBBBBBBBBBBB";
-      await stage.commit(
+      await fixture.commit(
         { type: "feature-level", name: "metadata.version", level: 1 },
         { type: "topic", topicId, name: TOPIC },
         { type: "topic", topicId: TOPIC_ID, name: OFFSETS_TOPIC },
@@ -263,8 +263,8 @@ test("O4: an offset that is removed while its group has members", async () => {
       const builder = new BatchBuilder(1_000);
       for (const each of records) builder.append({ timestamp: 1, headers: [], ...each });
       const unsigned = { producerId: -1, producerEpoch: -1, baseSequence: -1 };
-      await stage.stored(1, builder.seal({ codec: "none", crc32c, ...unsigned }));
-      await stage.tell(1, "atEnd");
+      await fixture.stored(1, builder.seal({ codec: "none", crc32c, ...unsigned }));
+      await fixture.emit(1, "atEnd");
     };
   expect(await play(offsetsStay, log(group([member]), removed(TOPIC)))).toMatch(/^O4/);
   expect(await play(offsetsStay, log(group([member]), removed("deleted")))).toBeUndefined();
@@ -272,7 +272,7 @@ test("O4: an offset that is removed while its group has members", async () => {
 });
 
 test("G9: two members that are given one partition's records", async () => {
-  const story =
+  const script =
     (...received: readonly (readonly [string, number])[]): Make =>
     (context): Invariant => {
       const ledger = new GroupLedger(context, []);
@@ -284,6 +284,6 @@ test("G9: two members that are given one partition's records", async () => {
         },
       };
     };
-  expect(await told(story(["a", 1], ["b", 1]), commit(1))).toMatch(/^G9/);
-  expect(await told(story(["a", 1], ["a", 1], ["b", 2]), commit(1))).toBeUndefined();
+  expect(await told(script(["a", 1], ["b", 1]), commit(1))).toMatch(/^G9/);
+  expect(await told(script(["a", 1], ["a", 1], ["b", 2]), commit(1))).toBeUndefined();
 });

@@ -4,9 +4,9 @@ import { DenseBatches } from "../../../src/record/dense-batches.ts";
 import { producerState } from "../../../tools/sim/invariants/i5-producer-state.ts";
 import {
   bytesOf,
+  type Fixture,
   type MadeBatch,
   play,
-  type Stage,
   TOPIC,
 } from "../../../tools/sim/invariants/stage.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
@@ -18,31 +18,31 @@ const of = (id: number, epoch: number, base: number, sequence: number): MadeBatc
 });
 
 test("I5: remembered producers that are not those of the log", async () => {
-  const story = (baseSequence: number, baseOffset: number) => async (stage: Stage) => {
-    await stage.batch(1, of(7, 0, 0, 0));
-    await stage.batch(1, of(7, 0, 1, 1));
+  const script = (baseSequence: number, baseOffset: number) => async (fixture: Fixture) => {
+    await fixture.batch(1, of(7, 0, 0, 0));
+    await fixture.batch(1, of(7, 0, 1, 1));
     const last = { baseSequence, lastSequence: baseSequence, baseOffset, lastOffset: baseOffset };
     const producers = [{ producerId: 7, epoch: 0, batches: [{ ...last, timestamp: 0 }] }];
-    await stage.checkpoint(1, 2, { epochs: [], producers });
+    await fixture.checkpoint(1, 2, { epochs: [], producers });
   };
-  expect(await play(producerState, story(0, 0))).toMatch(/^I5/);
-  expect(await play(producerState, story(1, 1))).toBeUndefined();
+  expect(await play(producerState, script(0, 0))).toMatch(/^I5/);
+  expect(await play(producerState, script(1, 1))).toBeUndefined();
 });
 
 test("I5: of a compacted log that has begun later since, a producer's state may be older", async () => {
   const made = [0, 1, 2].map((base) => of(base === 2 ? 8 : 7, 0, base, base % 2));
-  const story = (rememberedOf7: number) => async (stage: Stage) => {
-    await stage.cluster3();
+  const script = (rememberedOf7: number) => async (fixture: Fixture) => {
+    await fixture.cluster3();
     const policy = { key: "cleanup.policy", value: "compact" };
-    await stage.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
-    for (const each of made) await stage.batch(1, each);
+    await fixture.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+    for (const each of made) await fixture.batch(1, each);
     const [, removed, last] = made.map((each): Batch => {
       const bytes = bytesOf(each);
       return { bytes, header: readBatchHeader(bytes) };
     }) as [Batch, Batch, Batch];
     const dense = new DenseBatches({ crc32c, isReferenced: () => false });
     for (const batch of [dense.remove(removed.header), dense.keep(last), dense.finish()]) {
-      if (batch !== undefined) await stage.stored(2, batch.bytes, 1);
+      if (batch !== undefined) await fixture.stored(2, batch.bytes, 1);
     }
     const remembered = (producerId: number, sequence: number, offset: number) => {
       const place = { baseOffset: offset, lastOffset: offset, timestamp: 0 };
@@ -50,9 +50,9 @@ test("I5: of a compacted log that has begun later since, a producer's state may 
       return { producerId, epoch: 0, batches };
     };
     const producers = [remembered(7, rememberedOf7, rememberedOf7), remembered(8, 0, 2)];
-    await stage.checkpoint(2, 3, { epochs: [], producers });
+    await fixture.checkpoint(2, 3, { epochs: [], producers });
   };
-  expect(await play(producerState, story(0))).toBeUndefined();
-  expect(await play(producerState, story(1))).toBeUndefined();
-  expect(await play(producerState, story(5))).toMatch(/^I5/);
+  expect(await play(producerState, script(0))).toBeUndefined();
+  expect(await play(producerState, script(1))).toBeUndefined();
+  expect(await play(producerState, script(5))).toMatch(/^I5/);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { ShareRecordInvariants } from "../../../tools/sim/invariants/q-share-records.ts";
 import {
+  type Fixture,
   partitionState,
   play,
-  type Stage,
   TOPIC,
   TOPIC_ID,
 } from "../../../tools/sim/invariants/stage.ts";
@@ -11,32 +11,32 @@ import {
 const names = { groupId: "workers", topic: TOPIC, deadLetterTopic: "dead" };
 
 /** Broker 1 locks offset 0 for a second. */
-async function deliver(stage: Stage, memberId: string): Promise<void> {
-  const image = stage.cluster.newestImage();
+async function deliver(fixture: Fixture, memberId: string): Promise<void> {
+  const image = fixture.cluster.newestImage();
   const connection = { onClose: () => undefined };
   const request = { connection, groupId: names.groupId, memberId, partitions: [], sessionEpoch: 0 };
-  const call = { where: { node: "broker-1", life: 1 }, request, image };
+  const call = { where: { node: "broker-1", boot: 1 }, request, image };
   const acquired = [{ firstOffset: 0, lastOffset: 0 }];
   const partitions = [{ topicId: TOPIC_ID, partition: 0, acquired }];
   const result = { lockDurationMs: 1_000, partitions };
-  await stage.tell(1, "onShareCall", call as never);
-  await stage.tell(1, "onShareAnswer", call as never, result as never, image);
+  await fixture.emit(1, "onShareCall", call as never);
+  await fixture.emit(1, "onShareAnswer", call as never, result as never, image);
 }
 
 test("Q1: a lock lasts for its duration on the broker's clock", async () => {
   const redelivered = (afterMs: number, driftPpm: number) =>
     play(
       (context) => new ShareRecordInvariants(context, names),
-      async (stage) => {
-        await stage.commit(
+      async (fixture) => {
+        await fixture.commit(
           { type: "feature-level", name: "metadata.version", level: 1 },
           { type: "topic", topicId: TOPIC_ID, name: TOPIC },
           { type: "partition", topicId: TOPIC_ID, partition: 0, ...partitionState() },
         );
-        stage.process(1).node.clock.driftPpm = driftPpm;
-        await deliver(stage, "a");
-        await stage.at(1, undefined, afterMs);
-        await deliver(stage, "b");
+        fixture.process(1).node.clock.driftPpm = driftPpm;
+        await deliver(fixture, "a");
+        await fixture.at(1, undefined, afterMs);
+        await deliver(fixture, "b");
       },
     );
   expect(await redelivered(970, 0)).toMatch(/^Q1/);

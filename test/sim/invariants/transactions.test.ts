@@ -14,10 +14,10 @@ import { encodeKey, encodeValue } from "../../../src/transaction/records.ts";
 import type { StoredState } from "../../../src/transaction/transaction.ts";
 import {
   bytesOf,
+  type Fixture,
   KEY,
   partitionState,
   play,
-  type Stage,
   TOPIC,
   TOPIC_ID,
 } from "../../../tools/sim/invariants/stage.ts";
@@ -44,18 +44,18 @@ function marker(baseOffset: number, committed: boolean, coordinatorEpoch = 0): B
   return placeBatch(made, { baseOffset, leaderEpoch: 0 });
 }
 
-async function write(stage: Stage, ...batches: readonly Batch[]): Promise<void> {
-  for (const { bytes } of batches) await stage.stored(1, bytes);
+async function write(fixture: Fixture, ...batches: readonly Batch[]): Promise<void> {
+  for (const { bytes } of batches) await fixture.stored(1, bytes);
 }
 
 /** The stage has one partition, so it serves as the coordinator's log and as the data's. */
 async function logStates(
-  stage: Stage,
+  fixture: Fixture,
   states: readonly StoredState[],
   holders = [1, 2],
   epochs = [0],
 ) {
-  await stage.commit(
+  await fixture.commit(
     { type: "feature-level", name: "metadata.version", level: 2 },
     { type: "topic", topicId: TOPIC_ID, name: TRANSACTION_STATE_TOPIC },
     { type: "partition", topicId: TOPIC_ID, partition: 0, ...partitionState() },
@@ -87,75 +87,75 @@ async function logStates(
       { bytes, header: readBatchHeader(bytes) },
       { baseOffset, leaderEpoch: 0 },
     );
-    for (const id of holders) await stage.stored(id, placed.bytes);
+    for (const id of holders) await fixture.stored(id, placed.bytes);
   }
 }
 
 test("T2: a decision that changes", async () => {
-  const story = (end: StoredState) => (stage: Stage) =>
-    logStates(stage, ["Empty", "Ongoing", "PrepareCommit", end]);
-  expect(await play(coordinatorLog, story("CompleteAbort"))).toMatch(/^T2/);
-  expect(await play(coordinatorLog, story("CompleteCommit"))).toBeUndefined();
+  const script = (end: StoredState) => (fixture: Fixture) =>
+    logStates(fixture, ["Empty", "Ongoing", "PrepareCommit", end]);
+  expect(await play(coordinatorLog, script("CompleteAbort"))).toMatch(/^T2/);
+  expect(await play(coordinatorLog, script("CompleteCommit"))).toBeUndefined();
 });
 
 test("T5: an epoch that falls", async () => {
-  const story = (epoch: number) => (stage: Stage) =>
-    logStates(stage, ["Empty", "Empty"], [1], [3, epoch]);
-  expect(await play(coordinatorLog, story(2))).toMatch(/^T5/);
-  expect(await play(coordinatorLog, story(4))).toBeUndefined();
+  const script = (epoch: number) => (fixture: Fixture) =>
+    logStates(fixture, ["Empty", "Empty"], [1], [3, epoch]);
+  expect(await play(coordinatorLog, script(2))).toMatch(/^T5/);
+  expect(await play(coordinatorLog, script(4))).toBeUndefined();
 });
 
 test("T3: a marker whose decision is another one, or is not replicated", async () => {
-  const story = (committed: boolean, holders: number[]) => async (stage: Stage) => {
-    await logStates(stage, ["Empty", "Ongoing", "PrepareCommit"], holders);
-    await write(stage, marker(3, committed));
+  const script = (committed: boolean, holders: number[]) => async (fixture: Fixture) => {
+    await logStates(fixture, ["Empty", "Ongoing", "PrepareCommit"], holders);
+    await write(fixture, marker(3, committed));
   };
-  expect(await play(coordinatorLog, story(false, [1, 2]))).toMatch(/^T3.*not logged/);
-  expect(await play(coordinatorLog, story(true, [1]))).toMatch(/^T3.*not replicated/);
-  expect(await play(coordinatorLog, story(true, [1, 2]))).toBeUndefined();
+  expect(await play(coordinatorLog, script(false, [1, 2]))).toMatch(/^T3.*not logged/);
+  expect(await play(coordinatorLog, script(true, [1]))).toMatch(/^T3.*not replicated/);
+  expect(await play(coordinatorLog, script(true, [1, 2]))).toBeUndefined();
 });
 
 test("T7: a batch of an epoch that has no open transaction", async () => {
-  const story = (epoch: number) => async (stage: Stage) => {
-    await logStates(stage, ["Empty", "Ongoing"]);
-    await write(stage, data(2, epoch));
+  const script = (epoch: number) => async (fixture: Fixture) => {
+    await logStates(fixture, ["Empty", "Ongoing"]);
+    await write(fixture, data(2, epoch));
   };
-  expect(await play(coordinatorLog, story(1))).toMatch(/^T7/);
-  expect(await play(coordinatorLog, story(0))).toBeUndefined();
+  expect(await play(coordinatorLog, script(1))).toMatch(/^T7/);
+  expect(await play(coordinatorLog, script(0))).toBeUndefined();
 });
 
 test("T4: a batch of the next epoch in an open transaction, unless its leader is deposed", async () => {
-  const story = (leaderEpoch: number) => async (stage: Stage) => {
-    await stage.cluster3(partitionState({ leaderEpoch }));
-    await write(stage, data(0), data(1, 1));
+  const script = (leaderEpoch: number) => async (fixture: Fixture) => {
+    await fixture.cluster3(partitionState({ leaderEpoch }));
+    await write(fixture, data(0), data(1, 1));
   };
-  expect(await play(markers, story(0))).toMatch(/^T4/);
-  expect(await play(markers, story(1))).toBeUndefined();
+  expect(await play(markers, script(0))).toMatch(/^T4/);
+  expect(await play(markers, script(1))).toBeUndefined();
 });
 
 test("T11: a marker of an earlier coordinator", async () => {
-  const story = (epoch: number) => (stage: Stage) =>
-    write(stage, marker(0, true, 2), marker(1, true, epoch));
-  expect(await play(markers, story(1))).toMatch(/^T11/);
-  expect(await play(markers, story(2))).toBeUndefined();
+  const script = (epoch: number) => (fixture: Fixture) =>
+    write(fixture, marker(0, true, 2), marker(1, true, epoch));
+  expect(await play(markers, script(1))).toMatch(/^T11/);
+  expect(await play(markers, script(2))).toBeUndefined();
 });
 
 test("T15: a checkpoint without the open transaction, or without the abort", async () => {
-  const story =
-    (transactionStart: number | undefined, lastAbortOffset: number) => async (stage: Stage) => {
-      await write(stage, data(0), marker(1, false), data(2));
+  const script =
+    (transactionStart: number | undefined, lastAbortOffset: number) => async (fixture: Fixture) => {
+      await write(fixture, data(0), marker(1, false), data(2));
       const producers = [{ producerId, epoch: 0, batches: [], transactionStart }];
-      await stage.checkpoint(1, 3, { producers, transactions: { lastAbortOffset } });
+      await fixture.checkpoint(1, 3, { producers, transactions: { lastAbortOffset } });
     };
-  expect(await play(markers, story(undefined, 1))).toMatch(/^T15.*no open/);
-  expect(await play(markers, story(2, NONE))).toMatch(/^T15.*no abort/);
-  expect(await play(markers, story(2, 1))).toBeUndefined();
+  expect(await play(markers, script(undefined, 1))).toMatch(/^T15.*no open/);
+  expect(await play(markers, script(2, NONE))).toMatch(/^T15.*no abort/);
+  expect(await play(markers, script(2, 1))).toBeUndefined();
 });
 
 function served(lastStableOffset: number, isListed: boolean) {
-  return async (stage: Stage) => {
+  return async (fixture: Fixture) => {
     const batches = [data(0), marker(1, false)];
-    await write(stage, ...batches, data(2), data(3));
+    await write(fixture, ...batches, data(2), data(3));
     const place = { handle: 0, topic: TOPIC, partition: 0, offset: 0, currentLeaderEpoch: 0 };
     const start = { ...place, maxBytes: 1_000, isolationLevel: "read_committed" } as const;
     const offsets = { highWatermark: 4, lastStableOffset, logStartOffset: 0 };
@@ -168,8 +168,8 @@ function served(lastStableOffset: number, isListed: boolean) {
       abortedTransactions,
       ...offsets,
     };
-    const where = { node: "broker-1", life: 1 };
-    stage.cluster.tell("onFetched", { where, key: KEY, start, image: stage.image }, fetched);
+    const where = { node: "broker-1", boot: 1 };
+    fixture.cluster.emit("onFetched", { where, key: KEY, start, image: fixture.image }, fetched);
   };
 }
 
@@ -184,13 +184,13 @@ test("T9: an aborted batch that is not listed", async () => {
 });
 
 test("T10: a transaction that is open at the end", async () => {
-  const story =
+  const script =
     (...batches: Batch[]) =>
-    async (stage: Stage) => {
-      await stage.cluster3();
-      await write(stage, ...batches);
-      stage.cluster.finish();
+    async (fixture: Fixture) => {
+      await fixture.cluster3();
+      await write(fixture, ...batches);
+      fixture.cluster.finish();
     };
-  expect(await play(stableOffset, story(data(0)))).toMatch(/^T10/);
-  expect(await play(stableOffset, story(data(0), marker(1, true)))).toBeUndefined();
+  expect(await play(stableOffset, script(data(0)))).toMatch(/^T10/);
+  expect(await play(stableOffset, script(data(0), marker(1, true)))).toBeUndefined();
 });

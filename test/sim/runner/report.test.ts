@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { runWorld } from "../../../tools/sim/run-world.ts";
-import { processorMs, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
+import { cpuTimeMs, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
 import { timelineOf } from "../../../tools/sim/runner/timeline.ts";
 import { DEFAULT_BUDGET, type World } from "../../../tools/sim/world/world.ts";
 
@@ -30,7 +30,7 @@ test("a run that spends its budget is unknown, and says of what", async () => {
       tick();
       await world.runFor(1_000);
     },
-    tell: () => ({ acknowledgedCount: 0, faultsCount: 0 }),
+    summary: () => ({ acknowledgedCount: 0, faultsCount: 0 }),
   });
   const result = await runWorld({ seed: 1 }, play);
   expect(result.failure).toBeUndefined();
@@ -38,10 +38,10 @@ test("a run that spends its budget is unknown, and says of what", async () => {
 });
 
 test("what is thrown, or rejected without anybody looking, fails the run", async () => {
-  const tell = () => ({ acknowledgedCount: 0, faultsCount: 0 });
+  const summary = () => ({ acknowledgedCount: 0, faultsCount: 0 });
   const thrown = await runWorld({ seed: 1 }, () => ({
     play: () => Promise.reject(new Error("broken")),
-    tell,
+    summary,
   }));
   expect(thrown.failure).toMatchObject({ invariant: "the simulation itself" });
   const rejected = await runWorld({ seed: 1 }, (world) => ({
@@ -49,7 +49,7 @@ test("what is thrown, or rejected without anybody looking, fails the run", async
       world.schedule(1, "rejects", () => void Promise.reject(new Error("unseen")));
       await world.runFor(5);
     },
-    tell,
+    summary,
   }));
   expect(rejected.failure).toMatchObject({ invariant: "no unhandled rejection" });
 });
@@ -72,10 +72,10 @@ test("a run is over by processor time, not because it was stopped or had to wait
 
 test.runIf(process.platform === "linux")("a process's processor time is read", () => {
   const before = process.cpuUsage();
-  const used = processorMs(process.pid) ?? Number.NaN;
+  const used = cpuTimeMs(process.pid) ?? Number.NaN;
   const after = process.cpuUsage();
   const slackMs = 50;
   expect(used).toBeGreaterThanOrEqual((before.user + before.system) / 1_000 - slackMs);
   expect(used).toBeLessThanOrEqual((after.user + after.system) / 1_000 + slackMs);
-  expect(processorMs(0)).toBeUndefined();
+  expect(cpuTimeMs(0)).toBeUndefined();
 });

@@ -34,10 +34,10 @@ test("a crash as a message leaves: the process does nothing after it", async () 
 test("a crash in the next life waits for it, and goes with it", async () => {
   const memory = createMemoryPorts({ auto: false });
   const { world, node } = memory;
-  node.crashAt({ kind: "event", stage: "issued", n: 2, inNextLife: true });
+  node.crashAt({ kind: "event", stage: "issued", n: 2, inNextBoot: true });
   memory.ports.timers.every(1, () => {});
   await world.runFor(10);
-  expect(node.incarnation?.life).toBe(1);
+  expect(node.incarnation?.boot).toBe(1);
   let fired = 0;
   memory.restart().timers.every(1, () => fired++);
   await world.runFor(10);
@@ -54,7 +54,7 @@ test("a crash point that is taken back, or whose life is over, does nothing", as
   await world.runFor(50);
   memory.restart().timers.every(1, () => {});
   await world.runFor(500);
-  expect(node.incarnation?.life).toBe(2);
+  expect(node.incarnation?.boot).toBe(2);
 });
 
 test("a slow process runs one event after another, all of them, in order", async () => {

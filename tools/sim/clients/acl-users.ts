@@ -110,10 +110,10 @@ export class AclUsers {
         timeoutMs: TIMEOUT_MS,
       } as const;
       const call = this.#callOf(broker, one);
-      this.#cluster.tell("onProduceCall", call);
+      this.#cluster.emit("onProduceCall", call);
       const result = await api.produce(one);
       if (!isAlive()) return;
-      this.#cluster.tell("onProduced", call, result);
+      this.#cluster.emit("onProduced", call, result);
       const { error } = result;
       this.invariants.onAnswer(access, before, error);
       outcome.state = error?.code ?? "served";
@@ -169,7 +169,7 @@ export class AclUsers {
   /** For the invariants of all produce requests. */
   #callOf({ node }: SimBroker, one: ProduceOne): ProduceCall {
     const image = this.#cluster.imageOf(node.name) as MetadataImage;
-    const where = { node: node.name, life: node.incarnation?.life ?? 0 };
+    const where = { node: node.name, boot: node.incarnation?.boot ?? 0 };
     const key = keyByName(image, one.topic, one.partition);
     return { where, key, one, header: readBatchHeader(one.batch), image };
   }

@@ -3,7 +3,7 @@ import type { Prng } from "../../../src/base/prng.ts";
 import { NONE } from "../../../src/model/ids.ts";
 import type { AclBinding } from "../../../src/security/acl/binding.ts";
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import type { Come } from "../late-step.ts";
+import type { WaitUntil } from "../late-step.ts";
 import { AclUsers, ADMIN, type Outcome, topicAcl } from "./acl-users.ts";
 
 const TOPIC = "guarded";
@@ -33,7 +33,7 @@ export class AclWorkload {
   }
 
   /** Needs a cluster at rest, and leaves it so. */
-  async createTopic(come: Come): Promise<void> {
+  async createTopic(waitUntil: WaitUntil): Promise<void> {
     const cluster = this.#cluster;
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
     const configs = { "min.insync.replicas": "2" };
@@ -42,7 +42,7 @@ export class AclWorkload {
       void api.controller("create-topics", { topics, validateOnly: false }, 10_000);
     });
     const exists = (): boolean => cluster.newestImage().topicIds.has(TOPIC) && cluster.atRest;
-    await come("the topic for ACLs is created", exists);
+    await waitUntil("the topic for ACLs is created", exists);
   }
 
   start(): void {

@@ -1,12 +1,12 @@
 /**
- * Lives of administrators: configurations flip, leaders are moved back, partitions are added,
- * records deleted, topics listed and described; each call is in the history.
+ * Admin clients that change settings, elect preferred leaders, add partitions, delete records, and
+ * list and describe topics. Each call is in the history.
  */
 import type { OttlaError } from "../../../src/client/index.ts";
 import { toOttlaError } from "../../../src/model/errors.ts";
 import type { JsonObject, JsonValue } from "../../history/format.ts";
 import { makeAdmin } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, historyKey } from "./client-shared.ts";
 import type { AdminClient, ClientProtocol } from "./client-types.ts";
 import type { AdminPlan } from "./workload-plan.ts";
@@ -23,17 +23,17 @@ const PARTITIONS_MOST = 6;
 export class HistoryAdmin {
   readonly admin: AdminClient;
   readonly #shared: ClientShared;
-  readonly #life: ClientLife;
+  readonly #instance: ClientInstance;
 
   constructor(
     shared: ClientShared,
-    life: ClientLife,
+    instance: ClientInstance,
     options: { readonly requestTimeoutMs: number; readonly protocol?: ClientProtocol },
   ) {
     const { protocol = "grpc", requestTimeoutMs } = options;
     this.#shared = shared;
-    this.#life = life;
-    this.admin = makeAdmin(shared, life, { protocol, requestTimeoutMs });
+    this.#instance = instance;
+    this.admin = makeAdmin(shared, instance, { protocol, requestTimeoutMs });
   }
 
   /** What `run` gave, or its error. */
@@ -44,7 +44,7 @@ export class HistoryAdmin {
     told: (value: Value) => JsonValue | undefined = () => undefined,
   ): Promise<{ readonly value: Value } | { readonly error: OttlaError }> {
     const { history } = this.#shared;
-    const p = this.#life.process;
+    const p = this.#instance.process;
     const of = history.write({ p, type: "invoke", f: "admin", call, args });
     try {
       const value = await run(this.admin);
@@ -64,7 +64,7 @@ export class HistoryAdmin {
   refused(call: string, thrown: unknown): OttlaError {
     const error = toOttlaError(thrown);
     if (NEVER.has(error.code)) {
-      const { process } = this.#life;
+      const { process } = this.#instance;
       const text = `${process} ${call}: ${error.code} ${error.message}`;
       this.#shared.cluster.fail("an admin call fails for a reason", text);
     }
@@ -75,22 +75,22 @@ export class HistoryAdmin {
 export async function administer(
   shared: ClientShared,
   plan: AdminPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const { prng } = life;
-  const admin = new HistoryAdmin(shared, life, {
+  const { prng } = instance;
+  const admin = new HistoryAdmin(shared, instance, {
     requestTimeoutMs: prng.pick([1_000, 5_000, 30_000]),
     protocol: plan.protocol,
   });
   const chores = [look, look, ...choresOf(plan)];
-  while (!life.ending) {
-    await life.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
-    if (!life.ending) await prng.pick(chores)(shared, life, admin);
+  while (!instance.ending) {
+    await instance.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
+    if (!instance.ending) await prng.pick(chores)(shared, instance, admin);
   }
   await admin.admin.close();
 }
 
-type Chore = (shared: ClientShared, life: ClientLife, admin: HistoryAdmin) => Promise<void>;
+type Chore = (shared: ClientShared, instance: ClientInstance, admin: HistoryAdmin) => Promise<void>;
 
 function choresOf(plan: AdminPlan): Chore[] {
   return [
@@ -102,8 +102,12 @@ function choresOf(plan: AdminPlan): Chore[] {
 }
 
 /** Reads of all kinds. They change nothing, but must answer something that makes sense. */
-async function look(shared: ClientShared, life: ClientLife, admin: HistoryAdmin): Promise<void> {
-  const { prng } = life;
+async function look(
+  shared: ClientShared,
+  instance: ClientInstance,
+  admin: HistoryAdmin,
+): Promise<void> {
+  const { prng } = instance;
   const { name } = prng.pick(shared.topics);
   const kind = prng.pick(["list", "describe", "cluster", "configs"] as const);
   if (kind === "list") await admin.call("listTopics", {}, (each) => each.listTopics());
@@ -128,16 +132,24 @@ const FLIPS = [
   { key: "max.message.bytes", values: ["3000", "20000", null] },
 ] as const;
 
-async function flip(shared: ClientShared, life: ClientLife, admin: HistoryAdmin): Promise<void> {
-  const { prng } = life;
+async function flip(
+  shared: ClientShared,
+  instance: ClientInstance,
+  admin: HistoryAdmin,
+): Promise<void> {
+  const { prng } = instance;
   const { name } = prng.pick(shared.topics);
   const { key, values } = prng.pick(FLIPS);
   await alter(admin, name, key, prng.pick(values as readonly (string | null)[]));
 }
 
 /** Records may go by age and size; and back to keeping all. */
-async function retain(shared: ClientShared, life: ClientLife, admin: HistoryAdmin): Promise<void> {
-  const { prng } = life;
+async function retain(
+  shared: ClientShared,
+  instance: ClientInstance,
+  admin: HistoryAdmin,
+): Promise<void> {
+  const { prng } = instance;
   const { name } = prng.pick(shared.topics);
   const [key, value] = prng.pick([
     ["retention.ms", "1000"],
@@ -165,11 +177,11 @@ async function alter(
 
 async function deleteRecords(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   admin: HistoryAdmin,
 ): Promise<void> {
   const { history } = shared;
-  const { prng, process: p } = life;
+  const { prng, process: p } = instance;
   const { name: topic, partitionsCount } = prng.pick(shared.topics);
   const partition = prng.below(partitionsCount);
   let before = -1;
@@ -201,14 +213,18 @@ async function deleteRecords(
   }
 }
 
-async function elect(_: ClientShared, __: ClientLife, admin: HistoryAdmin): Promise<void> {
+async function elect(_: ClientShared, __: ClientInstance, admin: HistoryAdmin): Promise<void> {
   await admin.call("electLeaders", { type: "preferred" }, (each) =>
     each.electLeaders({ type: "preferred" }),
   );
 }
 
-async function grow(shared: ClientShared, life: ClientLife, admin: HistoryAdmin): Promise<void> {
-  const topic = life.prng.pick(shared.topics);
+async function grow(
+  shared: ClientShared,
+  instance: ClientInstance,
+  admin: HistoryAdmin,
+): Promise<void> {
+  const topic = instance.prng.pick(shared.topics);
   const partitions = topic.partitionsCount + 1;
   if (partitions > PARTITIONS_MOST) return;
   const args = { topic: topic.name, partitions };

@@ -6,7 +6,7 @@
  */
 import { Consumer, Producer } from "../../../src/client/index.ts";
 import { HistoryAdmin } from "./admin-life.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode } from "./client-shared.ts";
 
 const TOPICS = ["churn-a", "churn-b"] as const;
@@ -14,11 +14,11 @@ const DELIVERY_TIMEOUT_MS = 3_000;
 const MAX_BLOCK_MS = 3_000;
 const GRACE_MS = 1_000;
 
-export async function churn(shared: ClientShared, life: ClientLife): Promise<void> {
+export async function churn(shared: ClientShared, instance: ClientInstance): Promise<void> {
   const { bootstrapServers, counts } = shared;
-  const { environment, prng, process } = life;
+  const { environment, prng, process } = instance;
   const { world } = shared.cluster;
-  const admin = new HistoryAdmin(shared, life, { requestTimeoutMs: 5_000 });
+  const admin = new HistoryAdmin(shared, instance, { requestTimeoutMs: 5_000 });
   const options = { bootstrapServers, environment };
   const producer = new Producer({
     ...options,
@@ -40,7 +40,7 @@ export async function churn(shared: ClientShared, life: ClientLife): Promise<voi
     };
     producer.send({ topic, partition, value }).then(settle, settle);
   };
-  while (!life.ending) {
+  while (!instance.ending) {
     const topic = prng.pick(TOPICS);
     const partitions = prng.between(1, 3);
     const configs = prng.chance(1, 2) ? { "retention.ms": String(prng.between(100, 10_000)) } : {};
@@ -49,8 +49,8 @@ export async function churn(shared: ClientShared, life: ClientLife): Promise<voi
     );
     const sends = prng.between(0, 30);
     for (let index = 0; index < sends; index++) send(topic, prng.below(partitions));
-    if (prng.chance(1, 2)) await readSome(consumer, topic, life);
-    await life.sleep(prng.between(0, 800));
+    if (prng.chance(1, 2)) await readSome(consumer, topic, instance);
+    await instance.sleep(prng.between(0, 800));
     if (prng.chance(3, 4)) {
       await admin.call("deleteTopic", { topic }, (each) => each.deleteTopics([topic]));
     }
@@ -64,11 +64,17 @@ export async function churn(shared: ClientShared, life: ClientLife): Promise<voi
 }
 
 /** Reads what comes within a while; whatever goes wrong, a topic that vanished is the reason. */
-async function readSome(consumer: Consumer, topic: string, life: ClientLife): Promise<void> {
+async function readSome(
+  consumer: Consumer,
+  topic: string,
+  instance: ClientInstance,
+): Promise<void> {
   const given = new AbortController();
-  const timer = life.environment.timers.after(life.prng.between(10, 500), () => given.abort());
+  const timer = instance.environment.timers.after(instance.prng.between(10, 500), () =>
+    given.abort(),
+  );
   try {
-    if (life.prng.chance(1, 2))
+    if (instance.prng.chance(1, 2))
       await Promise.race([consumer.assign([{ topic, partition: 0 }]), aborted(given.signal)]);
     for await (const { messages } of consumer.batches({ signal: given.signal })) {
       if (messages.length === 0) return;

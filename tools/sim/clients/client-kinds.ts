@@ -4,7 +4,7 @@
  */
 import { Admin, Consumer, Producer } from "../../../src/client/index.ts";
 import { brokerRack } from "../cluster/cluster-config.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import type { ClientShared } from "./client-shared.ts";
 import type { AdminClient, ClientProtocol, HistoryReaderOptions } from "./client-types.ts";
 import { KafkaAdmin } from "./kafka/kafka-admin.ts";
@@ -49,35 +49,35 @@ const FETCH_VERSIONS = [10, 11, 12, 13, 16, 18] as const;
 
 export function kafkaOptions(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   requestTimeoutMs: number,
 ): KafkaClientOptions {
   const { kafkaServers: bootstrapServers } = shared;
-  const { connect, environment, process: clientId } = life;
+  const { connect, environment, process: clientId } = instance;
   const readsCommitted = shared.hasTransactions === true;
   return { bootstrapServers, environment, connect, clientId, requestTimeoutMs, readsCommitted };
 }
 
 export function makeProducer(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   plan: ProducerPlan,
 ): ProducerClient {
   if (plan.protocol === "kafka") {
     return new KafkaProducer({
-      ...kafkaOptions(shared, life, plan.requestTimeoutMs),
+      ...kafkaOptions(shared, instance, plan.requestTimeoutMs),
       acks: plan.acks,
       idempotent: plan.idempotent,
       compression: plan.compression,
       lingerMs: plan.lingerMs ?? 5,
       maxInFlight: plan.maxInFlight,
       deliveryTimeoutMs: plan.deliveryTimeoutMs,
-      version: life.prng.pick(PRODUCE_VERSIONS),
+      version: instance.prng.pick(PRODUCE_VERSIONS),
     });
   }
   return new Producer({
     bootstrapServers: shared.bootstrapServers,
-    environment: life.environment,
+    environment: instance.environment,
     acks: plan.acks,
     enableIdempotence: plan.idempotent,
     compressionType: plan.compression,
@@ -92,7 +92,7 @@ export function makeProducer(
 
 export function makeReader(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   {
     autoOffsetReset,
     besideBroker = 0,
@@ -102,13 +102,13 @@ export function makeReader(
   }: HistoryReaderOptions,
 ): ReaderClient {
   const { bootstrapServers } = shared;
-  const { environment } = life;
+  const { environment } = instance;
   if (protocol === "kafka") {
     return new KafkaConsumer({
-      ...kafkaOptions(shared, life, LOOKUP_MS),
+      ...kafkaOptions(shared, instance, LOOKUP_MS),
       ...(readsUncommitted === true ? { readsCommitted: false } : {}),
       autoOffsetReset,
-      version: life.prng.pick(FETCH_VERSIONS),
+      version: instance.prng.pick(FETCH_VERSIONS),
       maxBytes: prefetchBytes,
     });
   }
@@ -125,7 +125,7 @@ export function isKafkaMember(plan: GroupPlan, index: number): boolean {
 
 export function makeMember(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   plan: GroupPlan,
   index: number,
   usesConsumerProtocol: boolean,
@@ -143,22 +143,22 @@ export function makeMember(
   } as const;
   if (isKafkaMember(plan, index)) {
     return new KafkaMember({
-      ...kafkaOptions(shared, life, 3_000),
+      ...kafkaOptions(shared, instance, 3_000),
       ...options,
       ...session,
       groupInstanceId: groupInstanceId ?? null,
       strategy: plan.strategy,
       autoCommitMs: plan.autoCommitMs,
-      version: life.prng.pick(FETCH_VERSIONS),
+      version: instance.prng.pick(FETCH_VERSIONS),
       maxBytes: 1024 * 1024,
     });
   }
   return new Consumer({
     ...options,
     bootstrapServers: shared.bootstrapServers,
-    environment: life.environment,
+    environment: instance.environment,
     ...(groupInstanceId === undefined ? {} : { groupInstanceId }),
-    clientId: life.process,
+    clientId: instance.process,
     ...(usesConsumerProtocol
       ? { groupProtocol: "consumer", groupRemoteAssignor: plan.consumerProtocol?.assignor }
       : { ...session, partitionAssignmentStrategy: [plan.strategy] }),
@@ -171,13 +171,13 @@ export function makeMember(
 
 export function makeAdmin(
   shared: ClientShared,
-  life: ClientLife,
+  instance: ClientInstance,
   {
     protocol,
     requestTimeoutMs,
   }: { readonly protocol: ClientProtocol; readonly requestTimeoutMs: number },
 ): AdminClient {
-  if (protocol === "kafka") return new KafkaAdmin(kafkaOptions(shared, life, requestTimeoutMs));
+  if (protocol === "kafka") return new KafkaAdmin(kafkaOptions(shared, instance, requestTimeoutMs));
   const { bootstrapServers } = shared;
-  return new Admin({ bootstrapServers, environment: life.environment, requestTimeoutMs });
+  return new Admin({ bootstrapServers, environment: instance.environment, requestTimeoutMs });
 }

@@ -16,7 +16,7 @@ import { SimByteStreams } from "./sim-byte-streams.ts";
 import { SimTransport } from "./sim-transport.ts";
 
 /** One life of a client. */
-export interface ClientLife {
+export interface ClientInstance {
   /** Its name in the history: of the machine, and which life of it. */
   readonly process: string;
   readonly environment: ClientEnvironment;
@@ -37,7 +37,7 @@ export interface ClientMachineOptions {
   /** Also its host name. */
   readonly name: string;
   /** What one process does, from its start to its end. */
-  readonly live: (life: ClientLife) => Promise<void>;
+  readonly live: (instance: ClientInstance) => Promise<void>;
 }
 
 const RESTART_MS = [10, 1_500] as const;
@@ -65,10 +65,10 @@ export class ClientMachine {
     const { incarnation, ports } = createIncarnation(this.node, network);
     const { clock, codecs, random, timers } = ports;
     const transport = new SimTransport({ clock, network: ports.network, timers });
-    this.#process = `${name}.${incarnation.life}`;
+    this.#process = `${name}.${incarnation.boot}`;
     const streams = new SimByteStreams(ports.network);
     const machine = this;
-    const life: ClientLife = {
+    const instance: ClientInstance = {
       process: this.#process,
       environment: { clock, timers, random, codecs, transport },
       connect: (to) => streams.connect(to),
@@ -78,7 +78,7 @@ export class ClientMachine {
         return machine.#ending;
       },
     };
-    live(life).then(
+    live(instance).then(
       () => {
         if (!incarnation.alive) return;
         this.node.exit();

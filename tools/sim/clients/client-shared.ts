@@ -5,7 +5,7 @@ import { toOttlaError } from "../../../src/model/errors.ts";
 import type { HistoryWriter } from "../../history/format.ts";
 
 /** A topic that lives from the run's beginning to its end. Partitions may be added. */
-export interface LastingTopic {
+export interface PermanentTopic {
   readonly name: string;
   partitionsCount: number;
   /** Of a compacted topic: its records have one of so many keys, again and again. */
@@ -13,7 +13,7 @@ export interface LastingTopic {
 }
 
 /** What clients need of the cluster that they run against: the simulated one, or a real one. */
-export interface ClientStage {
+export interface ClientTarget {
   readonly world: {
     readonly nowMs: number;
     note(text: string): void;
@@ -23,12 +23,12 @@ export interface ClientStage {
 }
 
 export interface ClientShared {
-  readonly cluster: ClientStage;
+  readonly cluster: ClientTarget;
   readonly history: HistoryWriter;
   readonly bootstrapServers: readonly string[];
   /** Where Kafka's protocol is spoken. */
   readonly kafkaServers: readonly string[];
-  readonly topics: readonly LastingTopic[];
+  readonly topics: readonly PermanentTopic[];
   readonly counts: ClientCounts;
   /** The run has transactions, so Kafka clients read committed too unless their plan says otherwise. */
   readonly hasTransactions?: boolean;

@@ -1,9 +1,9 @@
 /**
- * Lives of consumers. A tail reads everything and follows; a wanderer assigns, seeks by offset, end
- * and time, pauses and goes on.
+ * Consumers without a group. One kind reads everything and follows the log. The other assigns
+ * partitions, seeks by offset, end and time, pauses and resumes.
  */
 import type { TopicPartition } from "../../../src/client/index.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import type { ClientShared } from "./client-shared.ts";
 import { HistoryReader } from "./history-reader.ts";
 import type { ConsumerPlan } from "./workload-plan.ts";
@@ -14,11 +14,11 @@ const BACK_RECORDS = 60;
 export async function consume(
   shared: ClientShared,
   plan: ConsumerPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const reader = new HistoryReader(shared, life, plan);
-  if (plan.habit === "tail") await tail(shared, plan, life, reader);
-  else await wander(shared, plan, life, reader);
+  const reader = new HistoryReader(shared, instance, plan);
+  if (plan.habit === "tail") await tail(shared, plan, instance, reader);
+  else await seekRandomly(shared, plan, instance, reader);
   await reader.consumer.close();
 }
 
@@ -36,17 +36,17 @@ async function pollOnce(plan: ConsumerPlan, reader: HistoryReader): Promise<void
 async function tail(
   shared: ClientShared,
   plan: ConsumerPlan,
-  life: ClientLife,
+  instance: ClientInstance,
   reader: HistoryReader,
 ): Promise<void> {
   let assigned = 0;
-  while (!life.ending) {
+  while (!instance.ending) {
     const partitions = allPartitions(shared);
     if (partitions.length !== assigned) {
       // New partitions are read from their beginning, the others go on.
       if (assigned === 0) {
         if (!(await reader.assign(partitions, "beginning"))) {
-          await life.sleep(200);
+          await instance.sleep(200);
           continue;
         }
       } else {
@@ -62,21 +62,21 @@ async function tail(
   }
 }
 
-async function wander(
+async function seekRandomly(
   shared: ClientShared,
   plan: ConsumerPlan,
-  life: ClientLife,
+  instance: ClientInstance,
   reader: HistoryReader,
 ): Promise<void> {
-  const { prng } = life;
-  while (!life.ending) {
+  const { prng } = instance;
+  while (!instance.ending) {
     const all = allPartitions(shared);
     const some = prng.shuffle(all).slice(0, prng.between(1, all.length));
-    if (!(await begin(life, reader, some))) {
-      await life.sleep(100);
+    if (!(await begin(instance, reader, some))) {
+      await instance.sleep(100);
       continue;
     }
-    for (let rounds = prng.between(1, 20); rounds > 0 && !life.ending; rounds--) {
+    for (let rounds = prng.between(1, 20); rounds > 0 && !instance.ending; rounds--) {
       await pollOnce(plan, reader);
       if (!prng.chance(1, 4)) continue;
       const place = prng.pick(some);
@@ -95,11 +95,11 @@ async function wander(
 
 /** Assigns from somewhere; false if the cluster would not say where that is. */
 async function begin(
-  life: ClientLife,
+  instance: ClientInstance,
   reader: HistoryReader,
   partitions: readonly TopicPartition[],
 ): Promise<boolean> {
-  const { prng } = life;
+  const { prng } = instance;
   const from = prng.chance(1, 12)
     ? "beginning"
     : prng.pick(["end", "offset", "offset", "time"] as const);
@@ -117,7 +117,7 @@ async function begin(
       });
       return await reader.assignAt(places);
     }
-    const timestampMs = Math.max(0, life.environment.clock.wallMs() - prng.below(3_000));
+    const timestampMs = Math.max(0, instance.environment.clock.wallMs() - prng.below(3_000));
     const found = await reader.consumer.offsetsForTimes(
       partitions.map((each) => ({ ...each, timestampMs })),
     );

@@ -3,7 +3,7 @@
  * beginning to its end. What was acknowledged and is not there now is lost.
  */
 import { Admin } from "../../../src/client/index.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey } from "./client-shared.ts";
 import { HistoryReader } from "./history-reader.ts";
 
@@ -12,11 +12,11 @@ const POLL_MS = 500;
 const FRUITLESS_POLLS = 20;
 
 /** True once everything was read. */
-export async function readAll(shared: ClientShared, life: ClientLife): Promise<boolean> {
+export async function readAll(shared: ClientShared, instance: ClientInstance): Promise<boolean> {
   const { history, bootstrapServers } = shared;
-  const { environment, process: p } = life;
+  const { environment, process: p } = instance;
   const admin = new Admin({ bootstrapServers, environment, requestTimeoutMs: 5_000 });
-  const reader = new HistoryReader(shared, life, {
+  const reader = new HistoryReader(shared, instance, {
     prefetchBytes: 1024 * 1024,
     autoOffsetReset: "none",
     protocol: "grpc",

@@ -6,7 +6,7 @@
 import { Admin, type MessageBatch, type TopicPartition } from "../../../src/client/index.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import { isKafkaMember, type MemberClient, makeMember } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, recordName } from "./client-shared.ts";
 import { isConsumerPhase, usesConsumerProtocol } from "./consumer-group-plan.ts";
 import type { GroupLedger } from "./group-ledger.ts";
@@ -41,27 +41,27 @@ export interface Membership {
 export async function consumeInGroup(
   shared: ClientShared,
   { plan, index, ledger }: Membership,
-  life: ClientLife,
+  instance: ClientInstance,
   isAwaited = (): boolean => false,
 ): Promise<void> {
-  const { prng } = life;
-  const member = new HistoryMember(shared, life, { plan, index, ledger });
+  const { prng } = instance;
+  const member = new HistoryMember(shared, instance, { plan, index, ledger });
   member.subscribe();
   // Some leave in order now and then, and come again as another process.
   const polls = prng.chance(1, 3) ? prng.between(20, 200) : Number.MAX_SAFE_INTEGER;
-  for (let poll = 0; poll < polls && !life.ending; poll++) {
+  for (let poll = 0; poll < polls && !instance.ending; poll++) {
     if (member.mustMigrate && !isAwaited()) break;
     const error = await member.poll();
     if (error !== undefined) {
       member.expect(error);
       if (REPLACED.has(errorCode(error))) break;
-      await life.sleep(100);
+      await instance.sleep(100);
     }
     if (prng.chance(1, 4)) await member.commit();
     if (prng.chance(1, 30)) await member.consumer.committed().catch(member.expect);
     // A slow member takes less than is written: what piles up in a long run says nothing of liveness.
     if (prng.chance(1, plan.slowOneIn) && !isAwaited())
-      await life.sleep(prng.between(10, plan.slowMs));
+      await instance.sleep(prng.between(10, plan.slowMs));
   }
   await member.consumer.close({ timeoutMs: 5_000 }).catch(member.expect);
 }
@@ -70,27 +70,27 @@ export async function consumeInGroup(
 class HistoryMember {
   readonly consumer: MemberClient;
   readonly #shared: ClientShared;
-  readonly #life: ClientLife;
+  readonly #instance: ClientInstance;
   readonly #plan: GroupPlan;
   readonly #ledger: GroupLedger;
   /** Undefined for a classic member that never changes its protocol. */
   readonly #protocols: GroupPlan["consumerProtocol"];
   readonly #usesConsumerProtocol: boolean;
   /** Undefined for a member that is not static. */
-  readonly #instance: string | undefined;
+  readonly #groupInstanceId: string | undefined;
   /** Of each partition that it owns, behind the last record that it was given. */
   readonly #given = new Map<string, TopicPartition & { readonly offset: number }>();
 
-  constructor(shared: ClientShared, life: ClientLife, { plan, index, ledger }: Membership) {
+  constructor(shared: ClientShared, instance: ClientInstance, { plan, index, ledger }: Membership) {
     this.#shared = shared;
-    this.#life = life;
+    this.#instance = instance;
     this.#plan = plan;
     this.#ledger = ledger;
-    this.#instance = index < plan.staticCount ? `member ${index}` : undefined;
+    this.#groupInstanceId = index < plan.staticCount ? `member ${index}` : undefined;
     this.#protocols = isKafkaMember(plan, index) ? undefined : plan.consumerProtocol;
     const { nowMs } = shared.cluster.world;
-    this.#usesConsumerProtocol = usesConsumerProtocol(this.#protocols, life.prng, nowMs);
-    this.consumer = makeMember(shared, life, plan, index, this.#usesConsumerProtocol);
+    this.#usesConsumerProtocol = usesConsumerProtocol(this.#protocols, instance.prng, nowMs);
+    this.consumer = makeMember(shared, instance, plan, index, this.#usesConsumerProtocol);
   }
 
   /** Its group is moving to the other protocol, which takes a restart. */
@@ -103,7 +103,7 @@ class HistoryMember {
   /** What may be thrown; anything else ends the run. */
   readonly expect = (thrown: unknown): void => {
     if (!NEVER.has(errorCode(thrown))) return;
-    const detail = `${this.#life.process}: ${String(thrown)}`;
+    const detail = `${this.#instance.process}: ${String(thrown)}`;
     this.#shared.cluster.fail("a group member fails for a reason", detail);
   };
 
@@ -112,7 +112,7 @@ class HistoryMember {
     const onRevoked = (partitions: readonly TopicPartition[]): void => this.#disown(partitions);
     const mayMatch = this.#usesConsumerProtocol && this.#protocols?.hasPatterns === true;
     const what =
-      mayMatch && this.#life.prng.chance(1, 2) ? { pattern: topics.join("|") } : { topics };
+      mayMatch && this.#instance.prng.chance(1, 2) ? { pattern: topics.join("|") } : { topics };
     this.consumer
       .subscribe({ ...what, onAssigned: (partitions) => this.#own(partitions), onRevoked })
       .catch(this.expect);
@@ -120,7 +120,7 @@ class HistoryMember {
 
   /** The error that ended it; undefined for the time being over. */
   async poll(): Promise<unknown> {
-    const { environment } = this.#life;
+    const { environment } = this.#instance;
     const given = new AbortController();
     const timer = environment.timers.after(this.#plan.pollMs, () => given.abort(POLL_OVER));
     const batches = this.consumer.batches({ signal: given.signal });
@@ -148,7 +148,7 @@ class HistoryMember {
       return;
     }
     const { history } = this.#shared;
-    const { process: p } = this.#life;
+    const { process: p } = this.#instance;
     const places = [...this.#given.values()];
     const generation = this.consumer.groupMetadata()?.generationId;
     if (places.length === 0 || generation === undefined) return;
@@ -173,7 +173,7 @@ class HistoryMember {
     const keys = partitions.map(({ partition, topic }) => historyKey(topic, partition));
     for (const key of keys) this.#given.delete(key);
     const auto = autoCommitMs > 0 ? { auto: true } : {};
-    const { process: p } = this.#life;
+    const { process: p } = this.#instance;
     this.#shared.history.write({ p, type: "info", f: "own", group, generation, keys, ...auto });
   }
 
@@ -181,7 +181,7 @@ class HistoryMember {
     if (partitions.length === 0) return;
     const keys = partitions.map(({ partition, topic }) => historyKey(topic, partition));
     for (const key of keys) this.#given.delete(key);
-    const { process: p } = this.#life;
+    const { process: p } = this.#instance;
     const { groupId: group } = this.#plan;
     this.#shared.history.write({ p, type: "info", f: "disown", group, keys });
   }
@@ -196,30 +196,42 @@ class HistoryMember {
     const identity = this.consumer.groupMetadata();
     if (identity !== undefined) {
       const { generationId, memberId } = identity;
-      this.#ledger.received(group, batch, { generationId, member: this.#instance ?? memberId });
+      this.#ledger.received(group, batch, {
+        generationId,
+        member: this.#groupInstanceId ?? memberId,
+      });
     }
     this.#given.set(key, { topic, partition, offset: last.offset + 1 });
     const recs = { [key]: messages.map((each) => [each.offset, recordName(each)] as const) };
-    this.#shared.history.write({ p: this.#life.process, type: "info", f: "deliver", group, recs });
+    this.#shared.history.write({
+      p: this.#instance.process,
+      type: "info",
+      f: "deliver",
+      group,
+      recs,
+    });
   }
 }
 
 /** Lets segments of the coordinators' own topic be closed early, so that they are compacted. */
-export async function tuneOffsetsTopic(shared: ClientShared, life: ClientLife): Promise<void> {
+export async function tuneOffsetsTopic(
+  shared: ClientShared,
+  instance: ClientInstance,
+): Promise<void> {
   const { bootstrapServers } = shared;
-  const { environment } = life;
+  const { environment } = instance;
   const admin = new Admin({ bootstrapServers, environment, requestTimeoutMs: 3_000 });
   const changes = [
     { key: "segment.ms", operation: "set", value: "700" },
     { key: "min.cleanable.dirty.ratio", operation: "set", value: "0.01" },
   ] as const;
-  while (!life.ending) {
+  while (!instance.ending) {
     try {
       await admin.alterConfigs([{ type: "topic", name: OFFSETS_TOPIC, changes }]);
       break;
     } catch {
       // Nobody has used it yet, or nobody answers.
-      await life.sleep(500);
+      await instance.sleep(500);
     }
   }
   await admin.close();

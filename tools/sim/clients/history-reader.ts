@@ -5,7 +5,7 @@
 import type { MessageBatch, StartOffset, TopicPartition } from "../../../src/client/index.ts";
 import type { PolledRecord, Seek } from "../../history/format.ts";
 import { makeReader, type ReaderClient } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, recordName } from "./client-shared.ts";
 import type { HistoryReaderOptions } from "./client-types.ts";
 
@@ -23,17 +23,17 @@ const EXPECTED = new Set([
 export class HistoryReader {
   readonly consumer: ReaderClient;
   readonly #shared: ClientShared;
-  readonly #life: ClientLife;
+  readonly #instance: ClientInstance;
   readonly #isolation: { readonly isolation?: "read_uncommitted" };
   #keys: readonly string[] = [];
   /** Next offset of each key that is assigned. */
   readonly #positions = new Map<string, number>();
 
-  constructor(shared: ClientShared, life: ClientLife, options: HistoryReaderOptions) {
+  constructor(shared: ClientShared, instance: ClientInstance, options: HistoryReaderOptions) {
     this.#shared = shared;
-    this.#life = life;
+    this.#instance = instance;
     this.#isolation = options.readsUncommitted === true ? { isolation: "read_uncommitted" } : {};
-    this.consumer = makeReader(shared, life, options);
+    this.consumer = makeReader(shared, instance, options);
   }
 
   /** Offset after the last record that was delivered; undefined before it is known. */
@@ -58,7 +58,7 @@ export class HistoryReader {
     const of = this.#invokeAssign({ [key]: place.offset });
     this.consumer.seek(place);
     this.#positions.set(key, place.offset);
-    this.#shared.history.write({ p: this.#life.process, type: "ok", f: "assign", of });
+    this.#shared.history.write({ p: this.#instance.process, type: "ok", f: "assign", of });
   }
 
   /** Gathers what comes within `pollMs`; returns the code of an error that ended it. */
@@ -67,12 +67,12 @@ export class HistoryReader {
     onBatch?: (batch: MessageBatch<unknown, unknown>) => void,
   ): Promise<string | undefined> {
     const { counts, history } = this.#shared;
-    const p = this.#life.process;
+    const p = this.#instance.process;
     // What lies ready was fetched before.
     const of = history.write({ p, type: "invoke", f: "poll", ahead: true });
     const recs: Record<string, PolledRecord[]> = {};
     const given = new AbortController();
-    const timer = this.#life.environment.timers.after(pollMs, () => given.abort(POLL_OVER));
+    const timer = this.#instance.environment.timers.after(pollMs, () => given.abort(POLL_OVER));
     let error: string | undefined;
     try {
       const batches = this.consumer.batches({ signal: given.signal });
@@ -103,7 +103,7 @@ export class HistoryReader {
 
   /** Goes on where it was, or at the log's start where that is cut off; until it could. */
   async recover(): Promise<void> {
-    while (!this.#life.ending) {
+    while (!this.#instance.ending) {
       try {
         const partitions = this.consumer.assignment();
         const starts = await this.consumer.beginningOffsets(partitions);
@@ -116,7 +116,7 @@ export class HistoryReader {
       } catch (thrown) {
         this.expect(thrown);
       }
-      await this.#life.sleep(100);
+      await this.#instance.sleep(100);
     }
   }
 
@@ -125,7 +125,7 @@ export class HistoryReader {
     seek: Seek,
   ): Promise<boolean> {
     const { history } = this.#shared;
-    const p = this.#life.process;
+    const p = this.#instance.process;
     this.#keys = places.map(({ topic, partition }) => historyKey(topic, partition));
     this.#positions.clear();
     const of = this.#invokeAssign(seek);
@@ -146,7 +146,7 @@ export class HistoryReader {
   }
 
   #invokeAssign(seek: Seek): number {
-    const { process: p } = this.#life;
+    const { process: p } = this.#instance;
     const assignment = { keys: this.#keys, seek, ...this.#isolation };
     return this.#shared.history.write({ p, type: "invoke", f: "assign", ...assignment });
   }
@@ -157,7 +157,7 @@ export class HistoryReader {
     if (EXPECTED.has(code) || code === "REQUEST_TIMED_OUT" || RETRIED.has(code)) return;
     this.#shared.cluster.fail(
       "reading fails for a reason",
-      `${this.#life.process}: ${String(thrown)}`,
+      `${this.#instance.process}: ${String(thrown)}`,
     );
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { TopicPartition } from "../../../src/client/index.ts";
 import { kafkaOptions } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode } from "./client-shared.ts";
 import { HistoryReader } from "./history-reader.ts";
 import { KafkaCoordinator, type OffsetOfPartition } from "./kafka/kafka-coordinator.ts";
@@ -26,14 +26,14 @@ const DELAY_MS = [1, 2_000] as const;
 export async function transactOnKafka(
   shared: ClientShared,
   plan: KafkaPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const { prng } = life;
-  const session = new Session(shared, plan, life);
-  while (!life.ending) {
+  const { prng } = instance;
+  const session = new Session(shared, plan, instance);
+  while (!instance.ending) {
     // A careless client keeps its epoch after an unanswered request, as Kafka's clients do.
     if (await session.prepare(prng.chance(2, 3))) await session.run(drawWrites(shared, prng), []);
-    await life.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
+    await instance.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
   }
   session.close();
 }
@@ -41,13 +41,13 @@ export async function transactOnKafka(
 export async function transformOnKafka(
   shared: ClientShared,
   plan: KafkaPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const session = new Session(shared, plan, life);
+  const session = new Session(shared, plan, instance);
   const options = { prefetchBytes: 4_096, autoOffsetReset: "none", protocol: "kafka" } as const;
-  const reader = new HistoryReader(shared, life, options);
+  const reader = new HistoryReader(shared, instance, options);
   const group = new KafkaCoordinator({
-    ...kafkaOptions(shared, life, plan.requestTimeoutMs),
+    ...kafkaOptions(shared, instance, plan.requestTimeoutMs),
     groupId: TRANSFORM_GROUP,
     groupInstanceId: null,
   });
@@ -64,12 +64,12 @@ export async function transformOnKafka(
         })),
       );
     } catch (thrown) {
-      expectPossible(shared, life.process, errorCode(thrown));
+      expectPossible(shared, instance.process, errorCode(thrown));
       group.forget();
       return false;
     }
   };
-  for (let isPlaced = false; !life.ending; await life.sleep(plan.intervalMs)) {
+  for (let isPlaced = false; !instance.ending; await instance.sleep(plan.intervalMs)) {
     if (session.needsEpoch(true)) isPlaced = false;
     if (!(await session.prepare(true))) continue;
     isPlaced ||= await rewind();
@@ -110,7 +110,7 @@ function merged(writes: readonly Write[]): readonly Write[] {
 class Session {
   readonly #shared: ClientShared;
   readonly #plan: KafkaPlan;
-  readonly #life: ClientLife;
+  readonly #instance: ClientInstance;
   readonly #producer: KafkaTransactor;
   /** The InitProducerId that must come before the next transaction. */
   #due: "fresh" | "recover" | undefined = "fresh";
@@ -119,15 +119,15 @@ class Session {
   /** That request is an EndTxn. */
   #endInDoubt = false;
 
-  constructor(shared: ClientShared, plan: KafkaPlan, life: ClientLife) {
-    const { prng } = life;
+  constructor(shared: ClientShared, plan: KafkaPlan, instance: ClientInstance) {
+    const { prng } = instance;
     this.#shared = shared;
     this.#plan = plan;
-    this.#life = life;
+    this.#instance = instance;
     const isDelayed = (): boolean => plan.delayOneIn > 0 && prng.chance(1, plan.delayOneIn);
     this.#producer = new KafkaTransactor({
       ...plan,
-      ...kafkaOptions(shared, life, plan.requestTimeoutMs),
+      ...kafkaOptions(shared, instance, plan.requestTimeoutMs),
       patienceMs: PATIENCE_MS,
       delayOf: () => (isDelayed() ? prng.between(...DELAY_MS) : undefined),
     });
@@ -152,16 +152,16 @@ class Session {
       this.#endInDoubt = false;
       return true;
     }
-    expectPossible(this.#shared, this.#life.process, error);
+    expectPossible(this.#shared, this.#instance.process, error);
     this.#due = "fresh";
-    await this.#life.sleep(this.#life.prng.between(...FENCED_PAUSE_MS));
+    await this.#instance.sleep(this.#instance.prng.between(...FENCED_PAUSE_MS));
     return false;
   }
 
   /** Runs one transaction. True if it is known to have committed. */
   async run(writes: readonly Write[], offsets: readonly OffsetOfPartition[]): Promise<boolean> {
     const { abortOneIn, flow, stallOneIn, transactionTimeoutMs } = this.#plan;
-    const { prng, process } = this.#life;
+    const { prng, process } = this.#instance;
     const transaction = new RecordedTransaction(this.#shared, process, this.#endInDoubt);
     let error: string | undefined;
     for (const write of writes) error ??= await this.#write(transaction, write);
@@ -169,7 +169,7 @@ class Session {
       error ??= this.#note(await this.#producer.sendOffsets(TRANSFORM_GROUP, offsets));
     }
     if (prng.chance(1, stallOneIn))
-      await this.#life.sleep(prng.between(1, 2 * transactionTimeoutMs));
+      await this.#instance.sleep(prng.between(1, 2 * transactionTimeoutMs));
     const commits = error === undefined && !prng.chance(1, abortOneIn);
     if (commits) transaction.committing(offsets);
     else transaction.ended("fail", error ?? "ABORTED");
@@ -203,7 +203,7 @@ class Session {
 
   #note({ error, inDoubt }: StepResult): string | undefined {
     this.#inDoubt ||= inDoubt && this.#plan.flow === 1;
-    if (error !== undefined) expectPossible(this.#shared, this.#life.process, error);
+    if (error !== undefined) expectPossible(this.#shared, this.#instance.process, error);
     return error;
   }
 }

@@ -1,7 +1,7 @@
-/** One life of a producer: bursts of records to partitions of its choice, each send in the history. */
+/** A producer that sends bursts of records to random partitions. Each send is in the history. */
 import type { Prng } from "../../../src/base/prng.ts";
 import { MAX_BLOCK_MS, makeProducer, type ProducerClient } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, NAME_HEADER } from "./client-shared.ts";
 import type { ProducerPlan } from "./workload-plan.ts";
 
@@ -28,15 +28,15 @@ function drawKey(prng: Prng, keysCount: number | undefined): DrawnKey | undefine
 export async function produce(
   shared: ClientShared,
   plan: ProducerPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const { prng, process } = life;
-  const producer = makeProducer(shared, life, plan);
+  const { prng, process } = instance;
+  const producer = makeProducer(shared, instance, plan);
   const sender = new Sender(shared, plan, process, producer);
   // Some programs end in order now and then and start again.
   const bursts = prng.chance(1, 3) ? prng.between(20, 200) : Number.MAX_SAFE_INTEGER;
-  for (let burst = 0; burst < bursts && !life.ending; burst++) {
-    await life.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
+  for (let burst = 0; burst < bursts && !instance.ending; burst++) {
+    await instance.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
     if (sender.openCount < OPEN_SENDS) sender.burst(prng);
   }
   await producer.close();

@@ -10,8 +10,8 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { bootstrapServers } from "../cluster/cluster-config.ts";
 import { leaderLogs, ShareRecordInvariants } from "../invariants/q-share-records.ts";
 import { shareState, storedStates } from "../invariants/q-share-state.ts";
-import type { Come } from "../late-step.ts";
-import { type ClientLife, ClientMachine } from "./client-process.ts";
+import type { WaitUntil } from "../late-step.ts";
+import { type ClientInstance, ClientMachine } from "./client-process.ts";
 import { errorCode } from "./client-shared.ts";
 import { FIRST_GROUP_SEED } from "./consumer-group-plan.ts";
 
@@ -54,16 +54,16 @@ export class QueueWorkload {
     cluster.watch([this.#invariants, shareState(cluster, QUEUE.groupId, deliveryCountLimit)]);
     const { network, world } = cluster;
     const history = new HistoryWriter({ nowMs: () => world.nowMs });
-    const machine = (name: string, live: (life: ClientLife) => Promise<void>) =>
+    const machine = (name: string, live: (instance: ClientInstance) => Promise<void>) =>
       new ClientMachine({ world, network, history, prng: prng.fork(name), name, live });
-    this.#producer = machine("job-producer", (life) => this.#produce(life));
+    this.#producer = machine("job-producer", (instance) => this.#produce(instance));
     this.#workers = Array.from({ length: prng.between(2, 4) }, (_, index) =>
-      machine(`job-worker-${index}`, (life) => this.#work(life)),
+      machine(`job-worker-${index}`, (instance) => this.#work(instance)),
     );
   }
 
   /** Needs a cluster at rest, and leaves it so. */
-  async createTopics(come: Come): Promise<void> {
+  async createTopics(waitUntil: WaitUntil): Promise<void> {
     const cluster = this.#cluster;
     const { node, running } = cluster.broker(1);
     const topics = [QUEUE.topic, QUEUE.deadLetterTopic].map((name) => ({
@@ -77,7 +77,7 @@ export class QueueWorkload {
       void running?.api.controller("create-topics", { topics, validateOnly: false }, 10_000);
     });
     const exist = (): boolean => cluster.newestImage().topicIds.has(QUEUE.topic) && cluster.atRest;
-    await come("the queue's topics are created", exist);
+    await waitUntil("the queue's topics are created", exist);
   }
 
   start(): void {
@@ -91,12 +91,12 @@ export class QueueWorkload {
   }
 
   /** Stops the producer, lets the workers finish every job, and checks the outcomes. */
-  async drain(come: Come): Promise<void> {
+  async drain(waitUntil: WaitUntil): Promise<void> {
     const { world } = this.#cluster;
     this.#producer.end();
-    await come("the job producer ends", () => !this.#producer.running);
+    await waitUntil("the job producer ends", () => !this.#producer.running);
     let checkMs = 0;
-    await come("the queue is drained", () => {
+    await waitUntil("the queue is drained", () => {
       if (world.nowMs < checkMs) return false;
       checkMs = world.nowMs + DRAIN_CHECK_MS;
       return this.#cluster.atRest && this.#isDrained();
@@ -104,7 +104,9 @@ export class QueueWorkload {
     this.#invariants.checkDrained();
     world.note(`the queue is drained; workers had ${this.#acceptedCount} acceptances confirmed`);
     for (const worker of this.#workers) worker.end();
-    await come("the queue's workers end", () => this.#workers.every(({ running }) => !running));
+    await waitUntil("the queue's workers end", () =>
+      this.#workers.every(({ running }) => !running),
+    );
   }
 
   #isDrained(): boolean {
@@ -127,27 +129,27 @@ export class QueueWorkload {
     });
   }
 
-  async #produce(life: ClientLife): Promise<void> {
-    const { environment, prng } = life;
+  async #produce(instance: ClientInstance): Promise<void> {
+    const { environment, prng } = instance;
     const producer = new Producer({
       bootstrapServers: this.#bootstrapServers,
       environment,
       requestTimeoutMs: 3_000,
       deliveryTimeoutMs: 10_000,
     });
-    while (!life.ending) {
+    while (!instance.ending) {
       const jobs = Array.from({ length: prng.between(1, 6) }, () => ({
         value: prng.chance(1, 30) ? POISON : "job",
       }));
       // The invariants go by the log, so the outcome of a send does not matter.
       await producer.sendBatch(QUEUE.topic, jobs).catch(() => undefined);
-      await life.sleep(prng.between(20, 300));
+      await instance.sleep(prng.between(20, 300));
     }
     await producer.close();
   }
 
-  async #work(life: ClientLife): Promise<void> {
-    const { environment, prng } = life;
+  async #work(instance: ClientInstance): Promise<void> {
+    const { environment, prng } = instance;
     const queue = new QueueConsumer({
       bootstrapServers: this.#bootstrapServers,
       environment,
@@ -160,22 +162,22 @@ export class QueueWorkload {
       ...this.#settings,
     });
     let isStopped = false;
-    const eachMessage = (message: QueueMessage) => this.#handle(life, message);
+    const eachMessage = (message: QueueMessage) => this.#handle(instance, message);
     const run = queue
       .run({ concurrency: prng.between(1, 6), retryDelayMs: 20, eachMessage })
       .catch((thrown: unknown) => {
         // A worker that starts while all brokers are down gives up, and is restarted.
         if (errorCode(thrown) === "NO_BROKER_REACHABLE") isStopped = true;
-        else this.#cluster.fail("a queue consumer keeps running", `${life.process}: ${thrown}`);
+        else this.#cluster.fail("a queue consumer keeps running", `${instance.process}: ${thrown}`);
       });
     const napsCount = prng.chance(1, 3) ? prng.between(10, 60) : Number.POSITIVE_INFINITY;
-    for (let naps = 0; naps < napsCount && !life.ending && !isStopped; naps++)
-      await life.sleep(100);
+    for (let naps = 0; naps < napsCount && !instance.ending && !isStopped; naps++)
+      await instance.sleep(100);
     await queue.close({ timeoutMs: prng.pick([0, 5_000]) });
     await run;
   }
 
-  async #handle({ prng, sleep }: ClientLife, message: QueueMessage): Promise<void> {
+  async #handle({ prng, sleep }: ClientInstance, message: QueueMessage): Promise<void> {
     const { lockDurationMs } = this.#settings;
     await sleep(prng.chance(1, 40) ? 1.5 * lockDurationMs : prng.between(0, 40));
     if (String(message.value) === POISON || prng.chance(1, 10)) throw new Error("the job failed");

@@ -1,7 +1,7 @@
 /** Transactional programs on the SDK: `producer.transaction` and `consumer.transform`. */
 import { Consumer, Producer, type Transaction } from "../../../src/client/index.ts";
 import { MAX_BLOCK_MS } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey, recordName } from "./client-shared.ts";
 import { usesConsumerProtocol } from "./consumer-group-plan.ts";
 import {
@@ -23,17 +23,17 @@ class RecordedProducer {
   readonly producer: Producer;
   readonly #shared: ClientShared;
   readonly #plan: TransactorPlan;
-  readonly #life: ClientLife;
+  readonly #instance: ClientInstance;
   #current: RecordedTransaction | undefined;
 
-  constructor(shared: ClientShared, plan: TransactorPlan, life: ClientLife) {
+  constructor(shared: ClientShared, plan: TransactorPlan, instance: ClientInstance) {
     const { compression, requestTimeoutMs, transactionalId, transactionTimeoutMs } = plan;
     this.#shared = shared;
     this.#plan = plan;
-    this.#life = life;
+    this.#instance = instance;
     this.producer = new Producer({
       bootstrapServers: shared.bootstrapServers,
-      environment: life.environment,
+      environment: instance.environment,
       transactionalId,
       transactionTimeoutMs,
       requestTimeoutMs,
@@ -50,7 +50,7 @@ class RecordedProducer {
   }
 
   get current(): RecordedTransaction {
-    this.#current ??= new RecordedTransaction(this.#shared, this.#life.process);
+    this.#current ??= new RecordedTransaction(this.#shared, this.#instance.process);
     return this.#current;
   }
 
@@ -68,12 +68,12 @@ class RecordedProducer {
   /** Sometimes stalls, and sometimes throws, which aborts the transaction. */
   async misbehave(): Promise<void> {
     const { abortOneIn, stallOneIn, transactionTimeoutMs } = this.#plan;
-    const { prng } = this.#life;
+    const { prng } = this.#instance;
     if (prng.chance(1, stallOneIn))
-      await this.#life.sleep(prng.between(1, 2 * transactionTimeoutMs));
+      await this.#instance.sleep(prng.between(1, 2 * transactionTimeoutMs));
     if (!prng.chance(1, abortOneIn)) return;
     // Often the records are in the log by then.
-    await this.#life.sleep(prng.pick([0, 30]));
+    await this.#instance.sleep(prng.pick([0, 30]));
     throw ON_PURPOSE;
   }
 
@@ -81,9 +81,11 @@ class RecordedProducer {
   async survives(thrown: unknown): Promise<boolean> {
     if (thrown === ON_PURPOSE) return true;
     const code = errorCode(thrown);
-    expectPossible(this.#shared, `${this.#life.process} (${String(thrown)})`, code);
+    expectPossible(this.#shared, `${this.#instance.process} (${String(thrown)})`, code);
     const isFenced = code === "PRODUCER_FENCED";
-    await this.#life.sleep(isFenced ? this.#life.prng.between(...FENCED_PAUSE_MS) : LOOK_MS);
+    await this.#instance.sleep(
+      isFenced ? this.#instance.prng.between(...FENCED_PAUSE_MS) : LOOK_MS,
+    );
     return !isFenced;
   }
 }
@@ -91,11 +93,11 @@ class RecordedProducer {
 export async function transactOnSdk(
   shared: ClientShared,
   plan: TransactorPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const { prng } = life;
-  const recorded = new RecordedProducer(shared, plan, life);
-  while (!life.ending) {
+  const { prng } = instance;
+  const recorded = new RecordedProducer(shared, plan, instance);
+  while (!instance.ending) {
     try {
       await recorded.producer.transaction(async (transaction) => {
         for (const write of drawWrites(shared, prng)) recorded.send(transaction, write);
@@ -105,7 +107,7 @@ export async function transactOnSdk(
     } catch (thrown) {
       if (!(await recorded.survives(thrown))) break;
     }
-    await life.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
+    await instance.sleep((plan.intervalMs * prng.between(10, 190)) / 100);
   }
   await recorded.producer.close();
 }
@@ -113,16 +115,16 @@ export async function transactOnSdk(
 export async function transformOnSdk(
   shared: ClientShared,
   plan: TransactorPlan,
-  life: ClientLife,
+  instance: ClientInstance,
 ): Promise<void> {
-  const { environment, process: p } = life;
-  const recorded = new RecordedProducer(shared, plan, life);
+  const { environment, process: p } = instance;
+  const recorded = new RecordedProducer(shared, plan, instance);
   const consumer = new Consumer({
     bootstrapServers: shared.bootstrapServers,
     environment,
     groupId: TRANSFORM_GROUP,
     clientId: p,
-    ...(usesConsumerProtocol(plan.consumerProtocol, life.prng, shared.cluster.world.nowMs)
+    ...(usesConsumerProtocol(plan.consumerProtocol, instance.prng, shared.cluster.world.nowMs)
       ? { groupProtocol: "consumer" }
       : {
           sessionTimeoutMs: SESSION_TIMEOUT_MS,
@@ -139,7 +141,7 @@ export async function transformOnSdk(
     .catch((thrown: unknown) => expectPossible(shared, p, errorCode(thrown)));
   const stop = new AbortController();
   const watch = (): void => {
-    if (life.ending) stop.abort();
+    if (instance.ending) stop.abort();
     else environment.timers.after(LOOK_MS, watch);
   };
   watch();
@@ -162,7 +164,7 @@ export async function transformOnSdk(
               given.map(([offset]) => offset),
             ),
           );
-          if (life.prng.chance(1, 4)) await recorded.misbehave();
+          if (instance.prng.chance(1, 4)) await recorded.misbehave();
         },
       });
     } catch (thrown) {

@@ -129,8 +129,8 @@ class SimGrpcServer {
     // Nobody listens any more once the client has closed; the call itself goes on.
     const context = { broker: this.#broker, config, ports };
     answerUnary(context, { name, method, request, leftMs }).then(
-      (response) => tellStatus(end, undefined, plain(encodeMessage(method.response, response))),
-      (thrown: unknown) => tellStatus(end, serviceError(statusOf(thrown, ports.logger))),
+      (response) => reportStatus(end, undefined, plain(encodeMessage(method.response, response))),
+      (thrown: unknown) => reportStatus(end, serviceError(statusOf(thrown, ports.logger))),
     );
   }
 }
@@ -209,7 +209,7 @@ class SimServerCall extends EventEmitter {
   #status(error: ServiceError | undefined): void {
     if (this.#done) return;
     this.#done = true;
-    tellStatus(this.#end, error);
+    reportStatus(this.#end, error);
   }
 
   #cutOff(): void {
@@ -228,7 +228,7 @@ class SimServerCall extends EventEmitter {
   }
 }
 
-function tellStatus(end: ServerEnd, error: ServiceError | undefined, bytes?: Uint8Array): void {
+function reportStatus(end: ServerEnd, error: ServiceError | undefined, bytes?: Uint8Array): void {
   const fields = error?.metadata.getMap() ?? {};
   end.send({
     type: "status",

@@ -13,41 +13,41 @@ import type { ProduceOne, ProduceResult } from "../../../src/broker/produce/prod
 import { minIsrOf } from "../../../src/metadata/image-configs.ts";
 import { NONE, type Offset } from "../../../src/model/ids.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/record/batch.ts";
-import { heardOnce } from "../cluster/heard-once.ts";
-import type { Told } from "../cluster/observation.ts";
-import type { PlaceMap } from "../cluster/place-map.ts";
+import { observedFetch } from "../cluster/heard-once.ts";
+import type { InvariantHooks } from "../cluster/observation.ts";
+import type { PositionMap } from "../cluster/place-map.ts";
 import {
-  type HighWatermarkShown,
+  type HighWatermarkExposed,
   type Invariant,
   keyByName,
   logStart,
   partitionByKey,
   type RunContext,
 } from "../cluster/run-context.ts";
-import { ShownBy } from "../cluster/shown-by.ts";
+import { WatermarksByProcess } from "../cluster/shown-by.ts";
 import type { Incarnation } from "../world/sim-node.ts";
 
 export interface Tap {
-  readonly cluster: RunContext & Pick<Told, "tell">;
+  readonly cluster: RunContext & Pick<InvariantHooks, "emit">;
   readonly incarnation: Incarnation;
   /**
    * Where each acknowledged batch lies, by partition, sequence and CRC. That covers the producer, but
    * alone it is equal by chance in one run of thousands. One map for all brokers of a run: a retry may
    * be answered by another one.
    */
-  readonly placed: PlaceMap<Offset>;
-  readonly shown: ShownWatermarks;
+  readonly placed: PositionMap<Offset>;
+  readonly shown: ExposedWatermarks;
 }
 
 /** The highest that each process showed to anybody, by partition and leader epoch. */
-export class ShownWatermarks implements Invariant {
-  readonly #highest = new ShownBy();
+export class ExposedWatermarks implements Invariant {
+  readonly #highest = new WatermarksByProcess();
 
-  onHighWatermark(shown: HighWatermarkShown): void {
+  onHighWatermark(shown: HighWatermarkExposed): void {
     if (this.isNews(shown)) this.#highest.set(shown);
   }
 
-  isNews(shown: HighWatermarkShown): boolean {
+  isNews(shown: HighWatermarkExposed): boolean {
     return shown.highWatermark >= (this.#highest.get(shown) ?? 0);
   }
 }
@@ -95,7 +95,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     openFetch: (sink, memory) => {
       const keys = new Map<number, Started>();
       const session = api.openFetch((fetched) => {
-        if (tap.incarnation.alive) for (const one of fetched) tellServed(api, tap, keys, one);
+        if (tap.incarnation.alive) for (const one of fetched) reportServed(api, tap, keys, one);
         return sink(fetched);
       }, memory);
       return tappedSession(api, session, keys);
@@ -104,7 +104,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
       const keys = new Map<number, Started>();
       for (const [handle, one] of ones.entries()) noteStart(api, keys, { handle, ...one });
       const fetch = api.fetchOnce(ones, options);
-      return heardOnce(fetch, tap.incarnation, (one) => tellServed(api, tap, keys, one));
+      return observedFetch(fetch, tap.incarnation, (one) => reportServed(api, tap, keys, one));
     },
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: (items) => api.listOffsets(items),
@@ -143,7 +143,7 @@ function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResu
         acks: one.acks,
         minIsr: minIsrOf(image, one.topic, partition ?? { adding: [], replicas: [NONE] }),
       };
-      tap.cluster.tell("onAcknowledged", acknowledged);
+      tap.cluster.emit("onAcknowledged", acknowledged);
       if (head.producerId !== NONE) checkPlace(tap, key, head, baseOffset);
     }
     return result;
@@ -240,7 +240,7 @@ function epochOf(api: BrokerApi, key: string): number {
  * P5 for one reader. Of several, followers among them, one may be told later what was read from the
  * disk earlier, so only what is news for all of them is a high watermark that the leader shows now.
  */
-function tellWatermark(tap: Tap, started: Started, highWatermark: Offset): void {
+function reportWatermark(tap: Tap, started: Started, highWatermark: Offset): void {
   const { cluster, incarnation, shown } = tap;
   const { key, leaderEpoch } = started;
   const node = incarnation.node.name;
@@ -249,12 +249,12 @@ function tellWatermark(tap: Tap, started: Started, highWatermark: Offset): void 
     cluster.fail("P5 high watermark never falls", told);
   }
   started.highWatermark = highWatermark;
-  const watermark = { node, life: incarnation.life, key, leaderEpoch, highWatermark };
+  const watermark = { node, boot: incarnation.boot, key, leaderEpoch, highWatermark };
   if (!shown.isNews(watermark)) return;
-  cluster.tell("onHighWatermark", watermark);
+  cluster.emit("onHighWatermark", watermark);
 }
 
-function tellServed(
+function reportServed(
   api: BrokerApi,
   tap: Tap,
   keys: ReadonlyMap<number, Started>,
@@ -267,6 +267,6 @@ function tellServed(
   const node = incarnation.node.name;
   // A handle outlives its leader if the next one is elected here too. What was read from the first
   // may leave after the metadata has changed, and an answer does not say which one it is from.
-  if (epochOf(api, key) === leaderEpoch) tellWatermark(tap, started, fetched.highWatermark);
-  cluster.tell("onServed", { node, key, fetched });
+  if (epochOf(api, key) === leaderEpoch) reportWatermark(tap, started, fetched.highWatermark);
+  cluster.emit("onServed", { node, key, fetched });
 }

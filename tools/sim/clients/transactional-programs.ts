@@ -1,6 +1,6 @@
 /** The transactional programs of a run, and the last look at the transformers' offsets. */
 import { kafkaOptions } from "./client-kinds.ts";
-import type { ClientLife } from "./client-process.ts";
+import type { ClientInstance } from "./client-process.ts";
 import { type ClientShared, errorCode, historyKey } from "./client-shared.ts";
 import { KafkaCoordinator } from "./kafka/kafka-coordinator.ts";
 import { inputPartitions, transactOnKafka, transformOnKafka } from "./kafka-transactions.ts";
@@ -9,7 +9,7 @@ import { TRANSFORM_GROUP, type TransactionsPlan } from "./transaction-plan.ts";
 
 export interface Program {
   readonly name: string;
-  readonly live: (life: ClientLife) => Promise<void>;
+  readonly live: (instance: ClientInstance) => Promise<void>;
 }
 
 export function transactionalPrograms(
@@ -22,27 +22,33 @@ export function transactionalPrograms(
   return [
     ...producers.map(({ flow, ...plan }, index) => ({
       name: `transactor-${index + 1}`,
-      live: (life: ClientLife) =>
+      live: (instance: ClientInstance) =>
         flow === "sdk"
-          ? transactOnSdk(shared, { ...plan, flow }, life)
-          : transactOnKafka(shared, { ...plan, flow }, life),
+          ? transactOnSdk(shared, { ...plan, flow }, instance)
+          : transactOnKafka(shared, { ...plan, flow }, instance),
     })),
     ...transformers.map(({ flow, ...plan }, index) => ({
       name: `transformer-${index + 1}`,
-      live: (life: ClientLife) =>
+      live: (instance: ClientInstance) =>
         flow === "sdk"
-          ? transformOnSdk(shared, { ...plan, flow }, life)
-          : transformOnKafka(shared, { ...plan, flow }, life),
+          ? transformOnSdk(shared, { ...plan, flow }, instance)
+          : transformOnKafka(shared, { ...plan, flow }, instance),
     })),
   ];
 }
 
 /** Writes the transformers' stable offsets into the history. False if they could not be read. */
-export async function fetchFinalOffsets(shared: ClientShared, life: ClientLife): Promise<boolean> {
+export async function fetchFinalOffsets(
+  shared: ClientShared,
+  instance: ClientInstance,
+): Promise<boolean> {
   const { history } = shared;
-  const p = life.process;
+  const p = instance.process;
   const options = { groupId: TRANSFORM_GROUP, groupInstanceId: null };
-  const coordinator = new KafkaCoordinator({ ...kafkaOptions(shared, life, 5_000), ...options });
+  const coordinator = new KafkaCoordinator({
+    ...kafkaOptions(shared, instance, 5_000),
+    ...options,
+  });
   const inputs = inputPartitions(shared);
   const keys = inputs.map(({ topic, partition }) => historyKey(topic, partition));
   const of = history.write({ p, type: "invoke", f: "fetchOffsets", group: TRANSFORM_GROUP, keys });

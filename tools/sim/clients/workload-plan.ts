@@ -81,7 +81,7 @@ export interface WorkloadPlan {
     readonly name: string;
     readonly partitionsCount: number;
     readonly configs: Readonly<Record<string, string>>;
-    /** As `LastingTopic.keysCount`. */
+    /** As `PermanentTopic.keysCount`. */
     readonly keysCount: number | undefined;
   }[];
   /** Of all producers together, about. */

@@ -15,8 +15,8 @@ import { keyByName, partitionByKey } from "../cluster/run-context.ts";
 import { whatIsUnassigned } from "../invariants/g14-consumer-group-log.ts";
 import { administer, HistoryAdmin } from "./admin-life.ts";
 import { churn } from "./churn-life.ts";
-import { type ClientLife, ClientMachine } from "./client-process.ts";
-import { type ClientShared, historyKey, type LastingTopic } from "./client-shared.ts";
+import { type ClientInstance, ClientMachine } from "./client-process.ts";
+import { type ClientShared, historyKey, type PermanentTopic } from "./client-shared.ts";
 import { consume } from "./consume-life.ts";
 import { readAll } from "./final-read.ts";
 import { GroupLedger } from "./group-ledger.ts";
@@ -89,12 +89,14 @@ export class Workload {
     this.#writers = [
       ...this.#transactors,
       ...plan.producers.map((each, index) =>
-        this.#machine(`producer-${index + 1}`, (life) => produce(shared, each, life)),
+        this.#machine(`producer-${index + 1}`, (instance) => produce(shared, each, instance)),
       ),
       ...(admin === undefined
         ? []
-        : [this.#machine("admin", (life) => administer(shared, admin, life))]),
-      ...(admin?.churns === true ? [this.#machine("churn", (life) => churn(shared, life))] : []),
+        : [this.#machine("admin", (instance) => administer(shared, admin, instance))]),
+      ...(admin?.churns === true
+        ? [this.#machine("churn", (instance) => churn(shared, instance))]
+        : []),
     ];
     const keepsAll = plan.topics.filter(({ keysCount }) => keysCount === undefined);
     const wholeTopics = admin?.deletes === true ? [] : keepsAll.map(({ name }) => name);
@@ -107,15 +109,15 @@ export class Workload {
       Array.from({ length: each.membersCount }, (_, index) => {
         const membership = { plan: each, index, ledger };
         const name = `${each.groupId}-member-${index + 1}`;
-        const machine = this.#machine(name, (life) =>
-          consumeInGroup(shared, membership, life, () => this.#draining),
+        const machine = this.#machine(name, (instance) =>
+          consumeInGroup(shared, membership, instance, () => this.#draining),
         );
         return { plan: each, machine };
       }),
     );
     this.#readers = [
       ...plan.consumers.map((each, index) =>
-        this.#machine(`consumer-${index + 1}`, (life) => consume(shared, each, life)),
+        this.#machine(`consumer-${index + 1}`, (instance) => consume(shared, each, instance)),
       ),
       ...this.#members.map(({ machine }) => machine),
     ];
@@ -172,8 +174,8 @@ export class Workload {
 
   /** Makes the topics, as soon as there is somebody to ask. */
   createTopics(): void {
-    const founder = this.#machine("founder", async (life) => {
-      await this.#create(life);
+    const founder = this.#machine("founder", async (instance) => {
+      await this.#create(instance);
       founder.end();
     });
     founder.start();
@@ -268,10 +270,10 @@ export class Workload {
 
   /** Reads everything; `finallyRead` once that was done. */
   readFinally(): void {
-    const machine = this.#machine("final", async (life) => {
+    const machine = this.#machine("final", async (instance) => {
       const shared = { ...this.#shared, topics: [...this.#shared.topics, ...this.#outputs] };
-      if (!(await readAll(shared, life))) return;
-      if (this.#outputs.length > 0 && !(await fetchFinalOffsets(shared, life))) return;
+      if (!(await readAll(shared, instance))) return;
+      if (this.#outputs.length > 0 && !(await fetchFinalOffsets(shared, instance))) return;
       this.#finallyRead = true;
       machine.end();
     });
@@ -312,7 +314,7 @@ export class Workload {
   }
 
   /** The topic that only transformers write to, if there are any. */
-  get #outputs(): readonly (LastingTopic & { readonly configs: Record<string, string> })[] {
+  get #outputs(): readonly (PermanentTopic & { readonly configs: Record<string, string> })[] {
     if ((this.#plan.transactions?.transformers.length ?? 0) === 0) return [];
     const configs = { "min.insync.replicas": "2" };
     return [
@@ -342,8 +344,8 @@ export class Workload {
   }
 
   #tune(): void {
-    const tuner = this.#machine("tuner", async (life) => {
-      await tuneOffsetsTopic(this.#shared, life);
+    const tuner = this.#machine("tuner", async (instance) => {
+      await tuneOffsetsTopic(this.#shared, instance);
       tuner.end();
     });
     tuner.start();
@@ -361,14 +363,14 @@ export class Workload {
     });
   }
 
-  #machine(name: string, live: (life: ClientLife) => Promise<void>): ClientMachine {
+  #machine(name: string, live: (instance: ClientInstance) => Promise<void>): ClientMachine {
     const { network, world } = this.#cluster;
     const prng = this.#prng.fork(name);
     return new ClientMachine({ world, network, history: this.history, prng, name, live });
   }
 
-  async #create(life: ClientLife): Promise<void> {
-    const admin = new HistoryAdmin(this.#shared, life, { requestTimeoutMs: 4_000 });
+  async #create(instance: ClientInstance): Promise<void> {
+    const admin = new HistoryAdmin(this.#shared, instance, { requestTimeoutMs: 4_000 });
     const { relaxed, topics } = this.#plan;
     for (const { name, partitionsCount: partitions, configs } of [
       ...topics,
@@ -380,11 +382,11 @@ export class Workload {
       for (;;) {
         const outcome = await admin.call("createTopic", args, (each) => each.createTopics([topic]));
         if ("value" in outcome || outcome.error.code === "TOPIC_ALREADY_EXISTS") break;
-        await life.sleep(100);
+        await instance.sleep(100);
       }
     }
     await admin.admin.close();
-    if (this.#plan.groupsAge) await this.#foundGroups(life);
+    if (this.#plan.groupsAge) await this.#foundGroups(instance);
     this.#created = true;
   }
 
@@ -392,9 +394,9 @@ export class Workload {
    * A group that has neither members nor offsets is forgotten at the next look, and its generations begin
    * anew, as in Kafka; what is known of them here is by their numbers. So each has an offset from the start.
    */
-  async #foundGroups(life: ClientLife): Promise<void> {
+  async #foundGroups(instance: ClientInstance): Promise<void> {
     const { bootstrapServers } = this.#shared;
-    const { environment } = life;
+    const { environment } = instance;
     const admin = new Admin({ bootstrapServers, environment, requestTimeoutMs: 4_000 });
     const beginning = this.#plan.topics
       .slice(0, 1)
@@ -405,7 +407,7 @@ export class Workload {
           () => true,
           () => false,
         );
-        if (!founded) await life.sleep(100);
+        if (!founded) await instance.sleep(100);
       }
     }
     await admin.close();

@@ -11,7 +11,7 @@ import type { MetadataLogStatus } from "../../../src/quorum/metadata-log.ts";
 import { parseDirectoryName } from "../../../src/storage/directory/replica-names.ts";
 import type { SimListener } from "../clients/sim-grpc-listener.ts";
 import { openSimListeners } from "../clients/sim-listeners.ts";
-import { ShownWatermarks, tappedBroker } from "../clients/tapped-broker.ts";
+import { ExposedWatermarks, tappedBroker } from "../clients/tapped-broker.ts";
 import type { SimDisk } from "../world/sim-disk.ts";
 import { SimNetwork } from "../world/sim-network.ts";
 import { type Incarnation, type LogLine, SimNode } from "../world/sim-node.ts";
@@ -30,7 +30,7 @@ import { ObservedLogs } from "./observed-logs.ts";
 import { ObservedQuorum } from "./observed-quorum.ts";
 import { ObservedStates } from "./observed-states.ts";
 import { ObservedTransactions } from "./observed-transactions.ts";
-import { PlaceMap } from "./place-map.ts";
+import { PositionMap } from "./place-map.ts";
 import { type Invariant, isCompacted, partitionsOf, type RunContext } from "./run-context.ts";
 import type { RunningBroker } from "./running-broker.ts";
 
@@ -69,7 +69,7 @@ export class Cluster implements RunContext {
   readonly brokers: readonly SimBroker[];
   readonly shape: ClusterShape;
   readonly invariants: Invariant[] = [];
-  readonly #shown = new ShownWatermarks();
+  readonly #shown = new ExposedWatermarks();
   /** Whether the statement need not hold any more: more was destroyed than is promised to survive. */
   excuse: (invariant: string, detail: string) => boolean = () => false;
   /** Lines at level `error` that no fault explains end the run. */
@@ -80,7 +80,7 @@ export class Cluster implements RunContext {
   /** Replicas whose deletion a snapshot hid from a restarted broker. It keeps them, and warns. */
   readonly #keptUnknown = new Set<string>();
   /** Where acknowledged batches lie: see `tappedBroker`. */
-  readonly #placed = new PlaceMap<number>();
+  readonly #placed = new PositionMap<number>();
   readonly #observation: Observation;
 
   constructor(options: ClusterOptions) {
@@ -100,12 +100,12 @@ export class Cluster implements RunContext {
   /** Adds what is to be checked, or to hear of something. */
   watch(invariants: readonly Invariant[]): void {
     this.invariants.push(...invariants);
-    this.#observation.told.add(invariants);
+    this.#observation.hooks.add(invariants);
   }
 
   /** Those of `invariants` that listen hear of it. */
-  tell<Name extends keyof Invariant>(hook: Name, ...told: HookArguments<Name>): void {
-    this.#observation.told.tell(hook, ...told);
+  emit<Name extends keyof Invariant>(hook: Name, ...args: HookArguments<Name>): void {
+    this.#observation.hooks.emit(hook, ...args);
   }
 
   broker(id: number): SimBroker {
@@ -118,13 +118,13 @@ export class Cluster implements RunContext {
     broker.wanted = true;
     if (broker.node.incarnation !== undefined) return;
     const { incarnation, ports } = createIncarnation(broker.node, this.network);
-    this.world.note(`broker ${broker.id} starts, life ${incarnation.life}`);
-    const { told } = this.#observation;
-    told.tell("onLife", incarnation);
+    this.world.note(`broker ${broker.id} starts, life ${incarnation.boot}`);
+    const { hooks } = this.#observation;
+    hooks.emit("onProcessStart", incarnation);
     this.#startBroker(ports, brokerConfig(broker.id, this.shape)).then(
       (started) => {
         if (!incarnation.alive) return;
-        const running = { ...started, api: observedApi(started.api, incarnation, told) };
+        const running = { ...started, api: observedApi(started.api, incarnation, hooks) };
         broker.running = running;
         this.world.note(`broker ${broker.id} has started`);
         this.#openListeners(broker, running, incarnation, ports);
@@ -246,7 +246,7 @@ export class Cluster implements RunContext {
     return broker.node.disk;
   }
 
-  lifeOf(node: string): Incarnation | undefined {
+  incarnationOf(node: string): Incarnation | undefined {
     return this.#at(node)?.node.incarnation;
   }
 
@@ -256,7 +256,7 @@ export class Cluster implements RunContext {
 
   /** To be told whenever everybody is up and in sync. */
   rest(): void {
-    this.#observation.told.tell("onRest");
+    this.#observation.hooks.emit("onRest");
   }
 
   #at(node: string): SimBroker | undefined {
@@ -269,7 +269,7 @@ export class Cluster implements RunContext {
 
   /** Calls every invariant's `atEnd`. */
   finish(): void {
-    this.#observation.told.tell("atEnd");
+    this.#observation.hooks.emit("atEnd");
   }
 
   /**
@@ -371,7 +371,7 @@ export class Cluster implements RunContext {
       const why = cause === undefined ? "" : ` (${describe(cause)})`;
       this.world.note(`broker ${id} ended itself: ${reason}${why}`);
       // A disk that fails may end it, and excuses no state that the program held to be impossible.
-      const isExcused = node.disk.faultsCount > 0 || this.#isTakenForItsTwin(cause);
+      const isExcused = node.disk.faultsCount > 0 || this.#isRejectedAsDuplicate(cause);
       if (!isExcused || isAssertion(cause)) {
         this.fail("a broker does not end itself", reason + why);
       }
@@ -381,7 +381,7 @@ export class Cluster implements RunContext {
   }
 
   /** A controller whose clock stands still cannot see the session of a former life run out. */
-  #isTakenForItsTwin(cause: unknown): boolean {
+  #isRejectedAsDuplicate(cause: unknown): boolean {
     if (toOttlaError(cause).code !== "DUPLICATE_BROKER_REGISTRATION") return false;
     return this.brokers.some(
       ({ node }) =>
@@ -419,7 +419,7 @@ export class Cluster implements RunContext {
     for (const broker of this.brokers) {
       if (broker.node.ranInEvent === eventsCount) this.#observation.look(broker);
     }
-    this.#observation.told.tell("afterEvent");
+    this.#observation.hooks.emit("afterEvent");
   }
 }
 

@@ -3,17 +3,17 @@ import type { ControllerDown, ControllerUp } from "../../../src/metadata/session
 import type { SentMessage } from "../world/network-events.ts";
 import type { ControllerReply, ControllerRequest, RunContext, Where } from "./run-context.ts";
 
-export interface ControllerHeard {
+export interface ControllerListener {
   onControllerRequest(request: ControllerRequest): void;
   onControllerReply(reply: ControllerReply): void;
 }
 
 export class ControllerTap {
   readonly #context: RunContext;
-  readonly #heard: ControllerHeard;
+  readonly #heard: ControllerListener;
   readonly #requests = new WeakMap<object, Map<number, ControllerRequest>>();
 
-  constructor(context: RunContext, heard: ControllerHeard) {
+  constructor(context: RunContext, heard: ControllerListener) {
     this.#context = context;
     this.#heard = heard;
   }
@@ -21,7 +21,7 @@ export class ControllerTap {
   onSent({ from, to, channel, message, stream }: SentMessage): void {
     if (channel !== "controller") return;
     const sent = message as ControllerUp | ControllerDown;
-    const where: Where = { node: from.node.name, life: from.life };
+    const where: Where = { node: from.node.name, boot: from.boot };
     if (sent.type === "request") {
       const { id, name, body } = sent;
       const request = { from: where, to, name, body, image: this.#context.newestImage() };

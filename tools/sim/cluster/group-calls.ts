@@ -39,7 +39,7 @@ export type CallName = keyof Calls;
 
 export interface CallOf<Of extends CallName> {
   readonly node: string;
-  readonly life: number;
+  readonly boot: number;
   readonly name: Of;
   readonly request: Readonly<Calls[Of]["request"]>;
 }

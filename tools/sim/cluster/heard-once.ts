@@ -5,7 +5,7 @@ import type { Incarnation } from "../world/sim-node.ts";
  * Tells what a fetch of Kafka's kind answers as if a stream had, so that the same invariants judge both
  * listeners. A partition's place in the request is its handle.
  */
-export function heardOnce(
+export function observedFetch(
   fetch: PendingFetch,
   incarnation: Incarnation,
   hear: (fetched: StreamedPartition) => void,

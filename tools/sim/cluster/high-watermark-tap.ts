@@ -5,7 +5,7 @@
  */
 import type { ReplicationDown, ReplicationUp } from "../../../src/replica/messages.ts";
 import type { SentMessage } from "../world/network-events.ts";
-import { keyOfPlace } from "./partition-keys.ts";
+import { cachedPartitionKey } from "./partition-keys.ts";
 import type { Fetching, Invariant } from "./run-context.ts";
 
 interface Stream {
@@ -16,14 +16,14 @@ interface Stream {
 
 export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
   const streams = new WeakMap<object, Stream>();
-  const hearing = <Hook extends keyof Invariant>(hook: Hook): readonly Invariant[] =>
+  const listening = <Hook extends keyof Invariant>(hook: Hook): readonly Invariant[] =>
     invariants.filter((invariant) => invariant[hook] !== undefined);
-  const starts = hearing("onFetchStart");
-  const stops = hearing("onFetchStop");
-  const progresses = hearing("onProgress");
-  const frames = hearing("onFrame");
-  const refusals = hearing("onRefusal");
-  const watermarks = hearing("onHighWatermark");
+  const starts = listening("onFetchStart");
+  const stops = listening("onFetchStop");
+  const progresses = listening("onProgress");
+  const frames = listening("onFrame");
+  const refusals = listening("onRefusal");
+  const watermarks = listening("onHighWatermark");
 
   function streamOf({ stream }: SentMessage): Stream {
     let known = streams.get(stream);
@@ -44,11 +44,11 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
       case "start":
         for (const start of message.partitions) {
           const fetching: Fetching = {
-            follower: { node: sent.from.node.name, life: sent.from.life },
+            follower: { node: sent.from.node.name, boot: sent.from.boot },
             followerId: stream.brokerId,
             brokerEpoch: stream.brokerEpoch,
             leader: sent.to,
-            key: keyOfPlace(start.topicId, start.partition),
+            key: cachedPartitionKey(start.topicId, start.partition),
             start,
             stream: sent.stream,
           };
@@ -74,7 +74,7 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
 
   function fromLeader(sent: SentMessage, message: ReplicationDown): void {
     const stream = streamOf(sent);
-    const from = { node: sent.from.node.name, life: sent.from.life };
+    const from = { node: sent.from.node.name, boot: sent.from.boot };
     if (message.type === "refuse") {
       for (const refusal of message.partitions) {
         const fetching = stream.handles.get(refusal.handle);
@@ -93,7 +93,7 @@ export function highWatermarkTap(invariants: readonly Invariant[]): Invariant {
         leaderEpoch: start.leaderEpoch,
         highWatermark,
         node: from.node,
-        life: from.life,
+        boot: from.boot,
       };
       for (const invariant of watermarks) invariant.onHighWatermark?.(shown);
       for (const invariant of frames) invariant.onFrame?.({ from, fetching, fetched });

@@ -22,32 +22,34 @@ type Hook = keyof Invariant;
 export type HookArguments<Name extends Hook> = Parameters<NonNullable<Invariant[Name]>>;
 
 /** Who listens to what; most listen to little. */
-export class Told {
+export class InvariantHooks {
   readonly #invariants: Invariant[] = [];
   /** Bound once: a property looked up by a name that varies costs more than most checks. */
-  readonly #hearing = new Map<Hook, readonly ((...told: never[]) => void)[]>();
+  readonly #listening = new Map<Hook, readonly ((...args: never[]) => void)[]>();
 
   add(invariants: readonly Invariant[]): void {
     this.#invariants.push(...invariants);
-    this.#hearing.clear();
+    this.#listening.clear();
   }
 
-  hears(hook: Hook): boolean {
-    return this.#hearingOf(hook).length > 0;
+  hasListeners(hook: Hook): boolean {
+    return this.#listenersOf(hook).length > 0;
   }
 
-  tell<Name extends Hook>(hook: Name, ...told: HookArguments<Name>): void {
-    const hearing = this.#hearingOf(hook) as readonly ((...told: HookArguments<Name>) => void)[];
-    for (const hear of hearing) hear(...told);
+  emit<Name extends Hook>(hook: Name, ...args: HookArguments<Name>): void {
+    const listening = this.#listenersOf(hook) as readonly ((
+      ...args: HookArguments<Name>
+    ) => void)[];
+    for (const listener of listening) listener(...args);
   }
 
-  #hearingOf(hook: Hook): readonly ((...told: never[]) => void)[] {
-    let hearing = this.#hearing.get(hook);
-    if (hearing === undefined) {
-      hearing = this.#invariants.flatMap((invariant) => invariant[hook]?.bind(invariant) ?? []);
-      this.#hearing.set(hook, hearing);
+  #listenersOf(hook: Hook): readonly ((...args: never[]) => void)[] {
+    let listening = this.#listening.get(hook);
+    if (listening === undefined) {
+      listening = this.#invariants.flatMap((invariant) => invariant[hook]?.bind(invariant) ?? []);
+      this.#listening.set(hook, listening);
     }
-    return hearing;
+    return listening;
   }
 }
 
@@ -59,45 +61,45 @@ export interface Observed {
 }
 
 export class Observation {
-  readonly told = new Told();
+  readonly hooks = new InvariantHooks();
   #newest: MetadataImage = EMPTY_IMAGE;
   readonly #context: RunContext;
   readonly #metadata = new ObservedMetadata();
   readonly #controllers: ControllerTap;
   readonly #statuses = new Map<
     string,
-    { readonly life: number; readonly status: MetadataLogStatus }
+    { readonly boot: number; readonly status: MetadataLogStatus }
   >();
   readonly #onPartition: (text: string) => void;
 
   constructor(context: RunContext, onPartition: (text: string) => void) {
-    const { told } = this;
+    const { hooks } = this;
     this.#context = context;
     this.#onPartition = onPartition;
     this.#controllers = new ControllerTap(context, {
-      onControllerRequest: (request) => told.tell("onControllerRequest", request),
-      onControllerReply: (reply) => told.tell("onControllerReply", reply),
+      onControllerRequest: (request) => hooks.emit("onControllerRequest", request),
+      onControllerReply: (reply) => hooks.emit("onControllerReply", reply),
     });
     const { network, logs, quorum, states } = context;
     network.onSend.push((sent) => this.#onSent(sent));
     network.onDeliver.push((delivered) => this.#onDelivered(delivered));
-    network.onStreamEnd.push((ended) => told.tell("onStreamEnd", ended));
+    network.onStreamEnd.push((ended) => hooks.emit("onStreamEnd", ended));
     logs.observers.push(context.transactions, {
-      onWritten: (...written) => told.tell("onWritten", ...written),
-      onRemoved: (...removed) => told.tell("onRemoved", ...removed),
-      onCompacted: (...written) => told.tell("onCompacted", ...written),
+      onWritten: (...written) => hooks.emit("onWritten", ...written),
+      onRemoved: (...removed) => hooks.emit("onRemoved", ...removed),
+      onCompacted: (...written) => hooks.emit("onCompacted", ...written),
     });
     quorum.observers.push({
-      onRaftWritten: (...written) => told.tell("onRaftWritten", ...written),
-      onRaftRemoved: (...removed) => told.tell("onRaftRemoved", ...removed),
-      onHardState: (...changed) => told.tell("onHardState", ...changed),
-      onRaftBase: (...changed) => told.tell("onRaftBase", ...changed),
+      onRaftWritten: (...written) => hooks.emit("onRaftWritten", ...written),
+      onRaftRemoved: (...removed) => hooks.emit("onRaftRemoved", ...removed),
+      onHardState: (...changed) => hooks.emit("onHardState", ...changed),
+      onRaftBase: (...changed) => hooks.emit("onRaftBase", ...changed),
     });
     states.observers.push({
-      onSavedHighWatermark: (...saved) => told.tell("onSavedHighWatermark", ...saved),
-      onHead: (...saved) => told.tell("onHead", ...saved),
-      onCleaned: (...saved) => told.tell("onCleaned", ...saved),
-      onCheckpoint: (...saved) => told.tell("onCheckpoint", ...saved),
+      onSavedHighWatermark: (...saved) => hooks.emit("onSavedHighWatermark", ...saved),
+      onHead: (...saved) => hooks.emit("onHead", ...saved),
+      onCleaned: (...saved) => hooks.emit("onCleaned", ...saved),
+      onCheckpoint: (...saved) => hooks.emit("onCheckpoint", ...saved),
     });
   }
 
@@ -112,7 +114,7 @@ export class Observation {
     quorum.attach(machine);
     states.attach(machine);
     machine.disk.onWriteAfterFailure = (path) =>
-      this.told.tell("onWriteAfterFailure", machine.name, path);
+      this.hooks.emit("onWriteAfterFailure", machine.name, path);
   }
 
   /** Looks at a process that has run. */
@@ -121,18 +123,18 @@ export class Observation {
     const { incarnation } = node;
     if (running === undefined || incarnation === undefined) return;
     const status = running.quorum?.();
-    if (status !== undefined) this.#lookAtQuorum(node.name, incarnation.life, status);
+    if (status !== undefined) this.#lookAtQuorum(node.name, incarnation.boot, status);
     const image = running.api.image();
     if (image === observed.image) return;
     const before = observed.image;
     observed.image = image;
     const older = this.#newest;
     if (image.index > older.index) this.#newest = image;
-    this.told.tell("onImage", { node: node.name, before, after: image });
-    if (image.index > older.index) this.#tellPartitions(older, image);
+    this.hooks.emit("onImage", { node: node.name, before, after: image });
+    if (image.index > older.index) this.#reportPartitions(older, image);
   }
 
-  #tellPartitions(older: MetadataImage, newer: MetadataImage): void {
+  #reportPartitions(older: MetadataImage, newer: MetadataImage): void {
     for (const [key, after] of partitionsOf(newer)) {
       const before = partitionByKey(older, key);
       // Not by the partition epoch: that it rises with each change is what C5 looks for. A snapshot
@@ -142,30 +144,30 @@ export class Observation {
       this.#onPartition(
         `${key} leader ${leader} epoch ${leaderEpoch}/${partitionEpoch} ISR ${isr.join(",")} ELR ${elr.join(",")}`,
       );
-      this.told.tell("onPartition", { key, before, after });
+      this.hooks.emit("onPartition", { key, before, after });
     }
   }
 
-  #lookAtQuorum(node: string, life: number, after: MetadataLogStatus): void {
+  #lookAtQuorum(node: string, boot: number, after: MetadataLogStatus): void {
     const known = this.#statuses.get(node);
-    const before = known?.life === life ? known.status : undefined;
+    const before = known?.boot === boot ? known.status : undefined;
     if (before !== undefined && isSame(before, after)) return;
-    this.#statuses.set(node, { life, status: after });
+    this.#statuses.set(node, { boot, status: after });
     for (const entry of this.#context.quorum.takeApplied(node, after)) {
-      this.told.tell("onCommitted", entry);
-      if (!this.told.hears("onMetadata")) continue;
+      this.hooks.emit("onCommitted", entry);
+      if (!this.hooks.hasListeners("onMetadata")) continue;
       const step = this.#metadata.step(entry);
-      if (step !== undefined) this.told.tell("onMetadata", step);
+      if (step !== undefined) this.hooks.emit("onMetadata", step);
     }
-    this.told.tell("onQuorum", { node, life, before, after });
+    this.hooks.emit("onQuorum", { node, boot, before, after });
   }
 
   #onSent(sent: SentMessage): void {
-    this.told.tell("onSent", sent);
+    this.hooks.emit("onSent", sent);
     if (sent.channel === "raft") {
       const message = sent.message as RaftStreamMessage;
       if (message.type === "hello") return;
-      this.told.tell("onRaftSent", { node: sent.from.node.name, life: sent.from.life, message });
+      this.hooks.emit("onRaftSent", { node: sent.from.node.name, boot: sent.from.boot, message });
     } else this.#controllers.onSent(sent);
   }
 
@@ -173,8 +175,8 @@ export class Observation {
     if (channel !== "raft") return;
     const delivered = message as RaftStreamMessage;
     if (delivered.type === "hello") return;
-    const { node, life } = to;
-    this.told.tell("onRaftDelivered", { node: node.name, life, message: delivered });
+    const { node, boot } = to;
+    this.hooks.emit("onRaftDelivered", { node: node.name, boot, message: delivered });
   }
 }
 

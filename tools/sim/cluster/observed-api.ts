@@ -12,41 +12,45 @@ import {
   readBatchHeader,
 } from "../../../src/record/batch.ts";
 import type { Incarnation } from "../world/sim-node.ts";
-import { heardOnce } from "./heard-once.ts";
-import type { Told } from "./observation.ts";
+import { observedFetch } from "./heard-once.ts";
+import type { InvariantHooks } from "./observation.ts";
 import { observedGroups } from "./observed-groups.ts";
 import { observedShares } from "./observed-shares.ts";
 import { type FetchStarted, keyByName, type Where } from "./run-context.ts";
 
 const MAGIC_AT = 16;
 
-export function observedApi(api: ListenerApi, incarnation: Incarnation, told: Told): ListenerApi {
-  const where: Where = { node: incarnation.node.name, life: incarnation.life };
+export function observedApi(
+  api: ListenerApi,
+  incarnation: Incarnation,
+  told: InvariantHooks,
+): ListenerApi {
+  const where: Where = { node: incarnation.node.name, boot: incarnation.boot };
   const keyOf = (topic: string, partition: number): string | undefined =>
     keyByName(api.image(), topic, partition);
   const startedOf = (start: FetchStarted["start"]): FetchStarted => {
     return { where, key: keyOf(start.topic, start.partition), start, image: api.image() };
   };
-  const tellListed: BrokerApi["listOffsets"] = async (items) => {
+  const reportListed: BrokerApi["listOffsets"] = async (items) => {
     const calls = items.map((item) => ({ where, key: keyOf(item.topic, item.partition), item }));
-    for (const call of calls) told.tell("onListCall", call);
+    for (const call of calls) told.emit("onListCall", call);
     const results = await api.listOffsets(items);
     if (incarnation.alive) {
       for (const [index, result] of results.entries()) {
         const call = calls[index];
-        if (call !== undefined) told.tell("onListed", call, result);
+        if (call !== undefined) told.emit("onListed", call, result);
       }
     }
     return results;
   };
-  const tellDeleted: BrokerApi["deleteRecords"] = async (items, timeoutMs) => {
+  const reportDeleted: BrokerApi["deleteRecords"] = async (items, timeoutMs) => {
     const keys = items.map(({ topic, partition }) => keyOf(topic, partition));
     const results = await api.deleteRecords(items, timeoutMs);
     if (incarnation.alive) {
       for (const [index, result] of results.entries()) {
         const one = items[index];
         if (one === undefined) continue;
-        told.tell("onRecordsDeleted", { ...where, key: keys[index] }, one, result);
+        told.emit("onRecordsDeleted", { ...where, key: keys[index] }, one, result);
       }
     }
     return results;
@@ -78,16 +82,16 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
     produce: (one) => {
       const key = keyOf(one.topic, one.partition);
       const call = { where, key, one, header: headerOf(one.batch), image: api.image() };
-      told.tell("onProduceCall", call);
+      told.emit("onProduceCall", call);
       return api.produce(one).then((result: ProduceResult) => {
-        if (incarnation.alive) told.tell("onProduced", call, result);
+        if (incarnation.alive) told.emit("onProduced", call, result);
         return result;
       });
     },
     openFetch: (sink, memory) => {
       const started = new Map<number, FetchStarted>();
       const session = api.openFetch((fetched) => {
-        if (incarnation.alive) for (const one of fetched) tellFetched(told, started, one);
+        if (incarnation.alive) for (const one of fetched) reportFetched(told, started, one);
         return sink(fetched);
       }, memory);
       return observedSession(session, (start) => started.set(start.handle, startedOf(start)));
@@ -98,18 +102,18 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
         ones.map((one, handle) => [handle, startedOf({ handle, isolationLevel, ...one })]),
       );
       const fetch = api.fetchOnce(ones, options);
-      return heardOnce(fetch, incarnation, (one) => tellFetched(told, started, one));
+      return observedFetch(fetch, incarnation, (one) => reportFetched(told, started, one));
     },
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
-    listOffsets: tellListed,
-    deleteRecords: tellDeleted,
+    listOffsets: reportListed,
+    deleteRecords: reportDeleted,
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
     moveReplicas: (items) => api.moveReplicas(items),
     describeLogDirectories: () => api.describeLogDirectories(),
     initProducerId: async () => {
       const given = await api.initProducerId();
-      if (incarnation.alive) told.tell("onProducerId", where, given);
+      if (incarnation.alive) told.emit("onProducerId", where, given);
       return given;
     },
     describeQuorum: () => api.describeQuorum(),
@@ -119,13 +123,13 @@ export function observedApi(api: ListenerApi, incarnation: Incarnation, told: To
   };
 }
 
-function tellFetched(
-  told: Told,
+function reportFetched(
+  told: InvariantHooks,
   started: ReadonlyMap<number, FetchStarted>,
   one: StreamedPartition,
 ): void {
   const start = started.get(one.handle);
-  if (start !== undefined) told.tell("onFetched", start, one);
+  if (start !== undefined) told.emit("onFetched", start, one);
 }
 
 function observedSession(

@@ -2,20 +2,24 @@
 import type { DeletedGroup, GroupApi } from "../../../src/coordinator/groups/group-api.ts";
 import type { Incarnation } from "../world/sim-node.ts";
 import type { CallName, Calls, GroupAnswered, GroupCalled } from "./group-calls.ts";
-import type { Told } from "./observation.ts";
+import type { InvariantHooks } from "./observation.ts";
 
-export function observedGroups(api: GroupApi, incarnation: Incarnation, told: Told): GroupApi {
-  const { life, node } = incarnation;
+export function observedGroups(
+  api: GroupApi,
+  incarnation: Incarnation,
+  told: InvariantHooks,
+): GroupApi {
+  const { boot, node } = incarnation;
   const observed = <Of extends CallName>(
     name: Of,
     request: Calls[Of]["request"],
     run: () => Promise<Calls[Of]["result"]>,
   ): Promise<Calls[Of]["result"]> => {
-    const call = { node: node.name, life, name, request };
-    told.tell("onGroupCall", call as unknown as GroupCalled);
+    const call = { node: node.name, boot, name, request };
+    told.emit("onGroupCall", call as unknown as GroupCalled);
     return run().then((result) => {
       const answered = { call, name, request, result };
-      if (incarnation.alive) told.tell("onGroupAnswer", answered as unknown as GroupAnswered);
+      if (incarnation.alive) told.emit("onGroupAnswer", answered as unknown as GroupAnswered);
       return result;
     });
   };

@@ -19,7 +19,7 @@ import {
   ObservedJournal,
   STATES_PATH,
 } from "./observed-journal.ts";
-import { keyOfPlace } from "./partition-keys.ts";
+import { cachedPartitionKey } from "./partition-keys.ts";
 
 /** By its process, entry by entry or with a whole segment's directory; or by a loss of power. */
 export type Removal = "truncated" | "directory" | "lost";
@@ -65,7 +65,7 @@ export class ObservedLog {
     this.node = node;
     this.topicId = topicId;
     this.partition = partition;
-    this.key = keyOfPlace(topicId, partition);
+    this.key = cachedPartitionKey(topicId, partition);
     this.originals = originals;
   }
 

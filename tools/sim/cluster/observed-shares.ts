@@ -6,15 +6,19 @@ import type {
   ShareResult,
 } from "../../../src/broker/share/share-api.ts";
 import type { Incarnation } from "../world/sim-node.ts";
-import type { Told } from "./observation.ts";
+import type { InvariantHooks } from "./observation.ts";
 
-export function observedShares(api: ListenerApi, incarnation: Incarnation, told: Told): ShareApi {
-  const where = { node: incarnation.node.name, life: incarnation.life };
+export function observedShares(
+  api: ListenerApi,
+  incarnation: Incarnation,
+  told: InvariantHooks,
+): ShareApi {
+  const where = { node: incarnation.node.name, boot: incarnation.boot };
   const observe = (request: ShareAcknowledgeRequest): ((result: ShareResult) => void) => {
     const call = { where, request, image: api.image() };
-    told.tell("onShareCall", call);
+    told.emit("onShareCall", call);
     return (result) => {
-      if (incarnation.alive) told.tell("onShareAnswer", call, result, api.image());
+      if (incarnation.alive) told.emit("onShareAnswer", call, result, api.image());
     };
   };
   return {

@@ -16,12 +16,12 @@ const REMEMBERED_MAX = 4_096;
 const keys = new Map<TopicId, Map<PartitionIndex, string>>();
 const places = new Map<string, Place>();
 
-export function keyOfPlace(topicId: TopicId, partition: PartitionIndex): string {
+export function cachedPartitionKey(topicId: TopicId, partition: PartitionIndex): string {
   if (keys.size > REMEMBERED_MAX) keys.clear();
   return entryOf(entryOf(keys, topicId, newMap), partition, () => partitionKey(topicId, partition));
 }
 
-export function placeOfKey(key: string): Place {
+export function parsePartitionKey(key: string): Place {
   if (places.size > REMEMBERED_MAX) places.clear();
   return entryOf(places, key, () => {
     const dash = key.lastIndexOf("-");

@@ -2,7 +2,7 @@
  * A map by a partition's key and two numbers, as a leader epoch and an offset. To join them to one
  * string, for each batch on each replica, costs more than the checks that look things up.
  */
-export class PlaceMap<Value> {
+export class PositionMap<Value> {
   readonly #keys = new Map<string, Map<number, Map<number, Value>>>();
 
   get(key: string, major: number, minor: number): Value | undefined {

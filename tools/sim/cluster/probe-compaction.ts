@@ -24,7 +24,7 @@ export function compactionProbes(context: RunContext, hit: Hit): Invariant {
       const hadHorizon = left !== undefined && deleteHorizonOf(readBatchHeader(left.bytes));
       if (hadHorizon !== false && horizonMs === undefined) hit("tombstone-removed");
     },
-    onLife({ node }) {
+    onProcessStart({ node }) {
       // Once per life, and only then: what the last life left.
       let isCleaned = false;
       for (const [path] of node.disk.below(`${LOG_DIR}/logs`)) {

@@ -21,8 +21,8 @@ export function controllerProbes(context: RunContext, hit: Hit): Invariant {
       const begins = after.role === "leader" && before?.role !== "leader";
       if (!begins) return;
       for (const request of isrChanges) {
-        const { life, node: asker } = request.from;
-        if (context.lifeOf(asker)?.life === life && request.to !== node) {
+        const { boot, node: asker } = request.from;
+        if (context.incarnationOf(asker)?.boot === boot && request.to !== node) {
           hit("controller-change-amid-an-isr-change");
         }
       }

@@ -8,7 +8,7 @@ export function quorumProbes(context: RunContext, hit: Hit): Invariant {
   const statuses = new Map<string, MetadataLogStatus>();
   let newestTerm = 0;
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       statuses.delete(node.name);
     },
     onQuorum({ node, before, after }) {

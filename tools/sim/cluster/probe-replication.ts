@@ -28,7 +28,7 @@ export function replicationProbes(context: RunContext, hit: Hit): Invariant {
       if (how === "lost") hit("batches-lost-with-power");
       if (how === "directory") {
         // A wiped disk loses its directories while nobody runs on it.
-        const alive = context.lifeOf(log.node) !== undefined;
+        const alive = context.incarnationOf(log.node) !== undefined;
         const exists = partitionByKey(context.newestImage(), log.key) !== undefined;
         if (alive && exists) hit("segment-deleted");
       }

@@ -32,7 +32,7 @@ import type { LogObserver, ObservedLogs } from "./observed-logs.ts";
 import type { CommittedEntry, ObservedQuorum, QuorumObserver } from "./observed-quorum.ts";
 import type { ObservedStates, StateObserver } from "./observed-states.ts";
 import type { ObservedTransactions } from "./observed-transactions.ts";
-import { keyOfPlace, placeOfKey } from "./partition-keys.ts";
+import { cachedPartitionKey, parsePartitionKey } from "./partition-keys.ts";
 
 /** A produce request was answered with success, as the answer left the broker. */
 export interface Acknowledged {
@@ -47,10 +47,10 @@ export interface Acknowledged {
 }
 
 /** A leader showed a high watermark to somebody: a follower or a consumer. */
-export interface HighWatermarkShown {
+export interface HighWatermarkExposed {
   readonly node: string;
   /** Which life of the process on the node. */
-  readonly life: number;
+  readonly boot: number;
   readonly key: string;
   readonly leaderEpoch: number;
   readonly highWatermark: Offset;
@@ -77,7 +77,7 @@ export interface PartitionChange {
 /** Where something happened: a process is one life of its machine. */
 export interface Where {
   readonly node: string;
-  readonly life: number;
+  readonly boot: number;
 }
 
 /** A node's view of the metadata quorum changed, or was seen for the first time in its life. */
@@ -86,7 +86,7 @@ export interface QuorumChange extends Where {
   readonly after: MetadataLogStatus;
 }
 
-export interface RaftTold extends Where {
+export interface RaftEvent extends Where {
   readonly message: RaftMessage;
 }
 
@@ -171,13 +171,13 @@ export interface ShareCall {
 
 export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
   /** A process starts on the machine; its disk is as the last life left it. */
-  onLife?(incarnation: Incarnation): void;
+  onProcessStart?(incarnation: Incarnation): void;
   onSent?(sent: SentMessage): void;
   /** A process learns that a stream is over, or ends it. */
   onStreamEnd?(ended: StreamOfProcess): void;
-  onRaftSent?(sent: RaftTold): void;
+  onRaftSent?(sent: RaftEvent): void;
   /** Before the node acts on it. */
-  onRaftDelivered?(delivered: RaftTold): void;
+  onRaftDelivered?(delivered: RaftEvent): void;
   onQuorum?(change: QuorumChange): void;
   /** Once for each index, in order: some node applied it. */
   onCommitted?(entry: CommittedEntry): void;
@@ -193,7 +193,7 @@ export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
   onProduceCall?(call: ProduceCall): void;
   onProduced?(call: ProduceCall, result: ProduceResult): void;
   onAcknowledged?(acknowledged: Acknowledged): void;
-  onHighWatermark?(shown: HighWatermarkShown): void;
+  onHighWatermark?(shown: HighWatermarkExposed): void;
   onServed?(served: Served): void;
   /** What a consumer's fetch was told, errors too. */
   onFetched?(started: FetchStarted, fetched: StreamedPartition): void;
@@ -249,7 +249,7 @@ export interface RunContext {
   brokerIdOf(node: string): number;
   diskOf(node: string): SimDisk;
   /** The process that runs on the machine. */
-  lifeOf(node: string): Incarnation | undefined;
+  incarnationOf(node: string): Incarnation | undefined;
   /** Whether the process on the machine has said that it is up. */
   isRunning(node: string): boolean;
   /** Whether the machine was given an empty disk: what it vouched for it cannot hold any more. */
@@ -268,13 +268,13 @@ export function partitionOf(
 
 /** By key `<topicId>-<partition>`. */
 export function partitionByKey(image: MetadataImage, key: string): PartitionImage | undefined {
-  const { topicId, partition } = placeOfKey(key);
+  const { topicId, partition } = parsePartitionKey(key);
   return partitionOf(image, topicId, partition);
 }
 
 /** Of the topic that has the partition; undefined once it is deleted. */
 export function topicOfKey(image: MetadataImage, key: string): string | undefined {
-  return image.topics.get(placeOfKey(key).topicId)?.name;
+  return image.topics.get(parsePartitionKey(key).topicId)?.name;
 }
 
 /** Of a partition of the topic that has the name now; undefined if none has. */
@@ -284,7 +284,7 @@ export function keyByName(
   partition: PartitionIndex,
 ): string | undefined {
   const topicId = image.topicIds.get(topic);
-  return topicId === undefined ? undefined : keyOfPlace(topicId, partition);
+  return topicId === undefined ? undefined : cachedPartitionKey(topicId, partition);
 }
 
 /** Whether the topic has a `cleanup.policy` with `compact`. */
@@ -299,7 +299,7 @@ export function* partitionsOf(
 ): IterableIterator<readonly [string, PartitionImage]> {
   for (const topic of image.topics.values()) {
     for (const [index, partition] of topic.partitions.entries()) {
-      yield [keyOfPlace(topic.id, index), partition];
+      yield [cachedPartitionKey(topic.id, index), partition];
     }
   }
 }

@@ -1,16 +1,16 @@
 import type { Offset } from "../../../src/model/ids.ts";
-import { entryOf, PlaceMap } from "./place-map.ts";
-import type { HighWatermarkShown } from "./run-context.ts";
+import { entryOf, PositionMap } from "./place-map.ts";
+import type { HighWatermarkExposed } from "./run-context.ts";
 
 /** One high watermark for each process, partition and leader epoch. */
-export class ShownBy {
-  readonly #nodes = new Map<string, PlaceMap<Offset>>();
+export class WatermarksByProcess {
+  readonly #nodes = new Map<string, PositionMap<Offset>>();
 
-  get({ key, leaderEpoch, life, node }: HighWatermarkShown): Offset | undefined {
-    return this.#nodes.get(node)?.get(key, life, leaderEpoch);
+  get({ key, leaderEpoch, boot, node }: HighWatermarkExposed): Offset | undefined {
+    return this.#nodes.get(node)?.get(key, boot, leaderEpoch);
   }
 
-  set({ highWatermark, key, leaderEpoch, life, node }: HighWatermarkShown): void {
-    entryOf(this.#nodes, node, () => new PlaceMap()).set(key, life, leaderEpoch, highWatermark);
+  set({ highWatermark, key, leaderEpoch, boot, node }: HighWatermarkExposed): void {
+    entryOf(this.#nodes, node, () => new PositionMap()).set(key, boot, leaderEpoch, highWatermark);
   }
 }

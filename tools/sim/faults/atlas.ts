@@ -17,7 +17,7 @@ import type { Cluster, SimBroker } from "../cluster/cluster.ts";
 import { partitionByKey, partitionsOf } from "../cluster/run-context.ts";
 import type { LogLine } from "../world/sim-node.ts";
 
-export interface AtlasOptions {
+export interface LossBudgetOptions {
   readonly cluster: Cluster;
   /** Of every topic, the smallest. */
   readonly minIsr: number;
@@ -34,7 +34,7 @@ interface Leaving {
   readonly key: string;
 }
 
-export class Atlas {
+export class LossBudget {
   readonly #cluster: Cluster;
   readonly #minIsr: number;
   /**
@@ -46,9 +46,9 @@ export class Atlas {
   readonly #damaged = new Set<SimBroker>();
   /** Replicas that leave the ISR, as far as the newest metadata does not show it yet. */
   #leaving: Leaving[] = [];
-  #beyond = false;
+  #isExceeded = false;
 
-  constructor({ cluster, minIsr, whole }: AtlasOptions) {
+  constructor({ cluster, minIsr, whole }: LossBudgetOptions) {
     this.#cluster = cluster;
     this.#minIsr = minIsr;
     // Wholeness is a matter of metadata, and changes with it only.
@@ -72,12 +72,12 @@ export class Atlas {
   }
 
   /** More was taken than is promised to survive. */
-  get beyond(): boolean {
-    return this.#beyond;
+  get isExceeded(): boolean {
+    return this.#isExceeded;
   }
 
-  goBeyond(): void {
-    this.#beyond = true;
+  exceed(): void {
+    this.#isExceeded = true;
   }
 
   /** No damage may lie unseen on any disk. */
@@ -136,7 +136,7 @@ export class Atlas {
     const isUnheard = this.#stillLeaves({ broker, epoch: this.#epochOf(broker), key });
     if (!isUnheard || broker.node.disk.faultsCount === 0) return;
     this.#cluster.damage(broker);
-    if ([...this.#lost.keys()].some((other) => other !== broker)) this.goBeyond();
+    if ([...this.#lost.keys()].some((other) => other !== broker)) this.exceed();
   }
 
   /**

@@ -1,7 +1,6 @@
 /**
- * Faults that take more than is promised to survive: several disks at once. What they destroy is
- * gone for good; what must hold then is that the loss shows, and that nobody serves wrong bytes or
- * dies again and again over it.
+ * Faults that exceed the guarantees by losing several disks at once. The data is gone. The loss
+ * must be reported, and no broker may serve wrong bytes or enter a crash loop.
  */
 import { z } from "zod";
 import { defineFault, type FaultKind, ms } from "./fault-kind.ts";
@@ -21,11 +20,11 @@ const wipeSome = defineFault({
     };
   },
   begin(stage, { on, spreadMs, durationMs }) {
-    const { cluster, atlas } = stage;
+    const { cluster, lossBudget } = stage;
     if (cluster.shape.votersCount < 3) return false;
     const minority = Math.floor((cluster.shape.votersCount - 1) / 2);
     const unwhole = cluster.brokers.filter(
-      (broker) => broker.id <= cluster.shape.votersCount && !atlas.isWhole(broker),
+      (broker) => broker.id <= cluster.shape.votersCount && !lossBudget.isWhole(broker),
     );
     let votersLeft = minority - unwhole.length;
     let hit = false;
@@ -36,14 +35,14 @@ const wipeSome = defineFault({
       if (isVoter && votersLeft <= 0) continue;
       if (isVoter) votersLeft--;
       hit = true;
-      if (!atlas.mayLose(broker)) atlas.goBeyond();
+      if (!lossBudget.mayLose(broker)) lossBudget.exceed();
       const release = stage.down(broker, "crash");
       cluster.wipe(broker);
-      atlas.lose(broker);
+      lossBudget.lose(broker);
       stage.later(durationMs + (spreadMs[index] ?? 0), release);
     }
     return hit;
   },
 });
 
-export const beyondFaults: readonly FaultKind[] = [wipeSome];
+export const excessLossFaults: readonly FaultKind[] = [wipeSome];

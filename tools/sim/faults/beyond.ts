@@ -1,7 +1,7 @@
 /**
- * What still holds once more disks were lost than the promise covers: nobody serves wrong bytes or
- * breaks its metadata, nobody dies again and again over it, and a loss is told of. What does not is
- * every statement that says that data are still there, or that a partition goes on.
+ * The checks that still apply after more disks were lost than the guarantees cover. No broker
+ * serves wrong bytes, corrupts its metadata or enters a crash loop, and the loss is reported.
+ * Invariants of durability and availability are suspended.
  */
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Stage } from "./stage.ts";
@@ -15,12 +15,12 @@ const EXCUSED =
   /^(?:P1|P2|P4|P5|P8|P9|P10|P12|P14|P16|I\d|S2|S3|S6|L\d+)\b|^(?:history|liveness)|consumer|fetch|produce/;
 const LOSS = /^P1 /;
 /** A broker that says which data it cannot find, or whose metadata nobody holds any more. */
-const TELLS = /no leader|unclean election|quarantined|given up|lacks committed|lost/i;
+const LOSS_REPORTS = /no leader|unclean election|quarantined|given up|lacks committed|lost/i;
 
 const SETTLE_MS = 20_000;
 const QUIET_MS = 10_000;
 
-export class Beyond {
+export class ExcessLoss {
   readonly #cluster: Cluster;
   readonly #stage: Stage;
   #lost: string | undefined;
@@ -31,7 +31,7 @@ export class Beyond {
     const { cluster } = stage;
     this.#cluster = cluster;
     cluster.excuse = (invariant, detail) => {
-      if (!stage.atlas.beyond || !EXCUSED.test(invariant)) return false;
+      if (!stage.lossBudget.isExceeded || !EXCUSED.test(invariant)) return false;
       if (LOSS.test(invariant)) this.#lost ??= detail;
       return true;
     };
@@ -39,28 +39,29 @@ export class Beyond {
       const { onLog } = node;
       node.onLog = (line) => {
         const isWarning = line.level === "warn" || line.level === "error";
-        if (isWarning && stage.atlas.beyond && TELLS.test(line.message)) this.#told = true;
+        if (isWarning && stage.lossBudget.isExceeded && LOSS_REPORTS.test(line.message))
+          this.#told = true;
         onLog(line);
       };
     }
   }
 
   get happened(): boolean {
-    return this.#stage.atlas.beyond;
+    return this.#stage.lossBudget.isExceeded;
   }
 
   /** Everything has healed: brokers are up, stay up, and what is lost was told of. */
   async demand(): Promise<void> {
     const { world, brokers } = this.#cluster;
     await world.runFor(SETTLE_MS);
-    const lives = brokers.map(({ node }) => node.incarnation?.life ?? -1);
+    const boots = brokers.map(({ node }) => node.incarnation?.boot ?? -1);
     await world.runFor(QUIET_MS);
     for (const [index, broker] of brokers.entries()) {
-      const life = broker.node.incarnation?.life ?? -1;
-      if (life === lives[index] && this.#stage.isUp(broker)) continue;
+      const boot = broker.node.incarnation?.boot ?? -1;
+      if (boot === boots[index] && this.#stage.isUp(broker)) continue;
       this.#cluster.fail(
         "no crash loop after a loss",
-        `broker ${broker.id} was in life ${lives[index]}, ${QUIET_MS} ms later in ${life}`,
+        `broker ${broker.id} was in life ${boots[index]}, ${QUIET_MS} ms later in ${boot}`,
       );
     }
     if (this.#lost === undefined || this.#told) return;

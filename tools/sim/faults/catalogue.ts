@@ -1,11 +1,11 @@
 /** Every kind of fault, and how the command line names them: by kind or by class. */
-import { beyondFaults } from "./beyond-faults.ts";
+import { excessLossFaults } from "./beyond-faults.ts";
 import { clockFaults } from "./clock-faults.ts";
 import { damageFaults } from "./damage-faults.ts";
 import { diskFaults } from "./disk-faults.ts";
 import { FAULT_CLASSES, type FaultKind } from "./fault-kind.ts";
 import { intruderFaults } from "./intruder-faults.ts";
-import { momentFaults } from "./moment-faults.ts";
+import { raceFaults } from "./moment-faults.ts";
 import { networkFaults } from "./network-faults.ts";
 import { overloadFaults } from "./overload-faults.ts";
 import { processFaults } from "./process-faults.ts";
@@ -17,9 +17,9 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...damageFaults,
   ...clockFaults,
   ...intruderFaults,
-  ...momentFaults,
+  ...raceFaults,
   ...overloadFaults,
-  ...beyondFaults,
+  ...excessLossFaults,
 ];
 
 const KINDS = new Map(FAULT_KINDS.map((kind) => [kind.kind, kind]));

@@ -19,17 +19,17 @@ function damaged(
   broker: SimBroker,
   how: { readonly what: string; readonly downMs: number; readonly hit: () => boolean },
 ): boolean {
-  const { atlas, cluster } = stage;
+  const { lossBudget, cluster } = stage;
   const { what, downMs, hit } = how;
-  if (!atlas.mayDamage(broker)) return false;
+  if (!lossBudget.mayDamage(broker)) return false;
   stage.note(`broker ${broker.id}: ${what}`);
   const release = stage.down(broker, "crash");
   stage.later(downMs, release);
   cluster.damage(broker);
   if (!hit()) return false;
-  atlas.lose(broker);
+  lossBudget.lose(broker);
   // What nobody has read since may lie there for the rest of the run.
-  atlas.damage(broker);
+  lossBudget.damage(broker);
   return true;
 }
 

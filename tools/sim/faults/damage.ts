@@ -1,5 +1,5 @@
 /**
- * What happens to a disk while its machine is down. Stories name the part that is hit; drawn faults
+ * What happens to a disk while its machine is down. Scripts name the part that is hit; drawn faults
  * count through the parts there are.
  */
 import { utf8 } from "../../../src/base/bytes.ts";

@@ -109,12 +109,12 @@ const wipe = defineFault({
   params: { on: target },
   draw: (draw) => ({ on: draw.target(), durationMs: draw.prng.between(10, 5_000) }),
   begin(stage, { on, durationMs }) {
-    const { cluster, atlas } = stage;
+    const { cluster, lossBudget } = stage;
     const broker = stage.resolve(on);
-    if (broker === undefined || !atlas.mayLose(broker)) return false;
+    if (broker === undefined || !lossBudget.mayLose(broker)) return false;
     const release = stage.down(broker, "crash");
     cluster.wipe(broker);
-    atlas.lose(broker);
+    lossBudget.lose(broker);
     stage.later(durationMs, release);
     return true;
   },

@@ -15,16 +15,16 @@ import { linksBetween, type Stage } from "./stage.ts";
  * may need somebody else, so whoever demands something of a core looks at the metadata again.
  */
 export function chooseCore(stage: Stage, draw: number): readonly SimBroker[] | undefined {
-  const { cluster, atlas } = stage;
+  const { cluster, lossBudget } = stage;
   const order = new Prng(draw).shuffle(cluster.brokers);
   const { votersCount } = cluster.shape;
   const majority = Math.floor(votersCount / 2) + 1;
-  const voters = order.filter((broker) => broker.id <= votersCount && atlas.isWhole(broker));
+  const voters = order.filter((broker) => broker.id <= votersCount && lossBudget.isWhole(broker));
   if (voters.length < majority) return undefined;
   const core = new Set(voters.slice(0, majority));
   for (const [, { isr, elr }] of partitionsOf(cluster.newestImage())) {
     const holders = order.filter(
-      (broker) => [...isr, ...elr].includes(broker.id) && atlas.isWhole(broker),
+      (broker) => [...isr, ...elr].includes(broker.id) && lossBudget.isWhole(broker),
     );
     if (holders.some((broker) => core.has(broker))) continue;
     const [holder] = holders;

@@ -1,7 +1,6 @@
 /**
- * What chance alone hardly ever brings together: crashes at moments that last for a few events of a run,
- * amid the exchange of a cleaned segment or between a group's join and its sync, and a disk that fails
- * and is replaced while another one fails too.
+ * Faults in windows that random timing rarely hits: a crash during a segment swap or between a
+ * group's join and its sync, and a disk that is replaced while another one fails.
  */
 import { z } from "zod";
 import type { CrashAt } from "../world/crash-points.ts";
@@ -104,22 +103,22 @@ const replacedDisk = defineFault({
     return { on, beside, failsMs, downMs: draw.prng.between(10, 1_000), durationMs: 0 };
   },
   begin(stage, { on, beside, failsMs, downMs }) {
-    const { atlas, cluster } = stage;
+    const { lossBudget, cluster } = stage;
     const [broker, other] = [stage.resolve(on), stage.resolve(beside)];
-    if (broker === undefined || other === undefined || !atlas.mayLose(broker)) return false;
+    if (broker === undefined || other === undefined || !lossBudget.mayLose(broker)) return false;
     stage.note(`brokers ${broker.id} and ${other.id}: disks fail`);
     const repair = broker.node.disk.arm("sync-error", EVERY_SYNC);
     stage.later(failsMs + downMs + BACK_MS, other.node.disk.arm("sync-error", EVERY_SYNC));
     stage.later(failsMs, () => {
       repair();
-      if (!atlas.mayLose(broker)) return;
+      if (!lossBudget.mayLose(broker)) return;
       const up = stage.down(broker, "crash");
       cluster.wipe(broker);
-      atlas.lose(broker);
+      lossBudget.lose(broker);
       stage.later(downMs, up);
     });
     return true;
   },
 });
 
-export const momentFaults: readonly FaultKind[] = [crashInCleaning, crashInRebalance, replacedDisk];
+export const raceFaults: readonly FaultKind[] = [crashInCleaning, crashInRebalance, replacedDisk];

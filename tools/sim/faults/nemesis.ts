@@ -1,6 +1,6 @@
 /** Plays a plan of faults on a cluster, by the world's schedule, and ends them all when it heals. */
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import { Atlas } from "./atlas.ts";
+import { LossBudget } from "./atlas.ts";
 import { faultKind } from "./catalogue.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { chooseCore, healCore, healWhole } from "./heal.ts";
@@ -25,8 +25,8 @@ export class Nemesis {
 
   constructor({ cluster, plan, minIsr, whole }: NemesisOptions) {
     this.plan = plan;
-    const atlas = new Atlas({ cluster, minIsr, whole: whole ?? (() => cluster.atRest) });
-    this.stage = new Stage({ cluster, atlas, roles: new Roles(cluster) });
+    const lossBudget = new LossBudget({ cluster, minIsr, whole: whole ?? (() => cluster.atRest) });
+    this.stage = new Stage({ cluster, lossBudget, roles: new Roles(cluster) });
   }
 
   get injectedCount(): number {

@@ -50,7 +50,7 @@ export interface DrawPlanOptions {
   readonly durationMs: number;
   readonly brokersCount: number;
   /** Whether the run may go beyond the promise, once in ten. */
-  readonly mayGoBeyond: boolean;
+  readonly mayExceedLossBudget: boolean;
 }
 
 /** Mean time between two faults of one kind: log-uniform over these doublings of two seconds. */
@@ -89,7 +89,12 @@ function drawLate(
   });
 }
 
-function drawKinds({ prng, allowed, brokersCount, mayGoBeyond }: DrawPlanOptions): FaultKind[] {
+function drawKinds({
+  prng,
+  allowed,
+  brokersCount,
+  mayExceedLossBudget,
+}: DrawPlanOptions): FaultKind[] {
   const possible = allowed
     .map((name) => {
       const kind = faultKind(name);
@@ -98,7 +103,7 @@ function drawKinds({ prng, allowed, brokersCount, mayGoBeyond }: DrawPlanOptions
     })
     .filter((kind) => kind.brokersMin <= brokersCount && !LATE.has(kind.class));
   const quiet = prng.chance(1, 20);
-  const beyond = mayGoBeyond && prng.chance(1, 10);
+  const beyond = mayExceedLossBudget && prng.chance(1, 10);
   const classes = [...new Set(possible.map((kind) => kind.class))];
   const drawn = new Set(classes.filter(() => prng.chance(1, 2)));
   if (drawn.size === 0 && classes.length > 0) drawn.add(prng.pick(classes));

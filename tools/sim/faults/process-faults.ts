@@ -233,7 +233,7 @@ const crashAt = defineFault({
     stage: z.enum(["issued", "completed"]),
     detail: z.string().max(100),
     n: z.number().int().min(1),
-    inNextLife: z.boolean(),
+    inNextBoot: z.boolean(),
     powerLoss: z.boolean(),
     downMs: ms,
   },
@@ -246,13 +246,13 @@ const crashAt = defineFault({
       stage: prng.pick(["issued", "completed"] as const),
       detail: point === "event" || prng.chance(1, 3) ? "" : prng.pick(DETAILS),
       n: point === "event" ? prng.between(1, 3_000) : prng.between(1, 1 << prng.below(6)),
-      inNextLife: prng.chance(1, 3),
+      inNextBoot: prng.chance(1, 3),
       powerLoss: prng.chance(1, 3),
       downMs: prng.between(...DOWN_MS),
       durationMs: 0,
     };
   },
-  begin(stage, { on, point, stage: at, detail, n, inNextLife, powerLoss, downMs }) {
+  begin(stage, { on, point, stage: at, detail, n, inNextBoot, powerLoss, downMs }) {
     const broker = stage.resolve(on);
     if (broker === undefined) return false;
     const how = powerLoss ? "power loss" : "crash";
@@ -261,13 +261,13 @@ const crashAt = defineFault({
       stage: at,
       detail,
       n,
-      inNextLife,
+      inNextBoot,
       how,
       // biome-ignore lint/suspicious/noThenProperty: no promise, and nobody awaits it
       then: () => down(stage, [broker], how, () => downMs),
     });
     // A life that has to come for it: the crash is one during recovery.
-    if (inNextLife) down(stage, [broker], how, () => downMs);
+    if (inNextBoot) down(stage, [broker], how, () => downMs);
     return true;
   },
 });

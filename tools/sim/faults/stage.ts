@@ -1,7 +1,6 @@
 /**
- * Where faults act. Several may hold the same thing at once (two cuts over one link, a crash while
- * another has the broker down), so each takes hold and lets go, and a thing works again when the
- * last one lets go.
+ * The machines and links that faults act on. Faults may overlap, such as two cuts of one link, so
+ * each acquires and releases its target. The target recovers at the last release.
  */
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
 import { type DiskLatency, QUIET_LATENCY } from "../world/sim-disk.ts";
@@ -12,12 +11,12 @@ import {
   QUIET_DELAYS,
 } from "../world/sim-network.ts";
 import type { Incarnation } from "../world/sim-node.ts";
-import type { Atlas } from "./atlas.ts";
+import type { LossBudget } from "./atlas.ts";
 import type { Roles, Target } from "./target.ts";
 
 export interface StageOptions {
   readonly cluster: Cluster;
-  readonly atlas: Atlas;
+  readonly lossBudget: LossBudget;
   readonly roles: Roles;
 }
 
@@ -26,15 +25,15 @@ export type Release = () => void;
 
 export class Stage {
   readonly cluster: Cluster;
-  readonly atlas: Atlas;
+  readonly lossBudget: LossBudget;
   readonly roles: Roles;
   readonly #holds = new Map<string, unknown[]>();
   readonly #stopping = new WeakSet<Incarnation>();
   #healed = false;
 
-  constructor({ cluster, atlas, roles }: StageOptions) {
+  constructor({ cluster, lossBudget, roles }: StageOptions) {
     this.cluster = cluster;
-    this.atlas = atlas;
+    this.lossBudget = lossBudget;
     this.roles = roles;
   }
 

@@ -53,7 +53,7 @@ export class AclInvariants implements Invariant {
     if (step.before.acls !== step.after.acls) this.#changedIndex = step.after.index;
   }
 
-  onLife({ node }: { readonly node: { readonly name: string } }): void {
+  onProcessStart({ node }: { readonly node: { readonly name: string } }): void {
     this.#indexAtStart.set(node.name, this.#changedIndex);
   }
 

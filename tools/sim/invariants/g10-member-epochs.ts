@@ -56,7 +56,7 @@ interface Arrival {
   readonly grants: ReadonlyMap<string, Grant> | undefined;
 }
 
-class ToldGroup {
+class AnnouncedGroup {
   /** Until then, G1 to G3 judge the group. */
   usesConsumerProtocol = false;
   highestEpoch = 0;
@@ -65,7 +65,7 @@ class ToldGroup {
   /** By partition and epoch. */
   readonly owners = new Map<string, string>();
   /** The newest, by partition. */
-  readonly grants = new Map<string, Grant & { readonly toldStep: number }>();
+  readonly grants = new Map<string, Grant & { readonly announcedStep: number }>();
   /** By member: the partitions that its requests listed as owned. */
   readonly reports = new Map<string, { step: number; owned: readonly string[] }[]>();
 
@@ -82,14 +82,14 @@ class ToldGroup {
 }
 
 export function memberEpochs(context: RunContext): Invariant {
-  const groups = new Map<string, ToldGroup>();
+  const groups = new Map<string, AnnouncedGroup>();
   const arrivals = new WeakMap<GroupCalled, Arrival>();
   /** The event that releases an answer may also shrink the ISR, which is known only after it. */
   const unchecked: { log: ObservedLog; batch: ObservedBatch; told: string }[] = [];
   let step = 0;
 
-  function groupOf(groupId: string): ToldGroup {
-    const group = groups.get(groupId) ?? new ToldGroup();
+  function groupOf(groupId: string): AnnouncedGroup {
+    const group = groups.get(groupId) ?? new AnnouncedGroup();
     groups.set(groupId, group);
     return group;
   }
@@ -154,7 +154,7 @@ export function memberEpochs(context: RunContext): Invariant {
       // A sync writes nothing, so a repeated one may come from a partitioned coordinator.
       if (call.name === "sync" && isRepeat) continue;
       if (last === undefined || last.epoch <= epoch)
-        group.grants.set(key, { ...grant, toldStep: step });
+        group.grants.set(key, { ...grant, announcedStep: step });
     }
   }
 
@@ -179,7 +179,7 @@ export function memberEpochs(context: RunContext): Invariant {
       if (last === undefined || last.owner === grant.owner) continue;
       if (last.epoch > grant.epoch) {
         // A sync writes nothing, and a held answer can be overtaken.
-        if (call.name === "sync" || last.toldStep >= grant.step) continue;
+        if (call.name === "sync" || last.announcedStep >= grant.step) continue;
         context.fail(HANDOVER, `${told}, but ${last.owner} got ${key} in epoch ${last.epoch}`);
       } else if (!group.isReleased(key, last) && isMember(records.slice(at), last.memberId)) {
         context.fail(HANDOVER, `${told}, but ${last.memberId} is a member and still owns ${key}`);

@@ -88,7 +88,7 @@ export function fencedMembers(context: RunContext): Invariant {
         const { groupInstanceId } = request;
         if (groupInstanceId !== null) {
           const id = `${groupId} ${groupInstanceId}`;
-          const by = `${call.node} ${call.life}`;
+          const by = `${call.node} ${call.boot}`;
           const told = { memberId, generation: generationId, by };
           if (!isLate(told, instances.get(id), known.get(call))) instances.set(id, told);
         }

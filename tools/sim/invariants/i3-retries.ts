@@ -112,7 +112,7 @@ export function retries(context: RunContext): Invariant {
       if (error.code !== "UNKNOWN_PRODUCER_ID") return;
       const lastMs = lastOf(node, key, producerId);
       const wallMs =
-        WALL_EPOCH_MS + context.world.nowMs + (context.lifeOf(node)?.node.wallOffsetMs ?? 0);
+        WALL_EPOCH_MS + context.world.nowMs + (context.incarnationOf(node)?.node.wallOffsetMs ?? 0);
       if (lastMs === undefined || Math.abs(wallMs - lastMs) > SURELY_KNOWN_MS) return;
       context.fail("I6 producers are remembered", `${what} with ${error.code}, its log knows it`);
     },

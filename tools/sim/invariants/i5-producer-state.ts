@@ -72,7 +72,7 @@ export function producerState(context: RunContext): Invariant {
         if (saysItsProducer(batch)) left.set(batch.producerId, batch);
       }
       const remembered = new Map(producers.map((state) => [state.producerId, state]));
-      const offsetMs = context.lifeOf(node)?.node.wallOffsetMs ?? 0;
+      const offsetMs = context.incarnationOf(node)?.node.wallOffsetMs ?? 0;
       const keptSinceMs = WALL_EPOCH_MS + context.world.nowMs + offsetMs - SURELY_KEPT_MS;
       for (const [producerId, batch] of last) {
         const state = remembered.get(producerId);

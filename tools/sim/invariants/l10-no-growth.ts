@@ -24,11 +24,11 @@ const STORES = { broker: 4, partition: 8 };
 
 export function noGrowth(context: RunContext): Invariant {
   function checkTimers(node: string, replicasCount: number): void {
-    const life = context.lifeOf(node);
+    const boot = context.incarnationOf(node);
     const most =
       TIMERS.broker + TIMERS.peer * context.nodes.length + TIMERS.partition * replicasCount;
-    if (life === undefined || life.timersCount <= most) return;
-    context.fail(STATEMENT, `${node} has ${life.timersCount} timers, at most ${most} are needed`);
+    if (boot === undefined || boot.timersCount <= most) return;
+    context.fail(STATEMENT, `${node} has ${boot.timersCount} timers, at most ${most} are needed`);
   }
 
   function checkStores(node: string, replicasCount: number): void {

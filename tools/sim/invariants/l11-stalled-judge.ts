@@ -21,7 +21,7 @@ interface Accusation {
   readonly resumedMs: number;
 }
 
-export function stalledJudge(cluster: Cluster): Invariant {
+export function noFencingAfterStall(cluster: Cluster): Invariant {
   const { network, world } = cluster;
   const sentMs = new Map<string, number>();
   const accusations = new Map<string, Accusation>();

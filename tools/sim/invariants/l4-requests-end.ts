@@ -42,7 +42,7 @@ export function requestsEnd(cluster: Cluster): Invariant {
     const own = passed();
     for (const entry of pending.values()) {
       const { where, one } = entry.call;
-      if (cluster.lifeOf(where.node)?.life !== where.life) {
+      if (cluster.incarnationOf(where.node)?.boot !== where.boot) {
         pending.delete(entry.call);
         continue;
       }
@@ -70,7 +70,7 @@ export function requestsEnd(cluster: Cluster): Invariant {
     },
     atEnd() {
       for (const { where, one } of pending.keys()) {
-        if (cluster.lifeOf(where.node)?.life !== where.life) continue;
+        if (cluster.incarnationOf(where.node)?.boot !== where.boot) continue;
         cluster.fail("L4 each request ends", `${where.node} still holds one to ${one.topic}`);
       }
     },

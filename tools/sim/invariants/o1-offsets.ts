@@ -115,7 +115,7 @@ export function offsets(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       for (const call of reading) if (call.node === node.name) reading.delete(call);
     },
     onGroupCall(call) {

@@ -77,8 +77,8 @@ export function maximalIsr(context: RunContext): Invariant {
       const id = `${followerId} ${key} ${start.leaderEpoch}`;
       reports.set(id, Math.max(reports.get(id) ?? 0, durableEnd));
     },
-    onHighWatermark({ node, life, key, leaderEpoch, highWatermark }) {
-      const leader = `${node} ${life} ${key} ${leaderEpoch}`;
+    onHighWatermark({ node, boot, key, leaderEpoch, highWatermark }) {
+      const leader = `${node} ${boot} ${key} ${leaderEpoch}`;
       if (highWatermark <= (shown.get(leader) ?? -1)) return;
       shown.set(leader, highWatermark);
       // Deleted as far as some broker knows: members may have removed their replicas before the leader.

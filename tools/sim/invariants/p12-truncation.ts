@@ -14,18 +14,18 @@ export function truncation(context: RunContext): Invariant {
   /** By machine: faults of its disk before the present life. */
   const faultsBefore = new Map<string, number>();
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       faultsBefore.set(node.name, node.disk.faultsCount);
     },
     onRefusal({ follower, key }, { diverging, error }) {
       if (diverging === undefined && error !== "OFFSET_OUT_OF_RANGE") return;
-      told.add(`${follower.node} ${follower.life} ${key}`);
+      told.add(`${follower.node} ${follower.boot} ${key}`);
     },
     onRemoved(log, batch, how) {
       const { node, key } = log;
-      const life = context.lifeOf(node)?.life;
+      const boot = context.incarnationOf(node)?.boot;
       // Whole segments go with the log start, or with the replica.
-      if (how !== "truncated" || life === undefined) return;
+      if (how !== "truncated" || boot === undefined) return;
       const head = context.states.head(node, key);
       if (head?.cut?.reset === true) return;
       const saved = context.states.savedHighWatermark(node, key);
@@ -38,7 +38,7 @@ export function truncation(context: RunContext): Invariant {
       // It opens its logs as it starts, and after a fault of its disk once more.
       const failed = context.diskOf(node).faultsCount > (faultsBefore.get(node) ?? 0);
       const opens = failed || !context.isRunning(node);
-      if (opens || told.has(`${node} ${life} ${key}`)) return;
+      if (opens || told.has(`${node} ${boot} ${key}`)) return;
       context.fail(
         STATEMENT,
         `${node} removes ${key}:${batch.baseOffset} and no leader told it to`,

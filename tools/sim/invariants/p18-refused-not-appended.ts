@@ -87,7 +87,7 @@ export function refusedNotAppended(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       for (const id of [...open.keys()]) if (id.startsWith(`${node.name} `)) open.delete(id);
     },
     onMetadata(step) {

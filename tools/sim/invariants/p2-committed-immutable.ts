@@ -12,7 +12,7 @@ import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
 import {
   describeBatch,
-  type HighWatermarkShown,
+  type HighWatermarkExposed,
   type Invariant,
   logEnd,
   logStart,
@@ -20,7 +20,7 @@ import {
   partitionsOf,
   type RunContext,
 } from "../cluster/run-context.ts";
-import { ShownBy } from "../cluster/shown-by.ts";
+import { WatermarksByProcess } from "../cluster/shown-by.ts";
 
 interface Shadow {
   /** Committed batches, append only. */
@@ -39,7 +39,7 @@ function isLeft(context: RunContext, node: string, key: string, header: BatchHea
 
 export function committedImmutable(context: RunContext): Invariant {
   const shadows = new Map<string, Shadow>();
-  const shownBy = new ShownBy();
+  const exposedBy = new WatermarksByProcess();
 
   function shadowOf(key: string): Shadow {
     let shadow = shadows.get(key);
@@ -91,7 +91,7 @@ export function committedImmutable(context: RunContext): Invariant {
     }
   }
 
-  function checkHolders(shown: HighWatermarkShown): void {
+  function checkHolders(shown: HighWatermarkExposed): void {
     const partition = partitionByKey(context.newestImage(), shown.key);
     if (partition === undefined || partition.leaderEpoch !== shown.leaderEpoch) return;
     for (const id of [...partition.isr, ...partition.elr]) {
@@ -108,7 +108,7 @@ export function committedImmutable(context: RunContext): Invariant {
 
   return {
     onHighWatermark(shown) {
-      const { node, life, key, leaderEpoch, highWatermark } = shown;
+      const { node, boot, key, leaderEpoch, highWatermark } = shown;
       const log = context.logs.log(node, key);
       const end = logEnd(context, node, key);
       if (end < highWatermark) {
@@ -118,15 +118,15 @@ export function committedImmutable(context: RunContext): Invariant {
         );
         return;
       }
-      const last = shownBy.get(shown);
+      const last = exposedBy.get(shown);
       if (last !== undefined && highWatermark < last) {
-        const shower = `${node} life ${life} ${key} epoch ${leaderEpoch}`;
+        const shower = `${node} life ${boot} ${key} epoch ${leaderEpoch}`;
         context.fail("P5 high watermark never falls", `${shower}: ${last} to ${highWatermark}`);
       }
       const shadow = shadowOf(key);
       if (last === undefined) checkPrefix(shadow, node, key, highWatermark);
       if (last === undefined || highWatermark > last) {
-        shownBy.set(shown);
+        exposedBy.set(shown);
         extend(shadow, log, highWatermark);
         checkHolders(shown);
       }

@@ -161,7 +161,7 @@ export function compaction(context: RunContext): Invariant {
   const aheadMs = new Map<string, number>();
 
   function sampleClock(node: string): void {
-    const wallMs = context.lifeOf(node)?.node.clock.wallMs;
+    const wallMs = context.incarnationOf(node)?.node.clock.wallMs;
     if (wallMs === undefined) return;
     // Jumps and drift.
     const offsetMs = wallMs - WALL_EPOCH_MS - context.world.nowMs;
@@ -301,7 +301,7 @@ export function compaction(context: RunContext): Invariant {
     const [first] = log.batches;
     if (first !== undefined && isInJournalOnly(first)) return [];
     const path = first?.store;
-    const node = context.lifeOf(log.node)?.node;
+    const node = context.incarnationOf(log.node)?.node;
     if (path === undefined || node === undefined) return undefined;
     const replica = path.slice(0, path.lastIndexOf("/"));
     const names = new Map<Offset, string>();
@@ -426,7 +426,7 @@ export function compaction(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       sampleClock(node.name);
     },
     onWritten(log, batch) {

@@ -9,7 +9,7 @@ import { isInternalTopic } from "../../../src/model/internal-topics.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import { kindOf } from "../cluster/observed-outcomes.ts";
 import { recordsOfBatch } from "../cluster/offsets-log.ts";
-import { PlaceMap } from "../cluster/place-map.ts";
+import { PositionMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -24,7 +24,7 @@ const LOG_APPEND_TIME = 0x08;
 
 export function storedBytes(context: RunContext): Invariant {
   /** By partition, epoch and base offset: as it was first stored. */
-  const first = new PlaceMap<Uint8Array>();
+  const first = new PositionMap<Uint8Array>();
   /** By partition: checksums of what was sent. */
   const sent = new Map<string, Set<number>>();
 

@@ -52,7 +52,7 @@ export function timestamps(context: RunContext): Invariant {
   /** Undefined: none is under way. */
   function swapId({ node, key }: Pick<ObservedLog, "node" | "key">): string | undefined {
     const swap = swapOf({ disk: context.diskOf(node) }, key);
-    return swap === undefined ? undefined : `${context.lifeOf(node)?.life} ${swap.replaced}`;
+    return swap === undefined ? undefined : `${context.incarnationOf(node)?.boot} ${swap.replaced}`;
   }
 
   /** What the process may still read of the log though its disk has less. */

@@ -14,7 +14,7 @@ export function oneFetcher(context: RunContext): Invariant {
   return {
     onFetchStart(fetching) {
       const other = open.get(idOf(fetching));
-      if (other !== undefined && other.follower.life === fetching.follower.life) {
+      if (other !== undefined && other.follower.boot === fetching.follower.boot) {
         context.fail(
           "P23 one fetch of a partition",
           `${fetching.follower.node} fetches ${fetching.key} from ${fetching.leader} while it fetches from ${other.leader}`,

@@ -10,7 +10,7 @@
 import type { Offset } from "../../../src/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
-import { PlaceMap } from "../cluster/place-map.ts";
+import { PositionMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -25,7 +25,7 @@ import {
 type Previous = ObservedBatch | "start" | undefined;
 
 export function logMatching(context: RunContext): Invariant {
-  const seen = new PlaceMap<{ readonly batch: ObservedBatch; previous: Previous }>();
+  const seen = new PositionMap<{ readonly batch: ObservedBatch; previous: Previous }>();
   return {
     onWritten(log, batch, index, restored) {
       if (restored) return;

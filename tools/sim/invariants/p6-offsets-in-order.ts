@@ -88,7 +88,7 @@ export function offsetsInOrder(context: RunContext): Invariant {
         `${node} starts ${key} at ${head.logStartOffset}, too few replicas hold what is below`,
       );
     },
-    onLife({ node }) {
+    onProcessStart({ node }) {
       const image = context.newestImage();
       for (const [key, { end }] of context.states.marks(node.name)) {
         const topic = topicOfKey(image, key);

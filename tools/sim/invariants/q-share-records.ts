@@ -80,10 +80,10 @@ export class ShareRecordInvariants implements Invariant {
   onShareCall(call: ShareCall): void {
     const { connection, groupId, memberId, partitions, sessionEpoch } = call.request;
     if (groupId !== this.#names.groupId) return;
-    const name = `${memberId} ${call.where.node}.${call.where.life}`;
+    const name = `${memberId} ${call.where.node}.${call.where.boot}`;
     const holder = this.#holders.get(name) ?? { memberId, endedStep: 0 };
     this.#holders.set(name, holder);
-    const clock = this.#context.lifeOf(call.where.node)?.node.clock;
+    const clock = this.#context.incarnationOf(call.where.node)?.node.clock;
     if (clock === undefined) return;
     this.#calls.set(call, { step: ++this.#step, clock, atMs: clock.monotonicMs, holder });
     const end = (): void => {

@@ -14,7 +14,7 @@ export function commitMonotone(context: RunContext): Invariant {
   /** By machine: behind what its log began as its present life did. */
   const bases = new Map<string, LogIndex>();
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       bases.set(node.name, context.quorum.log(node.name).base.index);
     },
     onQuorum({ node, before, after }) {

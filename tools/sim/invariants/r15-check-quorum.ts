@@ -17,7 +17,7 @@ const ROUNDING_MS = 500;
 
 interface Leading {
   readonly term: number;
-  readonly life: number;
+  readonly boot: number;
   /** Own time, and what its clock showed then. */
   livedMs: number;
   atMs: number;
@@ -30,7 +30,7 @@ export function checkQuorum(context: RunContext): Invariant {
   const limitMs = context.electionTimeoutMs + ROUNDING_MS;
 
   const clockMs = (node: string): number =>
-    context.lifeOf(node)?.node.clock.monotonicMs ?? context.world.nowMs;
+    context.incarnationOf(node)?.node.clock.monotonicMs ?? context.world.nowMs;
 
   function live(node: string, leader: Leading): void {
     const gapMs = clockMs(node) - leader.atMs;
@@ -39,12 +39,12 @@ export function checkQuorum(context: RunContext): Invariant {
   }
 
   return {
-    onRaftSent({ node, life, message }) {
+    onRaftSent({ node, boot, message }) {
       if (message.type !== "append-request") return;
       const { term } = message;
       let leader = leading.get(node);
-      if (leader?.term !== term || leader.life !== life) {
-        leader = { term, life, livedMs: 0, atMs: clockMs(node), heardMs: new Map() };
+      if (leader?.term !== term || leader.boot !== boot) {
+        leader = { term, boot, livedMs: 0, atMs: clockMs(node), heardMs: new Map() };
         leading.set(node, leader);
       }
       live(node, leader);
@@ -62,12 +62,12 @@ export function checkQuorum(context: RunContext): Invariant {
         `${node} leads term ${term} and has heard ${active} of ${status.voters.length} voters in ${limitMs} ms of its own time`,
       );
     },
-    onRaftDelivered({ node, life, message }) {
+    onRaftDelivered({ node, boot, message }) {
       const leader = leading.get(node);
       const { type, term } = message;
       // A question is no answer: who asks for the log has not heard this leader.
       const answers = type === "append-response" || type === "snapshot-response";
-      if (!answers || leader?.life !== life || leader.term !== term) return;
+      if (!answers || leader?.boot !== boot || leader.term !== term) return;
       leader.heardMs.set(context.nodeOf(message.from.id), leader.livedMs);
     },
   };

@@ -12,7 +12,7 @@ const JUST_HEARD = 0.4;
 
 interface Asked {
   readonly node: string;
-  readonly life: number;
+  readonly boot: number;
   readonly term: number | undefined;
   readonly hardState: HardState | undefined;
 }
@@ -37,7 +37,7 @@ export function preVoteHarmless(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       heard.delete(node.name);
       for (const key of [...open.keys()]) if (key.startsWith(`${node.name} `)) open.delete(key);
     },
@@ -45,7 +45,7 @@ export function preVoteHarmless(context: RunContext): Invariant {
       const { name } = incarnation.node;
       if (channel === "raft" && heard.get(name)?.leader === peer) heard.delete(name);
     },
-    onRaftDelivered({ node, life, message }) {
+    onRaftDelivered({ node, boot, message }) {
       const { type, from } = message;
       if (type === "append-request" || type === "snapshot-request") {
         if (message.term >= (context.quorumOf(node)?.term ?? context.quorum.log(node).term)) {
@@ -53,7 +53,7 @@ export function preVoteHarmless(context: RunContext): Invariant {
         }
       } else if (type === "vote-request" && message.preVote) {
         const { hardState } = context.quorum.log(node);
-        asked = { node, life, term: context.quorumOf(node)?.term, hardState };
+        asked = { node, boot, term: context.quorumOf(node)?.term, hardState };
         if (isShielded(node)) return;
         const key = `${node} ${from.id}`;
         open.set(key, (open.get(key) ?? 0) + 1);
@@ -76,9 +76,9 @@ export function preVoteHarmless(context: RunContext): Invariant {
     },
     afterEvent() {
       if (asked === undefined) return;
-      const { node, life, term, hardState } = asked;
+      const { node, boot, term, hardState } = asked;
       asked = undefined;
-      if (context.lifeOf(node)?.life !== life) return;
+      if (context.incarnationOf(node)?.boot !== boot) return;
       const now = context.quorumOf(node)?.term;
       if (
         context.quorum.log(node).hardState === hardState &&

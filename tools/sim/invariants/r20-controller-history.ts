@@ -19,14 +19,14 @@ import type { ControllerReply, Invariant, RunContext } from "../cluster/run-cont
 
 const STATEMENT = "R20 answers of the controller are linearizable";
 
-interface TopicLife {
+interface TopicLifetime {
   readonly name: string;
   readonly createdAt: number;
   deletedAt: number;
 }
 
 export function controllerHistory(context: RunContext): Invariant {
-  const topics = new Map<TopicId, TopicLife>();
+  const topics = new Map<TopicId, TopicLifetime>();
   /** Indexes at which a name began and ceased to stand for a topic: odd many are now there. */
   const names = new Map<string, number[]>();
   let answered: { readonly reply: ControllerReply; readonly image: MetadataImage }[] = [];

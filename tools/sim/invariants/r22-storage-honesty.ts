@@ -33,7 +33,7 @@ export function storageHonesty(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       const log = context.quorum.log(node.name);
       const mark = log.mark();
       const what = missing(log);

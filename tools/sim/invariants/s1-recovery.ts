@@ -35,7 +35,7 @@ export function recovery(context: RunContext): Invariant {
   }
 
   return {
-    onLife({ node }) {
+    onProcessStart({ node }) {
       for (const id of [...whole.keys()]) if (id.startsWith(`${node.name} `)) whole.delete(id);
       for (const log of context.logs.all()) {
         if (log.node === node.name) whole.set(`${log.node} ${log.key}`, unbrokenEnd(log));
@@ -43,7 +43,7 @@ export function recovery(context: RunContext): Invariant {
     },
     onRemoved(log, batch, how) {
       if (how === "lost" || context.isRunning(log.node)) return;
-      if (context.lifeOf(log.node) === undefined) return;
+      if (context.incarnationOf(log.node) === undefined) return;
       const end = whole.get(`${log.node} ${log.key}`) ?? 0;
       if (batch.endOffset > end || context.diskOf(log.node).faultsCount > 0) return;
       const start = context.states.head(log.node, log.key)?.logStartOffset ?? 0;

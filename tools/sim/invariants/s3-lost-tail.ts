@@ -16,7 +16,7 @@ export function lostTail(context: RunContext): Invariant {
   /** By machine and life: faults of its disk before it began. */
   const faultsBefore = new Map<string, number>();
   return {
-    onLife({ node, life }) {
+    onProcessStart({ node, boot }) {
       const found = new Map<string, string>();
       for (const [key, { end: mark }] of context.states.marks(node.name)) {
         const head = context.states.head(node.name, key);
@@ -27,12 +27,12 @@ export function lostTail(context: RunContext): Invariant {
         );
         if (end < Math.min(mark, cut)) found.set(key, `${end} of ${mark}`);
       }
-      missing.set(`${node.name} ${life}`, found);
-      faultsBefore.set(`${node.name} ${life}`, node.disk.faultsCount);
+      missing.set(`${node.name} ${boot}`, found);
+      faultsBefore.set(`${node.name} ${boot}`, node.disk.faultsCount);
     },
     onControllerRequest({ from, name, body }) {
       if (name !== "register-broker") return;
-      const id = `${from.node} ${from.life}`;
+      const id = `${from.node} ${from.boot}`;
       const gone = missing.get(id) ?? new Map<string, string>();
       if (gone.size === 0) return;
       if (context.diskOf(from.node).faultsCount > (faultsBefore.get(id) ?? 0)) return;

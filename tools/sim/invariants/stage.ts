@@ -93,7 +93,7 @@ export function bytesOf(made: MadeBatch): Uint8Array {
   return placeBatch(batch, { baseOffset: made.base, leaderEpoch: made.epoch }).bytes;
 }
 
-export class Stage {
+export class Fixture {
   readonly world = new World(1);
   readonly cluster: Cluster;
   readonly #invariant: Invariant;
@@ -124,11 +124,11 @@ export class Stage {
   }
 
   async start(): Promise<void> {
-    for (const { id } of this.cluster.brokers) await this.life(id);
+    for (const { id } of this.cluster.brokers) await this.boot(id);
   }
 
   /** The process of a broker starts, and is up at once. */
-  async life(id: number): Promise<void> {
+  async boot(id: number): Promise<void> {
     this.cluster.start(this.cluster.broker(id));
     await microtasks();
   }
@@ -165,13 +165,13 @@ export class Stage {
   }
 
   /** What no disk and no network shows goes straight to the invariant. */
-  async tell<Hook extends keyof Invariant>(
+  async emit<Hook extends keyof Invariant>(
     id: number,
     hook: Hook,
-    ...told: Parameters<NonNullable<Invariant[Hook]>>
+    ...args: Parameters<NonNullable<Invariant[Hook]>>
   ): Promise<void> {
     await this.at(id, () => {
-      (this.#invariant[hook] as ((...told: unknown[]) => void) | undefined)?.(...told);
+      (this.#invariant[hook] as ((...args: unknown[]) => void) | undefined)?.(...args);
     });
   }
 
@@ -434,13 +434,13 @@ export const config = (index: number, term: number, voters: readonly RaftNode[])
   payload: encodeVoters(voters),
 });
 
-/** Plays a story and gives the statement that it breaks. */
+/** Plays a script and gives the statement that it breaks. */
 export async function play(
   make: Make,
-  story: (stage: Stage) => Promise<void>,
+  script: (fixture: Fixture) => Promise<void>,
 ): Promise<string | undefined> {
-  const stage = new Stage(make);
-  await stage.start();
-  await story(stage);
-  return stage.broken;
+  const fixture = new Fixture(make);
+  await fixture.start();
+  await script(fixture);
+  return fixture.broken;
 }

@@ -14,7 +14,7 @@ import type { StoredState, Transaction } from "../../../src/transaction/transact
 import type { ObservedBatch } from "../cluster/observed-batch.ts";
 import type { ObservedLog } from "../cluster/observed-logs.ts";
 import { isTransactionalBatch, markerOf } from "../cluster/observed-transactions.ts";
-import { entryOf, PlaceMap } from "../cluster/place-map.ts";
+import { entryOf, PositionMap } from "../cluster/place-map.ts";
 import {
   describeBatch,
   type Invariant,
@@ -53,7 +53,7 @@ interface Logged {
 }
 
 export function coordinatorLog(context: RunContext): Invariant {
-  const logged = new PlaceMap<Logged>();
+  const logged = new PositionMap<Logged>();
   /** By state, producer id, epoch and partition: the batches that say so. */
   const statements = new Map<string, Logged[]>();
 

@@ -20,7 +20,7 @@ function addMutantName(name: string, names: readonly string[] = []): readonly st
   throw new InvalidArgumentError(`The mutants are: ${MUTANTS.map((m) => m.name).join(", ")}.`);
 }
 
-function tell({ mutant, scenarioFailure, caughtBySeed, seedFailure, seedsRun }: MutantRow): void {
+function emit({ mutant, scenarioFailure, caughtBySeed, seedFailure, seedsRun }: MutantRow): void {
   const byScenario = scenarioFailure === undefined ? "NOT CAUGHT" : `caught: ${scenarioFailure}`;
   const bySeed =
     caughtBySeed === undefined ? `not by ${seedsRun} seeds` : `by seed ${caughtBySeed}`;
@@ -33,7 +33,7 @@ function tell({ mutant, scenarioFailure, caughtBySeed, seedFailure, seedsRun }: 
 async function main({ seeds, from, atOnce, only }: Options): Promise<void> {
   const mutants = MUTANTS.filter(({ name }) => only === undefined || only.includes(name));
   const root = process.cwd();
-  const rows = await runCampaign({ root, mutants, seeds, from, atOnce, onRow: tell });
+  const rows = await runCampaign({ root, mutants, seeds, from, atOnce, onRow: emit });
   const missed = rows.filter(({ scenarioFailure }) => scenarioFailure === undefined);
   console.log(
     `\n${rows.length - missed.length} of ${rows.length} mutants caught by their scenarios`,

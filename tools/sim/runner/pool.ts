@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { SimulationResult } from "../run-world.ts";
 import type { Job } from "./job.ts";
 import { playFlags } from "./node-flags.ts";
-import { LIMIT_TICK_MS, processorMs, RunLimit } from "./run-limit.ts";
+import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "./run-limit.ts";
 import type { WorkerReply, WorkerRequest } from "./worker.ts";
 
 export interface Played {
@@ -85,7 +85,7 @@ export class Pool {
   #play({ child }: Worker, job: Job): Promise<Played> {
     const { limitSeconds, verbose } = this.#options;
     return new Promise((resolve, reject) => {
-      const used = (): number | undefined => processorMs(child.pid ?? 0);
+      const used = (): number | undefined => cpuTimeMs(child.pid ?? 0);
       const limitMs = limitSeconds * 1000;
       const limit = new RunLimit({ limitMs, nowMs: performance.now(), usedMs: used() });
       const timer = setInterval(() => {

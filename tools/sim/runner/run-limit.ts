@@ -16,7 +16,7 @@ const USER_AT = 11;
 const SYSTEM_AT = 12;
 
 /** Processor time of a process so far, in steps of 10 ms; undefined where nobody tells. */
-export function processorMs(pid: number): number | undefined {
+export function cpuTimeMs(pid: number): number | undefined {
   let stat: string;
   try {
     stat = readFileSync(`/proc/${pid}/stat`, "utf8");

@@ -10,9 +10,9 @@ export const clockJump = scenario(
     configs: { "retention.ms": String(2 * HOUR_MS) },
     overrides: { retentionCheckIntervalMs: 1_000 },
   },
-  async (story) => {
-    await story.produce("m1", "m2");
-    const before = [story.image.term, story.partition];
+  async (script) => {
+    await script.produce("m1", "m2");
+    const before = [script.image.term, script.partition];
     const jumps: readonly (readonly [number, number])[] = [
       [1, HOUR_MS],
       [2, -HOUR_MS],
@@ -20,13 +20,13 @@ export const clockJump = scenario(
       [2, 0],
     ];
     for (const [id, offsetMs] of jumps) {
-      story.broker(id).node.wallOffsetMs = offsetMs;
-      story.world.note(`broker ${id}: clock is off by ${offsetMs} ms`);
-      await story.wait(5_000);
-      await story.produce(`broker ${id} at ${offsetMs}`);
+      script.broker(id).node.wallOffsetMs = offsetMs;
+      script.world.note(`broker ${id}: clock is off by ${offsetMs} ms`);
+      await script.wait(5_000);
+      await script.produce(`broker ${id} at ${offsetMs}`);
     }
-    story.expectEqual("no election, nobody fenced", [story.image.term, story.partition], before);
-    const { values } = await story.read();
-    story.expectEqual("nothing was deleted", values.length, 2 + jumps.length);
+    script.expectEqual("no election, nobody fenced", [script.image.term, script.partition], before);
+    const { values } = await script.read();
+    script.expectEqual("nothing was deleted", values.length, 2 + jumps.length);
   },
 );

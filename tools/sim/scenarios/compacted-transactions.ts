@@ -4,8 +4,8 @@
  */
 import type { BrokerId } from "../../../src/model/ids.ts";
 import { kindOf } from "../cluster/observed-outcomes.ts";
-import { type Story, scenario } from "./story.ts";
-import { StoryTransactor, TRANSACTIONAL, untilMarked } from "./story-transactions.ts";
+import { type Script, scenario } from "./story.ts";
+import { ScriptedTransactor, TRANSACTIONAL, untilMarked } from "./story-transactions.ts";
 
 const AWAY = 4;
 const PLAIN = { producerId: -1, producerEpoch: -1, sequence: -1 };
@@ -24,58 +24,58 @@ export const compactedTransactions = scenario(
     },
     properties: { ...TRANSACTIONAL.properties, "log.cleaner.backoff.ms": "50" },
   },
-  async (story) => {
-    const producer = await StoryTransactor.start(story, "ledger", { flow: 1 });
+  async (script) => {
+    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 1 });
     // Whole segments of keys that are never updated: only the transaction needs cleaning there.
     for (let index = 0; index < 12; index++) await producer.send(`unique-${index}`.padEnd(60));
     await producer.send("a=committed");
     await producer.commit();
-    await churn(story, 3);
+    await churn(script, 3);
     await producer.send("a=aborted", "b=aborted");
-    await churn(story, 2);
+    await churn(script, 2);
 
-    story.kill(AWAY);
-    await story.untilIsr(2, 3);
+    script.kill(AWAY);
+    await script.untilIsr(2, 3);
     await producer.abort();
     await producer.send("c=committed");
     await producer.commit();
-    await untilMarked(story);
-    await churn(story, 4);
-    story.expectEqual("the leader keeps the markers that are needed", markersCount(story, 2), 2);
+    await untilMarked(script);
+    await churn(script, 4);
+    script.expectEqual("the leader keeps the markers that are needed", markersCount(script, 2), 2);
 
-    story.start(AWAY);
-    await story.untilAtRest();
-    story.kill(2);
-    await story.untilLeader(AWAY);
+    script.start(AWAY);
+    await script.untilAtRest();
+    script.kill(2);
+    await script.untilLeader(AWAY);
     const wanted = ["a=committed", "c=committed"];
-    story.expectEqual("the returning replica's values", await values(story), wanted);
-    story.start(2);
-    await story.untilAtRest();
-    await churn(story, 4);
-    for (const id of story.replicas) {
-      story.expectEqual(`broker ${id} keeps only the last marker`, markersCount(story, id), 1);
+    script.expectEqual("the returning replica's values", await values(script), wanted);
+    script.start(2);
+    await script.untilAtRest();
+    await churn(script, 4);
+    for (const id of script.replicas) {
+      script.expectEqual(`broker ${id} keeps only the last marker`, markersCount(script, id), 1);
     }
-    story.expectEqual("the values without markers", await values(story), wanted);
+    script.expectEqual("the values without markers", await values(script), wanted);
   },
 );
 
 /** Each round fills more than a segment with one key, and gives the cleaners time to run. */
-async function churn(story: Story, roundsCount: number): Promise<void> {
+async function churn(script: Script, roundsCount: number): Promise<void> {
   for (let round = 0; round < roundsCount; round++) {
     for (let index = 0; index < 8; index++) {
-      const value = `filler ${story.logEnd(story.leader)}`.padEnd(60);
-      await story.deliver(story.clients.prepare(value, { key: "filler", producer: PLAIN }));
+      const value = `filler ${script.logEnd(script.leader)}`.padEnd(60);
+      await script.deliver(script.clients.prepare(value, { key: "filler", producer: PLAIN }));
     }
-    story.clients.forget();
-    await story.wait(300);
+    script.clients.forget();
+    await script.wait(300);
   }
 }
 
-function markersCount(story: Story, id: BrokerId): number {
-  const batches = story.log(id)?.batches ?? [];
+function markersCount(script: Script, id: BrokerId): number {
+  const batches = script.log(id)?.batches ?? [];
   return batches.filter((batch) => kindOf(batch.compacted ?? batch) === "marker").length;
 }
 
-async function values(story: Story): Promise<readonly string[]> {
-  return (await story.everything()).filter((value) => value.includes("="));
+async function values(script: Script): Promise<readonly string[]> {
+  return (await script.everything()).filter((value) => value.includes("="));
 }

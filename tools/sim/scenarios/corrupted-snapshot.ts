@@ -6,14 +6,14 @@ export const corruptedSnapshot = scenario(
   "corrupted-snapshot",
   "a voter finds its snapshot of the metadata damaged: it is sent a sound one, and no topic goes",
   { snapshotBytes: 600 },
-  async (story) => {
-    await story.produce("m1");
-    story.kill(3);
-    await story.untilIsr(1, 2);
-    flipSnapshots(story.broker(3), TOPIC);
-    story.start(3);
-    await story.untilAtRest();
-    story.expectEqual("it was noticed", story.said(/damaged and was skipped/).length, 1);
-    story.expectEqual("the topic is there", await story.everything(), ["m1"]);
+  async (script) => {
+    await script.produce("m1");
+    script.kill(3);
+    await script.untilIsr(1, 2);
+    flipSnapshots(script.broker(3), TOPIC);
+    script.start(3);
+    await script.untilAtRest();
+    script.expectEqual("it was noticed", script.said(/damaged and was skipped/).length, 1);
+    script.expectEqual("the topic is there", await script.everything(), ["m1"]);
   },
 );

@@ -3,9 +3,9 @@
  * the intent, the renames and the cleanup. P20 checks the log after the restart.
  */
 import type { CrashAt } from "../world/crash-points.ts";
-import { type Story, type StoryShape, scenario } from "./story.ts";
+import { type Script, type ScriptShape, scenario } from "./story.ts";
 
-const COMPACTED: StoryShape = {
+const COMPACTED: ScriptShape = {
   configs: {
     "cleanup.policy": "compact",
     "internal.segment.bytes": "700",
@@ -35,33 +35,33 @@ export const crashAmidACleaning = scenario(
   "crash-amid-a-cleaning",
   "a broker dies at each step of a cleaning: the last value of each key is there, at its offset",
   COMPACTED,
-  async (story) => {
-    const writer = new KeyedWriter(story);
+  async (script) => {
+    const writer = new KeyedWriter(script);
     for (const [index, point] of STEPS.entries()) {
-      const victim = story.replicas[index % story.replicas.length] as number;
-      const { node } = story.broker(victim);
+      const victim = script.replicas[index % script.replicas.length] as number;
+      const { node } = script.broker(victim);
       const how = index % 2 === 0 ? "power loss" : "crash";
       let died = false;
       const then = (): void => {
         died = true;
-        if (how === "crash") story.kill(victim);
-        else story.losePower(victim);
+        if (how === "crash") script.kill(victim);
+        else script.losePower(victim);
       };
       const disarm = node.crashAt({ ...point, then });
       for (let round = 0; round < 10 && !died; round++) {
         await writer.round();
-        await story.wait(150);
+        await script.wait(150);
       }
       disarm();
-      story.expect("it died there", died, JSON.stringify(point));
-      const epoch = story.image.brokers.get(victim)?.epoch;
-      story.start(victim);
-      const isBack = (): boolean => story.image.brokers.get(victim)?.epoch !== epoch;
-      await story.until("it is registered anew", isBack, 30_000);
-      await story.untilAtRest();
+      script.expect("it died there", died, JSON.stringify(point));
+      const epoch = script.image.brokers.get(victim)?.epoch;
+      script.start(victim);
+      const isBack = (): boolean => script.image.brokers.get(victim)?.epoch !== epoch;
+      await script.until("it is registered anew", isBack, 30_000);
+      await script.untilAtRest();
     }
     await writer.round();
-    await story.wait(500);
+    await script.wait(500);
   },
 );
 
@@ -69,43 +69,43 @@ export const cleaningBelowHighWatermark = scenario(
   "cleaning-below-the-high-watermark",
   "a leader without followers takes what nobody else has: its cleaner leaves it alone",
   COMPACTED,
-  async (story) => {
-    const writer = new KeyedWriter(story);
+  async (script) => {
+    const writer = new KeyedWriter(script);
     await writer.round();
-    const { leader } = story;
-    const others = story.replicas.filter((id) => id !== leader);
-    story.cut([leader], others);
+    const { leader } = script;
+    const others = script.replicas.filter((id) => id !== leader);
+    script.cut([leader], others);
     for (let count = 0; count < ROUND_RECORDS; count++) writer.send(1);
-    await story.wait(1_000);
-    await story.until("another one leads", () => story.leader !== leader);
-    story.join([leader], others);
-    await story.untilAtRest();
+    await script.wait(1_000);
+    await script.until("another one leads", () => script.leader !== leader);
+    script.join([leader], others);
+    await script.untilAtRest();
     await writer.round();
   },
 );
 
 class KeyedWriter {
-  readonly #story: Story;
+  readonly #script: Script;
   #count = 0;
 
-  constructor(story: Story) {
-    this.#story = story;
+  constructor(script: Script) {
+    this.#script = script;
   }
 
   /** Records of the same few keys; what they replace need not be read again. */
   async round(): Promise<void> {
-    const { clients } = this.#story;
+    const { clients } = this.#script;
     const sent = Array.from({ length: ROUND_RECORDS }, () => this.send(-1));
     // A leader that dies with them in hand answers nothing.
-    const asked = this.#story.broker(this.#story.leader);
+    const asked = this.#script.broker(this.#script.leader);
     const isOver = (): boolean =>
       asked.running === undefined || sent.every(({ outcome }) => outcome !== "waiting");
-    await this.#story.until("a round is answered", isOver, 20_000);
+    await this.#script.until("a round is answered", isOver, 20_000);
     clients.forget();
   }
 
   send(acks: 1 | -1) {
-    const { clients, leader } = this.#story;
+    const { clients, leader } = this.#script;
     const key = `key ${this.#count % KEYS_COUNT}`;
     const sent = clients.prepare(`${this.#count++}`.padEnd(60), {
       acks,

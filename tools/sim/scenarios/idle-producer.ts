@@ -1,7 +1,7 @@
 /** KAFKA-9144 and its family, KIP-854: producers that a log forgets, and those that it must not. */
 import { LIMITS } from "../../../src/model/limits.ts";
-import { CONTROLLER_ASIDE, type Story, scenario, TOPIC } from "./story.ts";
-import type { StoryProducer } from "./story-clients.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "./story.ts";
+import type { ScriptedProducer } from "./story-clients.ts";
 
 const [A, B, C] = [2, 3, 4];
 const HOURS_MS = 3_600_000;
@@ -9,141 +9,144 @@ const HOURS_MS = 3_600_000;
 export const idleProducer = scenario(
   "idle-producer",
   "a producer idle for more than a day is forgotten and continues, across a leader change; busy and recent producers are remembered",
-  { ...CONTROLLER_ASIDE, overrides: { retentionCheckIntervalMs: 1_000 } },
-  async (story) => {
-    const idle = story.clients.producer();
-    const busy = story.clients.producer();
-    const last = story.clients.producer();
+  { ...DEDICATED_CONTROLLER, overrides: { retentionCheckIntervalMs: 1_000 } },
+  async (script) => {
+    const idle = script.clients.producer();
+    const busy = script.clients.producer();
+    const last = script.clients.producer();
     const send = async (value: string, producer: typeof idle): Promise<string> =>
-      story.answer(story.send(value, { producer }));
-    story.expectEqual("the first is taken", await send("idle 1", idle), "acknowledged");
-    story.expectEqual("and the other's", await send("busy 1", busy), "acknowledged");
-    await beLater(story, 13);
-    story.kill(A);
-    await story.untilLeader(B);
-    story.expectEqual("busy goes on", await send("busy 2", busy), "acknowledged");
+      script.answer(script.send(value, { producer }));
+    script.expectEqual("the first is taken", await send("idle 1", idle), "acknowledged");
+    script.expectEqual("and the other's", await send("busy 1", busy), "acknowledged");
+    await beLater(script, 13);
+    script.kill(A);
+    await script.untilLeader(B);
+    script.expectEqual("busy goes on", await send("busy 2", busy), "acknowledged");
     for (let count = 1; count < LIMITS.producersKeptCount; count++) {
-      await story.answer(story.send(`other ${count}`));
+      await script.answer(script.send(`other ${count}`));
     }
-    story.expectEqual("and another begins", await send("last 1", last), "acknowledged");
-    await beLater(story, 26);
-    story.expectEqual("idle is forgotten", await isKnown(story, idle), false);
-    story.expectEqual("busy is remembered", await isKnown(story, busy), true);
-    const resumed = story.clients.prepare("idle 2", { producer: idle });
+    script.expectEqual("and another begins", await send("last 1", last), "acknowledged");
+    await beLater(script, 26);
+    script.expectEqual("idle is forgotten", await isKnown(script, idle), false);
+    script.expectEqual("busy is remembered", await isKnown(script, busy), true);
+    const resumed = script.clients.prepare("idle 2", { producer: idle });
     const one = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 2_000 } as const;
-    const strict = story.clients.call(B, "produce as the SDK does", (api) =>
+    const strict = script.clients.call(B, "produce as the SDK does", (api) =>
       api.produce({ ...one, batch: resumed.bytes.slice(), refuseForgotten: true }),
     );
-    await story.until("the strict call is answered", () => strict.settled);
-    story.expectEqual("the SDK is told", strict.value?.error?.code, "UNKNOWN_PRODUCER_ID");
-    story.clients.dispatch(resumed, { to: B });
-    story.expectEqual("a Kafka client continues", await story.answer(resumed), "acknowledged");
-    await expectOrderOfNewProducer(story);
-    story.expectEqual("busy is known", await send("busy 3", busy), "acknowledged");
-    story.start(A);
-    await story.untilAtRest();
-    story.expectEqual("everywhere", await send("busy 4", busy), "acknowledged");
-    await beLater(story, 80);
-    story.expectEqual("so is the last after days", await isKnown(story, last), true);
-    story.expectEqual("and it continues", await send("last 2", last), "acknowledged");
-    await beLater(story, 0);
+    await script.until("the strict call is answered", () => strict.settled);
+    script.expectEqual("the SDK is told", strict.value?.error?.code, "UNKNOWN_PRODUCER_ID");
+    script.clients.dispatch(resumed, { to: B });
+    script.expectEqual("a Kafka client continues", await script.answer(resumed), "acknowledged");
+    await expectOrderOfNewProducer(script);
+    script.expectEqual("busy is known", await send("busy 3", busy), "acknowledged");
+    script.start(A);
+    await script.untilAtRest();
+    script.expectEqual("everywhere", await send("busy 4", busy), "acknowledged");
+    await beLater(script, 80);
+    script.expectEqual("so is the last after days", await isKnown(script, last), true);
+    script.expectEqual("and it continues", await send("last 2", last), "acknowledged");
+    await beLater(script, 0);
   },
 );
 
 export const producerOfDeletedRecords = scenario(
   "producer-of-deleted-records",
   "all that a producer wrote is deleted, and a replica that never saw it comes to lead: it goes on, and a retry is known",
-  CONTROLLER_ASIDE,
-  async (story) => {
-    const producer = story.clients.producer();
-    const first = story.send("first", { producer });
-    story.expectEqual("it is taken", await story.answer(first), "acknowledged");
-    const deleted = story.clients.call(A, "delete records", (api) =>
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const producer = script.clients.producer();
+    const first = script.send("first", { producer });
+    script.expectEqual("it is taken", await script.answer(first), "acknowledged");
+    const deleted = script.clients.call(A, "delete records", (api) =>
       api.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: -1 }], 5_000),
     );
-    await story.until("and deleted", () => deleted.settled);
-    story.kill(B);
-    story.wipe(B);
-    await story.untilIsr(A, C);
-    story.start(B);
-    await story.untilIsr(A, B, C);
-    await story.produce("of somebody else");
-    story.losePower(B);
-    await story.untilIsr(A, C);
-    story.start(B);
-    await story.untilAtRest();
-    story.expectEqual("B has never had it", story.log(B)?.startOffset, first.offset + 1);
-    story.kill(A);
-    await story.untilLeader(B);
-    await story.produce("B serves");
-    const next = story.send("second", { producer });
-    story.expectEqual("the producer goes on", await story.answer(next), "acknowledged");
+    await script.until("and deleted", () => deleted.settled);
+    script.kill(B);
+    script.wipe(B);
+    await script.untilIsr(A, C);
+    script.start(B);
+    await script.untilIsr(A, B, C);
+    await script.produce("of somebody else");
+    script.losePower(B);
+    await script.untilIsr(A, C);
+    script.start(B);
+    await script.untilAtRest();
+    script.expectEqual("B has never had it", script.log(B)?.startOffset, first.offset + 1);
+    script.kill(A);
+    await script.untilLeader(B);
+    await script.produce("B serves");
+    const next = script.send("second", { producer });
+    script.expectEqual("the producer goes on", await script.answer(next), "acknowledged");
     first.outcome = "waiting";
-    story.clients.dispatch(first, { to: B });
-    story.expectEqual("a late retry", await story.answer(first), "acknowledged");
-    story.expectEqual("is not written", story.logEnd(B), next.offset + 1);
-    story.clients.forget();
+    script.clients.dispatch(first, { to: B });
+    script.expectEqual("a late retry", await script.answer(first), "acknowledged");
+    script.expectEqual("is not written", script.logEnd(B), next.offset + 1);
+    script.clients.forget();
   },
 );
 
 export const producerOfDeletedTopic = scenario(
   "producer-of-deleted-topic",
   "a topic is deleted and created again: its producers continue, also after a leader change and a restart",
-  CONTROLLER_ASIDE,
-  async (story) => {
-    const [first, second] = [story.clients.producer(), story.clients.producer()];
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const [first, second] = [script.clients.producer(), script.clients.producer()];
     for (const producer of [first, second]) {
-      await story.deliver(story.clients.prepare(`old ${producer.producerId}`, { producer }));
+      await script.deliver(script.clients.prepare(`old ${producer.producerId}`, { producer }));
     }
-    const deleted = story.clients.call(1, "delete topic", (api) =>
+    const deleted = script.clients.call(1, "delete topic", (api) =>
       api.controller("delete-topics", { topics: [{ name: TOPIC }] }, 5_000),
     );
-    await story.until("the topic is deleted", () => deleted.settled);
-    story.clients.forget();
-    await story.createTopic({ "min.insync.replicas": "2" });
-    await story.untilLeader(A);
-    await story.produce("A serves");
-    const overtaken = story.clients.prepare("overtaken", { producer: first });
-    const next = story.send("new 1", { producer: first });
-    story.expectEqual("a producer continues", await story.answer(next), "acknowledged");
-    story.kill(A);
-    story.losePower(B);
-    story.start(B);
-    await story.until("another broker leads", () => story.leader === B || story.leader === C);
-    await story.produce("the next leader serves");
-    story.clients.dispatch(overtaken, { to: story.leader });
-    story.expectEqual(
+    await script.until("the topic is deleted", () => deleted.settled);
+    script.clients.forget();
+    await script.createTopic({ "min.insync.replicas": "2" });
+    await script.untilLeader(A);
+    await script.produce("A serves");
+    const overtaken = script.clients.prepare("overtaken", { producer: first });
+    const next = script.send("new 1", { producer: first });
+    script.expectEqual("a producer continues", await script.answer(next), "acknowledged");
+    script.kill(A);
+    script.losePower(B);
+    script.start(B);
+    await script.until("another broker leads", () => script.leader === B || script.leader === C);
+    await script.produce("the next leader serves");
+    script.clients.dispatch(overtaken, { to: script.leader });
+    script.expectEqual(
       "a batch that was never written is refused",
-      await story.answer(overtaken),
+      await script.answer(overtaken),
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
     );
-    const other = story.send("new 2", { producer: second });
-    story.expectEqual("the other continues", await story.answer(other), "acknowledged");
+    const other = script.send("new 2", { producer: second });
+    script.expectEqual("the other continues", await script.answer(other), "acknowledged");
   },
 );
 
-async function isKnown(story: Story, { producerId }: StoryProducer): Promise<boolean | undefined> {
-  const described = story.clients.call(story.leader, "describe producers", async (api) =>
+async function isKnown(
+  script: Script,
+  { producerId }: ScriptedProducer,
+): Promise<boolean | undefined> {
+  const described = script.clients.call(script.leader, "describe producers", async (api) =>
     api.describeProducers([{ topic: TOPIC, partition: 0 }]),
   );
-  await story.until("the producers are described", () => described.settled);
+  await script.until("the producers are described", () => described.settled);
   return described.value?.[0]?.producers.some((each) => each.producerId === producerId);
 }
 
 /** The second batch of a new producer arrives first. */
-async function expectOrderOfNewProducer(story: Story): Promise<void> {
-  const producer = story.clients.producer();
-  const first = story.clients.prepare("new 1", { producer });
-  const second = story.send("new 2", { producer });
-  story.expectEqual("it must not overtake", await story.answer(second), "UNKNOWN_PRODUCER_ID");
-  await story.deliver(first);
-  await story.deliver(second);
-  story.expectEqual("both are written in order", second.offset, first.offset + 1);
+async function expectOrderOfNewProducer(script: Script): Promise<void> {
+  const producer = script.clients.producer();
+  const first = script.clients.prepare("new 1", { producer });
+  const second = script.send("new 2", { producer });
+  script.expectEqual("it must not overtake", await script.answer(second), "UNKNOWN_PRODUCER_ID");
+  await script.deliver(first);
+  await script.deliver(second);
+  script.expectEqual("both are written in order", second.offset, first.offset + 1);
 }
 
-/** By every clock so many hours have passed since the story began; retention has looked since. */
-async function beLater(story: Story, hours: number): Promise<void> {
-  for (const { node } of story.cluster.brokers) node.wallOffsetMs = hours * HOURS_MS;
-  story.clients.wallOffsetMs = hours * HOURS_MS;
-  await story.wait(2_500);
+/** By every clock so many hours have passed since the script began; retention has looked since. */
+async function beLater(script: Script, hours: number): Promise<void> {
+  for (const { node } of script.cluster.brokers) node.wallOffsetMs = hours * HOURS_MS;
+  script.clients.wallOffsetMs = hours * HOURS_MS;
+  await script.wait(2_500);
 }

@@ -2,38 +2,38 @@
 import { isInJournalOnly } from "../cluster/observed-journal.ts";
 import { flipLastFrame } from "../faults/journal-damage.ts";
 import type { Scenario } from "./scenario.ts";
-import { CONTROLLER_ASIDE, type Story, scenario } from "./story.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
-const SHAPE = { ...CONTROLLER_ASIDE, overrides: { journalMaxBytes: 2 ** 26 } };
+const SHAPE = { ...DEDICATED_CONTROLLER, overrides: { journalMaxBytes: 2 ** 26 } };
 
-function journaledCount(story: Story, id: number): number {
-  return story.log(id)?.batches.filter(isInJournalOnly).length ?? 0;
+function journaledCount(script: Script, id: number): number {
+  return script.log(id)?.batches.filter(isInJournalOnly).length ?? 0;
 }
 
-async function restartAll(story: Story): Promise<void> {
-  story.losePower(A, B, C);
-  await story.wait(500);
-  story.start(A, B, C);
-  await story.untilAtRest();
+async function restartAll(script: Script): Promise<void> {
+  script.losePower(A, B, C);
+  await script.wait(500);
+  script.start(A, B, C);
+  await script.untilAtRest();
 }
 
 const powerLoss = scenario(
   "journal-power-loss",
   "all replicas lose power under load while their records are only in the journal: nothing is lost",
   SHAPE,
-  async (story) => {
-    await story.produce("m1");
+  async (script) => {
+    await script.produce("m1");
     for (let round = 1; round <= 3; round++) {
       for (let count = 0; count < 15; count++) {
-        story.send(`round ${round} record ${count}`);
-        await story.wait(1);
+        script.send(`round ${round} record ${count}`);
+        await script.wait(1);
       }
-      story.expect("records are only in the journal", journaledCount(story, A) > 0);
-      await restartAll(story);
-      const values = await story.everything();
-      const lost = story.clients.acknowledged.filter((value) => !values.includes(value));
-      story.expectEqual("nothing that was acknowledged is missing", lost, []);
+      script.expect("records are only in the journal", journaledCount(script, A) > 0);
+      await restartAll(script);
+      const values = await script.everything();
+      const lost = script.clients.acknowledged.filter((value) => !values.includes(value));
+      script.expectEqual("nothing that was acknowledged is missing", lost, []);
     }
   },
 );
@@ -42,19 +42,19 @@ const truncation = scenario(
   "journal-truncation",
   "a replica truncates a journaled record and restarts: the record does not come back",
   SHAPE,
-  async (story) => {
-    await story.produce("m0", "m1");
-    story.cut([A], [B, C]);
-    story.send("m2");
-    await story.until("A alone has m2", () => story.logEnd(A) === 3);
-    story.cut([A], [1]);
-    await story.until("B or C leads", () => story.leader === B || story.leader === C);
-    await story.produce("n2");
-    story.join([A], [1, B, C]);
-    await story.untilAtRest();
-    await story.wait(2_000);
-    await restartAll(story);
-    story.expectEqual("m2 stays truncated", await story.everything(), ["m0", "m1", "n2"]);
+  async (script) => {
+    await script.produce("m0", "m1");
+    script.cut([A], [B, C]);
+    script.send("m2");
+    await script.until("A alone has m2", () => script.logEnd(A) === 3);
+    script.cut([A], [1]);
+    await script.until("B or C leads", () => script.leader === B || script.leader === C);
+    await script.produce("n2");
+    script.join([A], [1, B, C]);
+    await script.untilAtRest();
+    await script.wait(2_000);
+    await restartAll(script);
+    script.expectEqual("m2 stays truncated", await script.everything(), ["m0", "m1", "n2"]);
   },
 );
 
@@ -62,23 +62,23 @@ const damage = scenario(
   "journal-damage",
   "the only eligible replica comes back with a damaged journal: it has lost its tail and does not lead",
   SHAPE,
-  async (story) => {
-    await story.produce("m1");
-    story.kill(C);
-    await story.untilIsr(A, B);
-    await story.produce("m2", "m3");
-    await story.wait(2_000);
-    story.kill(B);
-    await story.untilIsr(A);
-    story.losePower(A);
-    await story.until("no broker leads", () => story.leader === -1);
-    flipLastFrame(story.broker(B).node.disk);
-    story.start(B);
-    await story.wait(5_000);
-    story.expectEqual("B does not lead", story.leader, -1);
-    story.start(A, C);
-    await story.untilAtRest();
-    story.expectEqual("nothing is lost", await story.everything(), ["m1", "m2", "m3"]);
+  async (script) => {
+    await script.produce("m1");
+    script.kill(C);
+    await script.untilIsr(A, B);
+    await script.produce("m2", "m3");
+    await script.wait(2_000);
+    script.kill(B);
+    await script.untilIsr(A);
+    script.losePower(A);
+    await script.until("no broker leads", () => script.leader === -1);
+    flipLastFrame(script.broker(B).node.disk);
+    script.start(B);
+    await script.wait(5_000);
+    script.expectEqual("B does not lead", script.leader, -1);
+    script.start(A, C);
+    await script.untilAtRest();
+    script.expectEqual("nothing is lost", await script.everything(), ["m1", "m2", "m3"]);
   },
 );
 
@@ -86,23 +86,28 @@ const failedWrite = scenario(
   "journal-failed-write",
   "a write to the leader's journal tears, and later its disk is full: later records survive a power loss",
   SHAPE,
-  async (story) => {
-    await story.produce("m1");
-    const { disk } = story.broker(A).node;
+  async (script) => {
+    await script.produce("m1");
+    const { disk } = script.broker(A).node;
     disk.arm("write-error", { path: "/journal/" });
-    const sent = story.send("m2");
-    story.expect("m2 is not acknowledged", (await story.answer(sent)) !== "acknowledged");
-    await story.untilLeader(B);
-    await story.deliver(sent);
-    await story.untilIsr(A, B, C);
+    const sent = script.send("m2");
+    script.expect("m2 is not acknowledged", (await script.answer(sent)) !== "acknowledged");
+    await script.untilLeader(B);
+    await script.deliver(sent);
+    await script.untilIsr(A, B, C);
     disk.full = true;
-    await story.produce("m3");
-    await story.wait(3_000);
+    await script.produce("m3");
+    await script.wait(3_000);
     disk.full = false;
-    await story.untilIsr(A, B, C);
-    await story.produce("m4");
-    await restartAll(story);
-    story.expectEqual("every record is there", await story.everything(), ["m1", "m2", "m3", "m4"]);
+    await script.untilIsr(A, B, C);
+    await script.produce("m4");
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), [
+      "m1",
+      "m2",
+      "m3",
+      "m4",
+    ]);
   },
 );
 
@@ -110,16 +115,16 @@ const fillsUp = scenario(
   "journal-fills-up",
   "a small journal moves its records to the segment and removes its files: they survive a power loss",
   { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
-  async (story) => {
+  async (script) => {
     const values = Array.from({ length: 12 }, (_, index) => `m${index}`);
-    await story.produce(...values);
-    await story.until("A's records are in its segment", () => journaledCount(story, A) === 0);
-    await story.wait(100);
-    const files = story.broker(A).node.disk.list("/data/journal");
-    story.expect("only the open file and the next one are left", files.length <= 2, `${files}`);
-    await story.produce("last");
-    await restartAll(story);
-    story.expectEqual("every record is there", await story.everything(), [...values, "last"]);
+    await script.produce(...values);
+    await script.until("A's records are in its segment", () => journaledCount(script, A) === 0);
+    await script.wait(100);
+    const files = script.broker(A).node.disk.list("/data/journal");
+    script.expect("only the open file and the next one are left", files.length <= 2, `${files}`);
+    await script.produce("last");
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), [...values, "last"]);
   },
 );
 

@@ -10,7 +10,7 @@ import { SimByteStreams } from "../clients/sim-byte-streams.ts";
 import { brokerName, KAFKA_PORT } from "../cluster/cluster-config.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
-import { CONTROLLER_ASIDE, scenario, TOPIC } from "./story.ts";
+import { DEDICATED_CONTROLLER, scenario, TOPIC } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 const CLIENT = "client";
@@ -20,46 +20,46 @@ const RETRY_MS = 100;
 export const kafkaListener = scenario(
   "kafka-listener",
   "an idempotent producer of Kafka's protocol goes on as leaders die and answers are lost",
-  { ...CONTROLLER_ASIDE, kafkaListener: true },
-  async (story) => {
+  { ...DEDICATED_CONTROLLER, kafkaListener: true },
+  async (script) => {
     const node = new SimNode({
-      world: story.world,
+      world: script.world,
       name: CLIENT,
-      prng: story.world.prng.fork(CLIENT),
+      prng: script.world.prng.fork(CLIENT),
     });
-    story.cluster.network.attach(node);
-    const client = new KafkaClient(createIncarnation(node, story.cluster.network).ports);
+    script.cluster.network.attach(node);
+    const client = new KafkaClient(createIncarnation(node, script.cluster.network).ports);
     const sent = Array.from({ length: 60 }, (_, index) => `kafka ${index}`);
     let produced = false;
     const producing = client
-      .produce(sent, (value) => story.clients.acknowledged.push(value))
+      .produce(sent, (value) => script.clients.acknowledged.push(value))
       .then(() => {
         produced = true;
       });
     const acknowledged = (count: number): Promise<void> =>
-      story.until(`${count} are acknowledged`, () => client.acknowledgedCount >= count, 60_000);
+      script.until(`${count} are acknowledged`, () => client.acknowledgedCount >= count, 60_000);
     await acknowledged(15);
-    story.kill(A);
-    await story.untilLeader(B);
+    script.kill(A);
+    await script.untilLeader(B);
     await acknowledged(30);
     // What B answers now never arrives.
-    story.cluster.network.setLink(story.cluster.nodeOf(B), CLIENT, "hold");
-    await story.wait(50);
-    story.losePower(B);
-    story.start(A);
-    await story.untilLeader(C);
-    await story.until("the producer is done", () => produced, 60_000);
+    script.cluster.network.setLink(script.cluster.nodeOf(B), CLIENT, "hold");
+    await script.wait(50);
+    script.losePower(B);
+    script.start(A);
+    await script.untilLeader(C);
+    await script.until("the producer is done", () => produced, 60_000);
     await producing;
-    story.start(B);
-    await story.untilAtRest();
-    story.expectEqual("each once, in order", await story.everything(), sent);
+    script.start(B);
+    await script.untilAtRest();
+    script.expectEqual("each once, in order", await script.everything(), sent);
     let read: readonly string[] = [];
     const reading = client.read(sent.length).then((values) => {
       read = values;
     });
-    await story.until("a consumer has everything", () => read.length === sent.length, 60_000);
+    await script.until("a consumer has everything", () => read.length === sent.length, 60_000);
     await reading;
-    story.expectEqual("so does a consumer of this listener", read, sent);
+    script.expectEqual("so does a consumer of this listener", read, sent);
   },
 );
 

@@ -6,17 +6,17 @@ export const lostMetadataTail = scenario(
   "lost-metadata-tail",
   "a voter comes back without the end of its metadata log: it returns as another node, and is taken in",
   {},
-  async (story) => {
-    await story.produce("m1");
-    await story.wait(1_000);
-    story.kill(3);
-    loseMetadata(story.broker(3), 4);
-    await story.untilIsr(1, 2);
-    story.start(3);
-    await story.untilAtRest();
-    story.expectEqual("it is somebody else", story.said(/new directory id/).length, 1);
-    story.kill(1);
-    await story.until("the others take over", () => ![1, -1].includes(story.leader));
-    await story.produce("m2");
+  async (script) => {
+    await script.produce("m1");
+    await script.wait(1_000);
+    script.kill(3);
+    loseMetadata(script.broker(3), 4);
+    await script.untilIsr(1, 2);
+    script.start(3);
+    await script.untilAtRest();
+    script.expectEqual("it is somebody else", script.said(/new directory id/).length, 1);
+    script.kill(1);
+    await script.until("the others take over", () => ![1, -1].includes(script.leader));
+    await script.produce("m2");
   },
 );

@@ -1,34 +1,34 @@
 /** NATS #7567: a node that lost its tail must not be elected while those that have it are away. */
 import { loseTail } from "../faults/damage.ts";
-import { CONTROLLER_ASIDE, scenario } from "./story.ts";
+import { DEDICATED_CONTROLLER, scenario } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 
 export const lostTail = scenario(
   "lost-tail",
   "the only eligible replica comes back without its tail, which it had vouched for: nobody leads until another is back",
-  CONTROLLER_ASIDE,
-  async (story) => {
-    await story.produce("m1");
-    story.kill(C);
-    await story.untilIsr(A, B);
-    await story.produce("m2", "m3");
-    await story.wait(2_000);
-    story.kill(B);
-    await story.untilIsr(A);
-    story.losePower(A);
-    await story.until("nobody leads", () => story.leader === -1);
-    story.expect("B is eligible", story.partition.elr.includes(B));
-    loseTail(story.broker(B), 1);
-    story.start(B);
-    await story.wait(5_000);
-    story.expectEqual("B must not lead", story.leader, -1);
-    story.expect("B is not eligible any more", !story.partition.elr.includes(B));
-    story.start(A);
-    await story.untilLeader(A);
-    await story.untilIsr(A, B);
-    story.start(C);
-    await story.untilAtRest();
-    story.expectEqual("nothing is lost", await story.everything(), ["m1", "m2", "m3"]);
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await script.produce("m1");
+    script.kill(C);
+    await script.untilIsr(A, B);
+    await script.produce("m2", "m3");
+    await script.wait(2_000);
+    script.kill(B);
+    await script.untilIsr(A);
+    script.losePower(A);
+    await script.until("nobody leads", () => script.leader === -1);
+    script.expect("B is eligible", script.partition.elr.includes(B));
+    loseTail(script.broker(B), 1);
+    script.start(B);
+    await script.wait(5_000);
+    script.expectEqual("B must not lead", script.leader, -1);
+    script.expect("B is not eligible any more", !script.partition.elr.includes(B));
+    script.start(A);
+    await script.untilLeader(A);
+    await script.untilIsr(A, B);
+    script.start(C);
+    await script.untilAtRest();
+    script.expectEqual("nothing is lost", await script.everything(), ["m1", "m2", "m3"]);
   },
 );

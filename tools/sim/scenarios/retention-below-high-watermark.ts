@@ -1,5 +1,5 @@
 /** KAFKA-9835's neighbour: retention must not take what is not committed. */
-import { CONTROLLER_ASIDE, scenario, TOPIC } from "./story.ts";
+import { DEDICATED_CONTROLLER, scenario, TOPIC } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 const LARGE = "x".repeat(400_000);
@@ -8,29 +8,29 @@ export const retentionBelowHighWatermark = scenario(
   "retention-below-high-watermark",
   "records expire while followers are away: nothing at or above the high watermark is deleted",
   {
-    ...CONTROLLER_ASIDE,
+    ...DEDICATED_CONTROLLER,
     configs: { "retention.ms": "2000", "segment.bytes": "1048576" },
     overrides: { retentionCheckIntervalMs: 1_000 },
   },
-  async (story) => {
-    story.cut([A], [B, C]);
+  async (script) => {
+    script.cut([A], [B, C]);
     for (let count = 0; count < 8; count++) {
-      const sent = story.send(`${count} ${LARGE}`, { acks: 1 });
-      await story.answer(sent);
+      const sent = script.send(`${count} ${LARGE}`, { acks: 1 });
+      await script.answer(sent);
     }
-    await story.untilIsr(A);
-    await story.wait(4_000);
-    story.expectEqual("A has all of it", story.log(A)?.startOffset, 0);
+    await script.untilIsr(A);
+    await script.wait(4_000);
+    script.expectEqual("A has all of it", script.log(A)?.startOffset, 0);
     // Kept from here on, so that what was committed can be compared to the end.
     const operations = [{ key: "retention.ms", operation: "set", value: "-1" }] as const;
     const resources = [{ resource: "topic", name: TOPIC, operations }] as const;
-    const kept = story.clients.call(1, "alter configs", (api) =>
+    const kept = script.clients.call(1, "alter configs", (api) =>
       api.controller("alter-configs", { resources, validateOnly: false }, 5_000),
     );
-    await story.until("nothing expires any more", () => kept.settled);
-    await story.wait(1_000);
-    story.join([A], [B, C]);
-    await story.untilIsr(A, B, C);
-    story.expectEqual("B has all of it, too", story.log(B)?.startOffset, 0);
+    await script.until("nothing expires any more", () => kept.settled);
+    await script.wait(1_000);
+    script.join([A], [B, C]);
+    await script.untilIsr(A, B, C);
+    script.expectEqual("B has all of it, too", script.log(B)?.startOffset, 0);
   },
 );

@@ -4,7 +4,7 @@ import { SimTransport } from "../clients/sim-transport.ts";
 import { bootstrapServers } from "../cluster/cluster-config.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
-import { CONTROLLER_ASIDE, type Story, scenario, TOPIC } from "./story.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 const CLIENT = "client";
@@ -12,9 +12,9 @@ const CLIENT = "client";
 export const sdkProducer = scenario(
   "sdk-producer",
   "a producer has five batches under way as one leader dies, and as the answers of the next are lost",
-  CONTROLLER_ASIDE,
-  async (story) => {
-    const producer = producerOf(story);
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const producer = producerOf(script);
     const sent: string[] = [];
     const failed: string[] = [];
     const burst = async (count: number): Promise<void> => {
@@ -22,42 +22,43 @@ export const sdkProducer = scenario(
         const value = `sdk ${sent.length}`;
         sent.push(value);
         producer.send({ topic: TOPIC, value }).then(
-          () => story.clients.acknowledged.push(value),
+          () => script.clients.acknowledged.push(value),
           (thrown: unknown) => failed.push(`${value}: ${String(thrown)}`),
         );
         // Batches of one record and of several.
-        if (one % 5 !== 0) await story.wait(2);
+        if (one % 5 !== 0) await script.wait(2);
       }
     };
     await burst(15);
-    story.kill(A);
+    script.kill(A);
     await burst(15);
-    await story.untilLeader(B);
+    await script.untilLeader(B);
     await burst(5);
-    const { network } = story.cluster;
-    network.setLink(story.cluster.nodeOf(B), CLIENT, "hold");
+    const { network } = script.cluster;
+    network.setLink(script.cluster.nodeOf(B), CLIENT, "hold");
     await burst(15);
-    await story.wait(50);
+    await script.wait(50);
     // What B has answered never arrives.
-    story.losePower(B);
-    story.start(A);
-    await story.untilLeader(C);
+    script.losePower(B);
+    script.start(A);
+    await script.untilLeader(C);
     await burst(10);
-    const settled = (): boolean => story.clients.acknowledged.length + failed.length >= sent.length;
-    await story.until("everything has its outcome", settled, 60_000);
-    story.expectEqual("nothing failed", failed, []);
-    story.start(B);
-    await story.untilAtRest();
-    story.expectEqual("each once, in order", await story.everything(), sent);
+    const settled = (): boolean =>
+      script.clients.acknowledged.length + failed.length >= sent.length;
+    await script.until("everything has its outcome", settled, 60_000);
+    script.expectEqual("nothing failed", failed, []);
+    script.start(B);
+    await script.untilAtRest();
+    script.expectEqual("each once, in order", await script.everything(), sent);
     // A wrong sequence costs a record only by chance; it always costs the producer its identity.
-    const batches = story.log(story.leader)?.batches ?? [];
+    const batches = script.log(script.leader)?.batches ?? [];
     const identities = new Set(batches.map((each) => `${each.producerId}/${each.producerEpoch}`));
-    story.expectEqual("all under one identity", identities.size, 1);
+    script.expectEqual("all under one identity", identities.size, 1);
   },
 );
 
-function producerOf(story: Story): Producer<string, string> {
-  const { world, cluster } = story;
+function producerOf(script: Script): Producer<string, string> {
+  const { world, cluster } = script;
   const node = new SimNode({ world, name: CLIENT, prng: world.prng.fork(CLIENT) });
   cluster.network.attach(node);
   const { clock, codecs, random, timers, network } = createIncarnation(node, cluster.network).ports;

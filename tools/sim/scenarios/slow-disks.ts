@@ -1,5 +1,5 @@
 /** acks=all means fsynced, not received; on the leader as on its followers. */
-import { CONTROLLER_ASIDE, type Story, scenario } from "./story.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario } from "./story.ts";
 
 const [A, B, C] = [2, 3, 4];
 const QUICK = { readMs: 0.1, writeMs: 0.1, syncMs: 0.8 };
@@ -9,23 +9,23 @@ const SLOW = { ...QUICK, syncMs: 60, tailOneIn: 0 };
 export const slowDisks = scenario(
   "slow-disks",
   "records arrive while the disks of others still write the ones before: none is acknowledged too early",
-  CONTROLLER_ASIDE,
-  async (story) => {
-    await story.produce("m1");
-    await play(story, [B, C], "followers");
-    await play(story, [A], "leader");
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await script.produce("m1");
+    await play(script, [B, C], "followers");
+    await play(script, [A], "leader");
   },
 );
 
-async function play(story: Story, slow: readonly number[], who: string): Promise<void> {
-  for (const id of slow) story.broker(id).node.disk.latency = SLOW;
+async function play(script: Script, slow: readonly number[], who: string): Promise<void> {
+  for (const id of slow) script.broker(id).node.disk.latency = SLOW;
   const sent = [1, 2, 3, 4].map((count) => `${who} ${count}`);
   for (const value of sent) {
-    story.send(value, { timeoutMs: 20_000 });
-    await story.wait(6);
+    script.send(value, { timeoutMs: 20_000 });
+    await script.wait(6);
   }
-  await story.until("all are acknowledged", () =>
-    sent.every((value) => story.clients.acknowledged.includes(value)),
+  await script.until("all are acknowledged", () =>
+    sent.every((value) => script.clients.acknowledged.includes(value)),
   );
-  for (const id of slow) story.broker(id).node.disk.latency = QUICK;
+  for (const id of slow) script.broker(id).node.disk.latency = QUICK;
 }

@@ -1,33 +1,33 @@
 /** A stalled event loop must not cause failovers, although timers fire before sockets are read. */
-import { type Story, scenario } from "./story.ts";
+import { type Script, scenario } from "./story.ts";
 
 export const stalls = scenario(
   "stalls",
   "a leader and controller stalls for half a second again and again: nothing changes; five seconds cost one change",
   { brokers: 4, replicas: [1, 2, 3] },
-  async (story) => {
-    await story.produce("m1");
-    const before = [story.image.term, story.partition.leaderEpoch];
+  async (script) => {
+    await script.produce("m1");
+    const before = [script.image.term, script.partition.leaderEpoch];
     for (let round = 0; round < 8; round++) {
-      await stall(story, [1], 500);
-      await stall(story, [1, 2, 3], 200);
-      await story.wait(1_300);
+      await stall(script, [1], 500);
+      await stall(script, [1, 2, 3], 200);
+      await script.wait(1_300);
     }
-    story.expectEqual(
+    script.expectEqual(
       "nobody was accused",
-      [story.image.term, story.partition.leaderEpoch],
+      [script.image.term, script.partition.leaderEpoch],
       before,
     );
-    await stall(story, [1], 5_000);
-    await story.wait(3_000);
-    story.expectEqual("one change of leaders", story.partition.leaderEpoch, (before[1] ?? 0) + 1);
-    story.expectEqual("one of controllers", story.image.term, (before[0] ?? 0) + 1);
-    await story.produce("m2");
+    await stall(script, [1], 5_000);
+    await script.wait(3_000);
+    script.expectEqual("one change of leaders", script.partition.leaderEpoch, (before[1] ?? 0) + 1);
+    script.expectEqual("one of controllers", script.image.term, (before[0] ?? 0) + 1);
+    await script.produce("m2");
   },
 );
 
-export async function stall(story: Story, ids: readonly number[], ms: number): Promise<void> {
-  for (const id of ids) story.pause(id);
-  await story.wait(ms);
-  for (const id of ids) story.resume(id);
+export async function stall(script: Script, ids: readonly number[], ms: number): Promise<void> {
+  for (const id of ids) script.pause(id);
+  await script.wait(ms);
+  for (const id of ids) script.resume(id);
 }

@@ -1,7 +1,7 @@
 /**
- * The clients of a story: a producer that sends one record a batch and says nothing twice unless it
+ * The clients of a script: a producer that sends one record a batch and says nothing twice unless it
  * is told to, and a consumer that reads up to the last stable offset. Every record has a producer id of
- * its own unless it is made by a `StoryProducer`, so that each may be sent again by itself.
+ * its own unless it is made by a `ScriptedProducer`, so that each may be sent again by itself.
  */
 import { utf8 } from "../../../src/base/bytes.ts";
 import type { ListenerApi } from "../../../src/broker/broker-api.ts";
@@ -42,7 +42,7 @@ export interface SendOptions {
   /** Default: the value, so that no record takes another one's place. */
   readonly key?: string;
   /** Default: one of its own. */
-  readonly producer?: StoryProducer;
+  readonly producer?: ScriptedProducer;
 }
 
 export interface ReadOptions {
@@ -67,7 +67,7 @@ export interface Called<Value> {
 }
 
 /** One identity, and the next sequence to sign with. */
-export interface StoryProducer {
+export interface ScriptedProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
   sequence: number;
@@ -77,21 +77,21 @@ const CALL_MS = 0.5;
 const IDS_COUNT = 80;
 const CREDIT_BYTES = 1024 * 1024;
 
-export class StoryClients {
+export class ScriptedClients {
   /** Of their clock, which stamps what they send. */
   wallOffsetMs = 0;
   /** Values acknowledged with acks=all. */
   readonly acknowledged: string[] = [];
   readonly #cluster: Cluster;
   readonly #options: { readonly topic: string; readonly minIsr: number };
-  readonly #producers: StoryProducer[] = [];
+  readonly #producers: ScriptedProducer[] = [];
 
   constructor(cluster: Cluster, options: { readonly topic: string; readonly minIsr: number }) {
     this.#cluster = cluster;
     this.#options = options;
   }
 
-  /** A store of identities, so that no story depends on when one is given out. */
+  /** A store of identities, so that no script depends on when one is given out. */
   async takeIds(until: (what: string, condition: () => boolean) => Promise<void>): Promise<void> {
     for (let count = 0; count < IDS_COUNT; count++) {
       const called = this.call(1, "init producer id", (api) => api.initProducerId());
@@ -106,7 +106,7 @@ export class StoryClients {
     this.acknowledged.length = 0;
   }
 
-  producer(): StoryProducer {
+  producer(): ScriptedProducer {
     const producer = this.#producers.pop();
     if (producer === undefined) throw new Error("the story has used all its producer ids");
     return producer;
@@ -283,8 +283,8 @@ export class StoryClients {
     if (image === undefined) return;
     const leaderEpoch = partitionByKey(image, key)?.leaderEpoch ?? -1;
     const { highWatermark } = fetched;
-    const life = node.incarnation?.life ?? 0;
-    const shown = { node: node.name, life, key, leaderEpoch, highWatermark };
+    const boot = node.incarnation?.boot ?? 0;
+    const shown = { node: node.name, boot, key, leaderEpoch, highWatermark };
     const { invariants } = this.#cluster;
     for (const invariant of invariants) invariant.onHighWatermark?.(shown);
     for (const invariant of invariants) invariant.onServed?.({ node: node.name, key, fetched });

@@ -14,14 +14,14 @@ import {
 import { NONE } from "../../../src/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
 import { consumerProperties } from "../clients/consumer-group-plan.ts";
-import { type Story, type StoryShape, TOPIC } from "./story.ts";
-import { StoryGroup } from "./story-members.ts";
+import { type Script, type ScriptShape, TOPIC } from "./story.ts";
+import { ScriptedGroup } from "./story-members.ts";
 
 export const SESSION_MS = 4_000;
 const BEAT_MS = 200;
 const BEATS_MAX = 100;
 
-export function consumerShape(properties: Readonly<Record<string, string>> = {}): StoryShape {
+export function consumerShape(properties: Readonly<Record<string, string>> = {}): ScriptShape {
   return {
     properties: {
       "offsets.topic.num.partitions": "1",
@@ -32,18 +32,18 @@ export function consumerShape(properties: Readonly<Record<string, string>> = {})
   };
 }
 
-export class StoryConsumers extends StoryGroup {
-  readonly story: Story;
+export class ScriptedConsumers extends ScriptedGroup {
+  readonly script: Script;
 
-  constructor(story: Story) {
-    super(story, "billing");
-    this.story = story;
+  constructor(script: Script) {
+    super(script, "billing");
+    this.script = script;
   }
 
-  async join(memberId: string, rebalanceTimeoutMs = 60_000): Promise<StoryConsumer> {
-    const member = new StoryConsumer(this, memberId, rebalanceTimeoutMs);
+  async join(memberId: string, rebalanceTimeoutMs = 60_000): Promise<ScriptedConsumer> {
+    const member = new ScriptedConsumer(this, memberId, rebalanceTimeoutMs);
     const { error } = await this.ask(`${memberId} joins`, (api) => member.send(api));
-    this.story.expectEqual(`${memberId} has joined`, error?.code, undefined);
+    this.script.expectEqual(`${memberId} has joined`, error?.code, undefined);
     return member;
   }
 
@@ -53,23 +53,23 @@ export class StoryConsumers extends StoryGroup {
     run: (api: ListenerApi) => Promise<Value>,
     to = this.coordinator,
   ): Promise<Value | undefined> {
-    const called = this.story.clients.call(to, what, run);
-    await this.story.until(`${what} is answered`, () => called.settled);
+    const called = this.script.clients.call(to, what, run);
+    await this.script.until(`${what} is answered`, () => called.settled);
     return called.value;
   }
 
   /** The members send heartbeats until the condition holds. */
-  async beatUntil(what: string, members: readonly StoryConsumer[], condition: () => boolean) {
+  async beatUntil(what: string, members: readonly ScriptedConsumer[], condition: () => boolean) {
     for (let beats = 0; beats < BEATS_MAX; beats++) {
       for (const member of members) await member.beat();
       if (condition()) return;
-      await this.story.wait(BEAT_MS);
+      await this.script.wait(BEAT_MS);
     }
-    this.story.expect(what, false, `not within ${BEATS_MAX} heartbeats;`);
+    this.script.expect(what, false, `not within ${BEATS_MAX} heartbeats;`);
   }
 
-  beatFor(durationMs: number, members: readonly StoryConsumer[]): Promise<void> {
-    const { world } = this.story;
+  beatFor(durationMs: number, members: readonly ScriptedConsumer[]): Promise<void> {
+    const { world } = this.script;
     const endMs = world.nowMs + durationMs;
     return this.beatUntil("time passes", members, () => world.nowMs >= endMs);
   }
@@ -87,7 +87,7 @@ export class StoryConsumers extends StoryGroup {
     const altered = await this.once("configure", (api) =>
       api.controller("alter-configs", { resources, validateOnly: false }, 5_000),
     );
-    this.story.expectEqual("the offsets topic is configured", altered?.resources[0]?.error, null);
+    this.script.expectEqual("the offsets topic is configured", altered?.resources[0]?.error, null);
   }
 
   async memberIds(): Promise<readonly string[]> {
@@ -99,7 +99,7 @@ export class StoryConsumers extends StoryGroup {
   }
 }
 
-export class StoryConsumer {
+export class ScriptedConsumer {
   readonly memberId: string;
   epoch: number = JOIN_EPOCH;
   /** What the coordinator said last. */
@@ -108,10 +108,10 @@ export class StoryConsumer {
   keeps: readonly TopicIdPartitions[] | undefined;
   /** Of the last heartbeat. */
   errorCode: string | undefined;
-  readonly #group: StoryConsumers;
+  readonly #group: ScriptedConsumers;
   readonly #rebalanceTimeoutMs: number;
 
-  constructor(group: StoryConsumers, memberId: string, rebalanceTimeoutMs = 60_000) {
+  constructor(group: ScriptedConsumers, memberId: string, rebalanceTimeoutMs = 60_000) {
     this.#group = group;
     this.memberId = memberId;
     this.#rebalanceTimeoutMs = rebalanceTimeoutMs;
@@ -174,9 +174,9 @@ export class CooperativeMember {
   memberId = "";
   generation = NONE;
   owned: readonly number[] = [];
-  readonly #group: StoryConsumers;
+  readonly #group: ScriptedConsumers;
 
-  constructor(group: StoryConsumers) {
+  constructor(group: ScriptedConsumers) {
     this.#group = group;
   }
 
@@ -201,7 +201,7 @@ export class CooperativeMember {
         canSkipAssignment: true,
       }),
     );
-    this.#group.story.expectEqual("the classic member has joined", joined.error?.code, undefined);
+    this.#group.script.expectEqual("the classic member has joined", joined.error?.code, undefined);
     this.memberId = joined.memberId;
     this.generation = joined.generationId;
   }
@@ -214,7 +214,7 @@ export class CooperativeMember {
     const synced = await this.#group.ask("a classic member syncs", (api) =>
       api.syncGroup({ ...this.#identity, protocolType: null, protocolName: null, assignments }),
     );
-    this.#group.story.expectEqual("the classic member has synced", synced.error?.code, undefined);
+    this.#group.script.expectEqual("the classic member has synced", synced.error?.code, undefined);
     return decodeAssignment(synced.assignment).partitions.flatMap((each) => each.partitions);
   }
 

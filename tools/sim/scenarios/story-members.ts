@@ -14,7 +14,7 @@ import {
 import { partitionOfGroup } from "../../../src/group/offsets-topic/partition-of.ts";
 import { type BrokerId, NONE } from "../../../src/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
-import { type Story, TOPIC } from "./story.ts";
+import { type Script, TOPIC } from "./story.ts";
 import type { Called } from "./story-clients.ts";
 
 export const SESSION_MS = 2_000;
@@ -23,7 +23,7 @@ const RETRY_MS = 100;
 /** Longer than any answer but a join's takes. */
 const ANSWER_MS = 5_000;
 
-/** Brokers with one coordinator, and sessions short enough for a story. */
+/** Brokers with one coordinator, and sessions short enough for a script. */
 export const GROUP_OVERRIDES: Partial<BrokerConfig> = {
   properties: new Map([
     ["offsets.topic.num.partitions", "1"],
@@ -44,8 +44,8 @@ interface Call {
   readonly take: (result: Result) => void;
 }
 
-export class StoryMember {
-  readonly #story: Story;
+export class ScriptedMember {
+  readonly #script: Script;
   readonly #groupId: string;
   readonly #name: string;
   #call: Call | undefined;
@@ -53,7 +53,7 @@ export class StoryMember {
   memberId = "";
   generation = NONE;
   state: "joining" | "syncing" | "stable" = "joining";
-  /** Partitions of the story's topic. */
+  /** Partitions of the script's topic. */
   owned: readonly number[] = [];
   /** Does nothing, as a process that is frozen. */
   asleep = false;
@@ -62,8 +62,8 @@ export class StoryMember {
   readonly #others: string[] = [];
   #leads = false;
 
-  constructor(story: Story, groupId: string, name: string) {
-    this.#story = story;
+  constructor(script: Script, groupId: string, name: string) {
+    this.#script = script;
     this.#groupId = groupId;
     this.#name = name;
   }
@@ -75,7 +75,7 @@ export class StoryMember {
 
   /** Looks after its call, or makes the next one. */
   step(): void {
-    const { nowMs } = this.#story.world;
+    const { nowMs } = this.#script.world;
     if (this.asleep) return;
     if (this.#call !== undefined) this.#look(this.#call, nowMs);
     if (this.#call !== undefined || nowMs < this.#nextMs) return;
@@ -93,7 +93,7 @@ export class StoryMember {
       take(value);
       return;
     }
-    const coordinator = coordinatorOf(this.#story, this.#groupId);
+    const coordinator = coordinatorOf(this.#script, this.#groupId);
     const isGone = coordinator === NONE || this.#processOf(coordinator) !== process;
     if (called.settled || isGone || (this.state !== "joining" && nowMs > beganMs + ANSWER_MS)) {
       this.#call = undefined;
@@ -102,7 +102,7 @@ export class StoryMember {
   }
 
   #processOf(id: BrokerId): object | undefined {
-    return this.#story.broker(id).node.incarnation;
+    return this.#script.broker(id).node.incarnation;
   }
 
   #ask<Answer extends Result>(
@@ -110,13 +110,13 @@ export class StoryMember {
     run: (api: ListenerApi) => Promise<Answer>,
     take: (result: Answer) => void,
   ): void {
-    const { world } = this.#story;
-    const coordinator = coordinatorOf(this.#story, this.#groupId);
+    const { world } = this.#script;
+    const coordinator = coordinatorOf(this.#script, this.#groupId);
     if (coordinator === NONE || this.#processOf(coordinator) === undefined) {
       this.#nextMs = world.nowMs + RETRY_MS;
       return;
     }
-    const called = this.#story.clients.call(coordinator, `${this.#name} ${what}`, run);
+    const called = this.#script.clients.call(coordinator, `${this.#name} ${what}`, run);
     this.#call = {
       called: called as Called<Result>,
       process: this.#processOf(coordinator),
@@ -137,7 +137,7 @@ export class StoryMember {
     if (code === "UNKNOWN_MEMBER_ID") this.memberId = "";
     const isLost = code === "UNKNOWN_MEMBER_ID" || code === "ILLEGAL_GENERATION";
     if (isLost || code === "REBALANCE_IN_PROGRESS") this.state = "joining";
-    else this.#nextMs = this.#story.world.nowMs + RETRY_MS;
+    else this.#nextMs = this.#script.world.nowMs + RETRY_MS;
   }
 
   #join(): void {
@@ -175,7 +175,7 @@ export class StoryMember {
   }
 
   #sync(): void {
-    const partitions = this.#story.image.topics.get(this.#story.topicId)?.partitions ?? [];
+    const partitions = this.#script.image.topics.get(this.#script.topicId)?.partitions ?? [];
     const assignments = this.#others.map((memberId, index) => {
       const own = [...partitions.keys()].filter((each) => each % this.#others.length === index);
       const topics = own.length === 0 ? [] : [{ topic: TOPIC, partitions: own }];
@@ -202,7 +202,7 @@ export class StoryMember {
       "sends a heartbeat",
       (api) => api.heartbeat(this.#identity),
       () => {
-        this.#nextMs = this.#story.world.nowMs + HEARTBEAT_MS;
+        this.#nextMs = this.#script.world.nowMs + HEARTBEAT_MS;
       },
     );
   }
@@ -214,24 +214,24 @@ export class StoryMember {
 }
 
 /** -1: nobody at the moment, or the topic does not exist yet. */
-export function coordinatorOf({ image }: Story, groupId: string): BrokerId {
+export function coordinatorOf({ image }: Script, groupId: string): BrokerId {
   const topic = image.topics.get(image.topicIds.get(OFFSETS_TOPIC) ?? "");
   if (topic === undefined) return NONE;
   return topic.partitions[partitionOfGroup(groupId, topic.partitions.length)]?.leader ?? NONE;
 }
 
-export class StoryGroup {
+export class ScriptedGroup {
   readonly groupId: string;
-  readonly members: StoryMember[] = [];
-  readonly #story: Story;
+  readonly members: ScriptedMember[] = [];
+  readonly #script: Script;
 
-  constructor(story: Story, groupId: string) {
-    this.#story = story;
+  constructor(script: Script, groupId: string) {
+    this.#script = script;
     this.groupId = groupId;
   }
 
   get coordinator(): BrokerId {
-    return coordinatorOf(this.#story, this.groupId);
+    return coordinatorOf(this.#script, this.groupId);
   }
 
   /** Of all who are awake. */
@@ -241,22 +241,22 @@ export class StoryGroup {
 
   /** There is somebody to coordinate it. */
   async found(): Promise<void> {
-    const found = this.#story.clients.call(1, "find the coordinator", (api) =>
+    const found = this.#script.clients.call(1, "find the coordinator", (api) =>
       api.findCoordinator(this.groupId),
     );
-    await this.#story.until("the coordinator is found", () => found.settled);
+    await this.#script.until("the coordinator is found", () => found.settled);
     await this.until("somebody coordinates", () => this.coordinator !== NONE);
   }
 
-  add(name: string): StoryMember {
-    const member = new StoryMember(this.#story, this.groupId, name);
+  add(name: string): ScriptedMember {
+    const member = new ScriptedMember(this.#script, this.groupId, name);
     this.members.push(member);
     return member;
   }
 
   /** Meanwhile the members do what members do. */
   async until(what: string, condition: () => boolean, maxMs = 30_000): Promise<void> {
-    await this.#story.until(
+    await this.#script.until(
       what,
       () => {
         for (const member of this.members) member.step();
@@ -267,9 +267,13 @@ export class StoryGroup {
   }
 
   async goOn(durationMs: number): Promise<void> {
-    const endMs = this.#story.world.nowMs + durationMs;
+    const endMs = this.#script.world.nowMs + durationMs;
     // Something happens all the time: members send heartbeats.
-    await this.until("time passes", () => this.#story.world.nowMs >= endMs, 2 * durationMs + 5_000);
+    await this.until(
+      "time passes",
+      () => this.#script.world.nowMs >= endMs,
+      2 * durationMs + 5_000,
+    );
   }
 
   /** All who are awake are in one generation. */
@@ -291,10 +295,10 @@ export class StoryGroup {
     for (;;) {
       await this.until("somebody coordinates", () => this.#isUp(this.coordinator));
       const { coordinator } = this;
-      const { incarnation } = this.#story.broker(coordinator).node;
-      const called = this.#story.clients.call(coordinator, what, run);
+      const { incarnation } = this.#script.broker(coordinator).node;
+      const called = this.#script.clients.call(coordinator, what, run);
       const isOver = (): boolean =>
-        called.settled || this.#story.broker(coordinator).node.incarnation !== incarnation;
+        called.settled || this.#script.broker(coordinator).node.incarnation !== incarnation;
       await this.until(`${what} is answered`, isOver);
       const code = called.value?.error?.code ?? "";
       if (called.value !== undefined && !/COORDINATOR/.test(code)) return called.value;
@@ -302,7 +306,7 @@ export class StoryGroup {
     }
   }
 
-  commit(member: StoryMember, offset: number, generationId = member.generation) {
+  commit(member: ScriptedMember, offset: number, generationId = member.generation) {
     const { memberId } = member;
     const place = {
       topic: TOPIC,
@@ -332,6 +336,6 @@ export class StoryGroup {
   }
 
   #isUp(id: BrokerId): boolean {
-    return id !== NONE && this.#story.broker(id).running !== undefined;
+    return id !== NONE && this.#script.broker(id).running !== undefined;
   }
 }

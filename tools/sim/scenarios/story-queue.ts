@@ -1,4 +1,4 @@
-/** A share group on a story's topic. Its members call a broker directly, one request at a time. */
+/** A share group on a script's topic. Its members call a broker directly, one request at a time. */
 import { utf8 } from "../../../src/base/bytes.ts";
 import type { ListenerApi } from "../../../src/broker/broker-api.ts";
 import type { ShareResult } from "../../../src/broker/share/share-api.ts";
@@ -11,14 +11,14 @@ import { ShareRecordInvariants } from "../invariants/q-share-records.ts";
 import { shareState } from "../invariants/q-share-state.ts";
 import { crc32c } from "../world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../world/sim-timers.ts";
-import { type Story, TOPIC } from "./story.ts";
-import { COORDINATOR_ASIDE, moveLeader } from "./story-transactions.ts";
+import { type Script, TOPIC } from "./story.ts";
+import { DEDICATED_COORDINATOR, moveLeader } from "./story-transactions.ts";
 
 /** Brokers 2, 3 and 4 hold the partition. Brokers 5, 6 and 7 hold the group and its dead letters. */
 export const QUEUE_SHAPE = {
-  ...COORDINATOR_ASIDE,
+  ...DEDICATED_COORDINATOR,
   properties: {
-    ...COORDINATOR_ASIDE.properties,
+    ...DEDICATED_COORDINATOR.properties,
     "group.share.min.record.lock.duration.ms": "1000",
   },
 } as const;
@@ -32,38 +32,38 @@ const FETCH_WAIT_MS = 300;
 
 /** Calls a broker and waits for its answer. */
 export async function ask<Value>(
-  story: Story,
+  script: Script,
   to: BrokerId,
   label: string,
   run: (api: ListenerApi) => Promise<Value>,
 ): Promise<Value> {
-  const call = story.clients.call(to, label, run);
-  await story.until(`${label} is answered`, () => call.settled);
-  story.expect(`${label} succeeds`, call.error === undefined, String(call.error));
+  const call = script.clients.call(to, label, run);
+  await script.until(`${label} is answered`, () => call.settled);
+  script.expect(`${label} succeeds`, call.error === undefined, String(call.error));
   return call.value as Value;
 }
 
-export class StoryQueue {
+export class ScriptedQueue {
   readonly invariants: ShareRecordInvariants;
-  readonly #story: Story;
+  readonly #script: Script;
   #membersCount = 0;
 
-  private constructor(story: Story) {
-    this.#story = story;
-    this.invariants = new ShareRecordInvariants(story.cluster, NAMES);
-    story.cluster.watch([
+  private constructor(script: Script) {
+    this.#script = script;
+    this.invariants = new ShareRecordInvariants(script.cluster, NAMES);
+    script.cluster.watch([
       this.invariants,
-      shareState(story.cluster, groupId, DELIVERY_COUNT_LIMIT),
+      shareState(script.cluster, groupId, DELIVERY_COUNT_LIMIT),
     ]);
   }
 
   /** Creates the group without members. It starts at the earliest offset unless `configs` differ. */
-  static async start(story: Story, configs: Record<string, string> = {}): Promise<StoryQueue> {
-    const queue = new StoryQueue(story);
+  static async start(script: Script, configs: Record<string, string> = {}): Promise<ScriptedQueue> {
+    const queue = new ScriptedQueue(script);
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
     const assignment = [[DEAD_LETTER_LEADER, 7, COORDINATOR]];
     const topics = [{ name: NAMES.deadLetterTopic, ...counts, assignment, configs: {} }];
-    await ask(story, 1, "create topic", (api) =>
+    await ask(script, 1, "create topic", (api) =>
       api.controller("create-topics", { topics, validateOnly: false }, TIMEOUT_MS),
     );
     const operations = Object.entries({
@@ -72,66 +72,66 @@ export class StoryQueue {
       ...configs,
     }).map(([key, value]) => ({ key, value, operation: "set" as const }));
     const resources = [{ resource: "group" as const, name: groupId, operations }];
-    await ask(story, 1, "configure the group", (api) =>
+    await ask(script, 1, "configure the group", (api) =>
       api.controller("alter-configs", { resources, validateOnly: false }, TIMEOUT_MS),
     );
-    await ask(story, 1, "find the coordinator", (api) => api.findCoordinator(groupId));
-    await moveLeader(story, OFFSETS_TOPIC, [COORDINATOR, 6, 7]);
+    await ask(script, 1, "find the coordinator", (api) => api.findCoordinator(groupId));
+    await moveLeader(script, OFFSETS_TOPIC, [COORDINATOR, 6, 7]);
     await queue.reset(NONE);
     return queue;
   }
 
   async reset(startOffset: Offset): Promise<void> {
     const partitions = [{ topic: TOPIC, partition: 0, startOffset }];
-    const { error } = await ask(this.#story, COORDINATOR, "reset", (api) =>
+    const { error } = await ask(this.#script, COORDINATOR, "reset", (api) =>
       api.alterShareGroupOffsets({ groupId, partitions }),
     );
-    this.#story.expectEqual("the offsets are reset", error, undefined);
+    this.#script.expectEqual("the offsets are reset", error, undefined);
     this.invariants.reset();
   }
 
   /** Writes one batch. The key of a value such as `a=1` is `a`. */
   async produce(...values: readonly string[]): Promise<void> {
-    const story = this.#story;
+    const script = this.#script;
     const builder = new BatchBuilder(256);
-    const timestamp = WALL_EPOCH_MS + Math.floor(story.world.nowMs);
+    const timestamp = WALL_EPOCH_MS + Math.floor(script.world.nowMs);
     for (const value of values) {
       builder.appendFields(timestamp, utf8(value.split("=")[0] ?? ""), utf8(value), []);
     }
     const producer = { producerId: NONE, producerEpoch: NONE, baseSequence: NONE };
     const batch = builder.seal({ codec: "none", ...producer, crc32c });
-    const { error } = await ask(story, story.leader, "produce", (api) =>
+    const { error } = await ask(script, script.leader, "produce", (api) =>
       api.produce({ topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: TIMEOUT_MS }),
     );
-    story.expectEqual("the batch is acknowledged", error, undefined);
+    script.expectEqual("the batch is acknowledged", error, undefined);
   }
 
   /** A new member with a connection to the current leader. */
   member(): QueueMember {
-    return new QueueMember(this.#story, `member-${++this.#membersCount}`);
+    return new QueueMember(this.#script, `member-${++this.#membersCount}`);
   }
 
   /** Kills the leader, and waits until its successor knows that it leads. */
   async failOver(): Promise<void> {
-    const story = this.#story;
-    const { leader } = story;
-    story.kill(leader);
-    await story.until("another broker leads", () => ![leader, NONE].includes(story.leader));
-    await story.untilLeader(story.leader);
+    const script = this.#script;
+    const { leader } = script;
+    script.kill(leader);
+    await script.until("another broker leads", () => ![leader, NONE].includes(script.leader));
+    await script.untilLeader(script.leader);
   }
 }
 
 export class QueueMember {
-  readonly #story: Story;
+  readonly #script: Script;
   readonly #memberId: string;
   readonly #brokerId: BrokerId;
   readonly #connection = new ShareConnection();
   #sessionEpoch = 0;
 
-  constructor(story: Story, memberId: string) {
-    this.#story = story;
+  constructor(script: Script, memberId: string) {
+    this.#script = script;
     this.#memberId = memberId;
-    this.#brokerId = story.leader;
+    this.#brokerId = script.leader;
   }
 
   /** Returns the acquired offsets. */
@@ -139,21 +139,21 @@ export class QueueMember {
     const limits = { maxWaitMs: FETCH_WAIT_MS, maxBytes: 100_000, isRecordLimitStrict: true };
     const request = { ...this.#request([]), ...limits, maxRecords, forgotten: [] };
     const fetch = (api: ListenerApi) => api.shareFetch(request).done;
-    const { error, partitions } = await ask(this.#story, this.#brokerId, "share fetch", fetch);
-    this.#story.expectEqual("the session is valid", error, undefined);
+    const { error, partitions } = await ask(this.#script, this.#brokerId, "share fetch", fetch);
+    this.#script.expectEqual("the session is valid", error, undefined);
     return (partitions[0]?.acquired ?? []).flatMap(({ firstOffset, lastOffset }) =>
       Array.from({ length: lastOffset - firstOffset + 1 }, (_, index) => firstOffset + index),
     );
   }
 
   async expectFetch(what: string, offsets: readonly Offset[], maxRecords?: number): Promise<void> {
-    this.#story.expectEqual(what, await this.fetch(maxRecords), offsets);
+    this.#script.expectEqual(what, await this.fetch(maxRecords), offsets);
   }
 
   /** Returns a function that gives "waiting", "confirmed" or the error's code. */
   send(type: keyof typeof ACKNOWLEDGE, ...offsets: readonly Offset[]): () => string {
     const request = this.#request(offsets, ACKNOWLEDGE[type]);
-    const call = this.#story.clients.call<ShareResult>(this.#brokerId, type, (api) =>
+    const call = this.#script.clients.call<ShareResult>(this.#brokerId, type, (api) =>
       api.shareAcknowledge(request),
     );
     return () => {
@@ -164,8 +164,8 @@ export class QueueMember {
   }
 
   async expectOutcome(outcome: () => string, expected: string): Promise<void> {
-    await this.#story.until("the acknowledgement is answered", () => outcome() !== "waiting");
-    this.#story.expectEqual("the acknowledgement's outcome", outcome(), expected);
+    await this.#script.until("the acknowledgement is answered", () => outcome() !== "waiting");
+    this.#script.expectEqual("the acknowledgement's outcome", outcome(), expected);
   }
 
   acknowledge(type: keyof typeof ACKNOWLEDGE, ...offsets: readonly Offset[]): Promise<void> {
@@ -173,7 +173,7 @@ export class QueueMember {
   }
 
   disconnect(): Promise<void> {
-    return ask(this.#story, this.#brokerId, "disconnect", async () => this.#connection.close());
+    return ask(this.#script, this.#brokerId, "disconnect", async () => this.#connection.close());
   }
 
   #request(offsets: readonly Offset[], type: number = ACKNOWLEDGE.accept) {
@@ -187,7 +187,7 @@ export class QueueMember {
       groupId,
       memberId: this.#memberId,
       sessionEpoch: this.#sessionEpoch++,
-      partitions: [{ topicId: this.#story.topicId, partition: 0, acknowledgements }],
+      partitions: [{ topicId: this.#script.topicId, partition: 0, acknowledgements }],
     };
   }
 }

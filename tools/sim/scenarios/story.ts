@@ -1,6 +1,6 @@
 /**
  * The steps that scenarios are written in: `produce`, `cut`, `kill`, `losePower`, `until`, `expect`.
- * A story runs production brokers on virtual time, with its own seed and every invariant enabled. At
+ * A script runs production brokers on virtual time, with its own seed and every invariant enabled. At
  * the end all faults heal, the cluster must settle, and each acknowledged record must be read once.
  */
 
@@ -21,12 +21,12 @@ import type { Scenario } from "./scenario.ts";
 import {
   type Read,
   type ReadOptions,
+  ScriptedClients,
   type SendOptions,
   type Sent,
-  StoryClients,
 } from "./story-clients.ts";
 
-export interface StoryShape {
+export interface ScriptShape {
   /** Default 3, numbered from 1. */
   readonly brokers?: number;
   /** Default 3: the first brokers; the controller is one of them. */
@@ -47,36 +47,36 @@ export interface StoryShape {
 }
 
 /**
- * Brokers 2, 3 and 4 hold the partition, broker 1 alone is the quorum: what a story does to the
+ * Brokers 2, 3 and 4 hold the partition, broker 1 alone is the quorum: what a script does to the
  * replicas leaves the controller as it is.
  */
-export const CONTROLLER_ASIDE = { brokers: 4, voters: 1, replicas: [2, 3, 4] } as const;
+export const DEDICATED_CONTROLLER = { brokers: 4, voters: 1, replicas: [2, 3, 4] } as const;
 export const TOPIC = "orders";
 
 const EXPLAINED_BY_DISK = /storage|disk|database|log|replica|segment|directory|write|flush|open/i;
 const FORM_MS = 30_000;
 const REST_MS = 90_000;
-/** A story that needs more goes round in circles. */
+/** A script that needs more goes round in circles. */
 const EVENTS_MAX = 300_000;
 
 export function scenario(
   name: string,
   title: string,
-  shape: StoryShape,
-  tell: (story: Story) => Promise<void>,
+  shape: ScriptShape,
+  emit: (script: Script) => Promise<void>,
 ): Scenario {
-  return { name, title, run: () => Story.play(shape, tell) };
+  return { name, title, run: () => Script.play(shape, emit) };
 }
 
-export class Story {
+export class Script {
   readonly world: World;
   readonly cluster: Cluster;
-  readonly clients: StoryClients;
-  readonly #shape: StoryShape;
+  readonly clients: ScriptedClients;
+  readonly #shape: ScriptShape;
   readonly #said: LogLine[] = [];
   #stepsCount = 0;
 
-  private constructor(shape: StoryShape) {
+  private constructor(shape: ScriptShape) {
     const { seed = 1, brokers = 3, voters = 3, snapshotBytes = 20 * 1024 * 1024 } = shape;
     const { kafkaListener = false } = shape;
     this.#shape = shape;
@@ -90,7 +90,7 @@ export class Story {
         snapshotBytes,
         kafkaListener,
       },
-      // Nobody but the story moves a leader.
+      // Nobody but the script moves a leader.
       startBroker: (ports, config) =>
         startProductionBroker(ports, {
           ...config,
@@ -102,25 +102,25 @@ export class Story {
     this.cluster.watch([...invariants, highWatermarkTap(invariants)]);
     this.cluster.onLog = (line) => this.#hear(line);
     const replicasCount = this.replicas.length;
-    this.clients = new StoryClients(this.cluster, {
+    this.clients = new ScriptedClients(this.cluster, {
       topic: TOPIC,
       minIsr: Math.min(shape.minIsr ?? 2, replicasCount),
     });
   }
 
   static async play(
-    shape: StoryShape,
-    tell: (story: Story) => Promise<void>,
+    shape: ScriptShape,
+    emit: (script: Script) => Promise<void>,
   ): Promise<SimulationResult> {
-    const story = new Story(shape);
-    const { world } = story;
+    const script = new Script(shape);
+    const { world } = script;
     const onUnhandled = (thrown: unknown): void =>
       world.fail("no unhandled rejection", describe(thrown));
     process.on("unhandledRejection", onUnhandled);
     try {
-      await story.#form();
-      await tell(story);
-      await story.#rest();
+      await script.#form();
+      await emit(script);
+      await script.#rest();
     } catch (thrown) {
       if (world.failure === undefined) world.fail("the story goes as told", describe(thrown));
     } finally {
@@ -132,8 +132,8 @@ export class Story {
       traceHash: world.traceHash,
       virtualMs: world.nowMs,
       eventsCount: world.eventsCount,
-      acknowledgedCount: story.clients.acknowledged.length,
-      faultsCount: story.#stepsCount,
+      acknowledgedCount: script.clients.acknowledged.length,
+      faultsCount: script.#stepsCount,
       failure: failure && { invariant: failure.invariant, message: failure.message },
       timeline: world.timeline,
     };
@@ -372,7 +372,7 @@ export class Story {
     return this.#said.filter(({ message }) => pattern.test(message));
   }
 
-  // ---- The frame of every story ----
+  // ---- The frame of every script ----
 
   async #form(): Promise<void> {
     for (const broker of this.cluster.brokers) this.cluster.start(broker);

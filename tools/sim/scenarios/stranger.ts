@@ -7,24 +7,24 @@ import type { ControllerDown } from "../../../src/metadata/session-messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../src/replica/messages.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
-import type { Story } from "./story.ts";
+import type { Script } from "./story.ts";
 
 const INTERNAL_PORT = 9_392;
 
-export interface FollowerStory {
+export interface FakeFollower {
   readonly heard: ReplicationDown[];
   readonly ended: boolean;
   say(message: ReplicationUp): void;
 }
 
-export class Stranger {
-  readonly #story: Story;
+export class RoguePeer {
+  readonly #script: Script;
   readonly #network;
   #asked = 0;
 
-  constructor(story: Story) {
-    const { world, cluster } = story;
-    this.#story = story;
+  constructor(script: Script) {
+    const { world, cluster } = script;
+    this.#script = script;
     const node = new SimNode({ world, name: "stranger", prng: world.prng.fork("stranger") });
     cluster.network.attach(node);
     this.#network = createIncarnation(node, cluster.network).ports.network;
@@ -39,15 +39,15 @@ export class Stranger {
       if (message.type === "reply") reply = message;
     };
     stream.send({ type: "request", id, name, body, timeoutMs: 5_000 });
-    await this.#story.until(`the stranger is answered on ${name}`, () => reply !== undefined);
+    await this.#script.until(`the stranger is answered on ${name}`, () => reply !== undefined);
     stream.close();
     return reply?.error?.code ?? reply?.body;
   }
 
   /** A replication stream, as a follower opens it. */
-  follow(to: number): FollowerStory {
+  follow(to: number): FakeFollower {
     const stream = this.#network.open(this.#address(to), "replication");
-    const story = {
+    const script = {
       heard: [] as ReplicationDown[],
       ended: false,
       say: (message: ReplicationUp): void => {
@@ -55,15 +55,15 @@ export class Stranger {
       },
     };
     stream.onMessage = (message) => {
-      story.heard.push(message);
+      script.heard.push(message);
     };
     stream.onEnd = () => {
-      story.ended = true;
+      script.ended = true;
     };
-    return story;
+    return script;
   }
 
   #address(to: number) {
-    return { host: this.#story.cluster.nodeOf(to), port: INTERNAL_PORT };
+    return { host: this.#script.cluster.nodeOf(to), port: INTERNAL_PORT };
   }
 }

@@ -1,11 +1,11 @@
 /** What read_committed consumers get, and what they are told about offsets. */
 import type { ListOffsetOne } from "../../../src/broker/fetch/offsets-api.ts";
-import { type Story, scenario } from "./story.ts";
+import { type Script, scenario } from "./story.ts";
 import {
   expectCommitted,
   PARTITION,
   readWithKafka,
-  StoryTransactor,
+  ScriptedTransactor,
   TRANSACTIONAL,
   untilMarked,
 } from "./story-transactions.ts";
@@ -13,13 +13,13 @@ import {
 const [LATEST, EARLIEST] = [-1, -2];
 
 async function listOffset(
-  story: Story,
+  script: Script,
   item: Omit<ListOffsetOne, "topic" | "partition">,
 ): Promise<number | undefined> {
-  const call = story.clients.call(story.leader, "list offsets", (api) =>
+  const call = script.clients.call(script.leader, "list offsets", (api) =>
     api.listOffsets([{ ...PARTITION, isolationLevel: "read_committed", ...item }]),
   );
-  await story.until("the offset is listed", () => call.settled);
+  await script.until("the offset is listed", () => call.settled);
   return call.value?.[0]?.offset;
 }
 
@@ -27,9 +27,9 @@ export const abortedIndexSurvivesRestarts = scenario(
   "aborted-index-survives-restarts",
   "interleaved aborts stay hidden when their markers are segments later, and after every broker restarts",
   { ...TRANSACTIONAL, configs: { "internal.segment.bytes": "300" } },
-  async (story) => {
-    const long = await StoryTransactor.start(story, "long", { flow: 1 });
-    const short = await StoryTransactor.start(story, "short", { flow: 2 });
+  async (script) => {
+    const long = await ScriptedTransactor.start(script, "long", { flow: 1 });
+    const short = await ScriptedTransactor.start(script, "short", { flow: 2 });
     await long.send("long aborted");
     for (const round of [1, 2, 3]) {
       await short.send(`aborted ${round}`);
@@ -41,12 +41,12 @@ export const abortedIndexSurvivesRestarts = scenario(
     await long.send("m4");
     await long.commit();
     const values = ["m1", "m2", "m3", "m4"];
-    await expectCommitted(story, values);
-    for (const id of story.replicas) await story.stop(id);
-    story.start(...story.replicas);
-    await story.untilAtRest();
-    await expectCommitted(story, values);
-    story.expectEqual("one batch at a time", await readWithKafka(story, 0, 1), values);
+    await expectCommitted(script, values);
+    for (const id of script.replicas) await script.stop(id);
+    script.start(...script.replicas);
+    await script.untilAtRest();
+    await expectCommitted(script, values);
+    script.expectEqual("one batch at a time", await readWithKafka(script, 0, 1), values);
   },
 );
 
@@ -54,16 +54,16 @@ export const offsetsOfAnOpenTransaction = scenario(
   "offsets-of-an-open-transaction",
   "ListOffsets ends at the last stable offset, and lag does not count markers or aborted records",
   TRANSACTIONAL,
-  async (story) => {
-    const producer = await StoryTransactor.start(story, "ledger", { flow: 2 });
-    await story.produce("plain");
+  async (script) => {
+    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 2 });
+    await script.produce("plain");
     await producer.send("aborted");
-    story.expectEqual("the end is stable", await listOffset(story, { timestamp: LATEST }), 1);
-    story.expectEqual("so are the records", await readWithKafka(story), ["plain"]);
+    script.expectEqual("the end is stable", await listOffset(script, { timestamp: LATEST }), 1);
+    script.expectEqual("so are the records", await readWithKafka(script), ["plain"]);
     await producer.abort();
-    await untilMarked(story);
-    story.expectEqual("the end moves on", await listOffset(story, { timestamp: LATEST }), 3);
-    const next = await listOffset(story, { timestamp: EARLIEST, fromOffset: 1 });
-    story.expectEqual("no record waits behind the first", next, 3);
+    await untilMarked(script);
+    script.expectEqual("the end moves on", await listOffset(script, { timestamp: LATEST }), 3);
+    const next = await listOffset(script, { timestamp: EARLIEST, fromOffset: 1 });
+    script.expectEqual("no record waits behind the first", next, 3);
   },
 );

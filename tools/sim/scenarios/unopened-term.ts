@@ -4,35 +4,37 @@ import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
 import type { SentMessage } from "../world/network-events.ts";
 import { scenario } from "./story.ts";
 
-const ASKER = 4;
+const REQUESTER = 4;
 
 export const unopenedTerm = scenario(
   "unopened-term",
   "a new controller whose first entry is not committed decides and answers nothing",
   { brokers: 5, replicas: [4, 5], minIsr: 1 },
-  async (story) => {
+  async (script) => {
     const active: string[] = [];
-    story.cluster.network.onSend.push(({ channel, from, message }) => {
+    script.cluster.network.onSend.push(({ channel, from, message }) => {
       const down = message as ControllerDown;
       if (channel === "controller" && down.type === "status" && down.active) {
         active.push(from.node.name);
       }
     });
-    story.kill(story.controller);
+    script.kill(script.controller);
     active.length = 0;
-    const { from, to } = await story.untilSent("there is a new leader", isNoOp);
+    const { from, to } = await script.untilSent("there is a new leader", isNoOp);
     const leader = Number(from.node.name.slice("broker-".length));
     const other = [1, 2, 3].filter((id) => id !== leader && id !== 1);
-    story.expect("one other voter is left", other.length === 1, to);
-    story.mute(other, [leader]);
-    const asked = story.clients.call(ASKER, "init producer id", (api) => api.initProducerId());
-    const described = story.clients.call(ASKER, "describe quorum", (api) => api.describeQuorum());
-    await story.wait(900);
-    story.expectEqual("nobody says that it is the active controller", active, []);
-    story.expect("nobody answers", !described.settled);
-    story.unmute(other, [leader]);
-    await story.until("both are answered", () => asked.settled && described.settled);
-    story.expectEqual(
+    script.expect("one other voter is left", other.length === 1, to);
+    script.mute(other, [leader]);
+    const asked = script.clients.call(REQUESTER, "init producer id", (api) => api.initProducerId());
+    const described = script.clients.call(REQUESTER, "describe quorum", (api) =>
+      api.describeQuorum(),
+    );
+    await script.wait(900);
+    script.expectEqual("nobody says that it is the active controller", active, []);
+    script.expect("nobody answers", !described.settled);
+    script.unmute(other, [leader]);
+    await script.until("both are answered", () => asked.settled && described.settled);
+    script.expectEqual(
       "and not with an error",
       [asked.error, described.error],
       [undefined, undefined],

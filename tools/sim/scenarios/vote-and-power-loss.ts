@@ -7,21 +7,21 @@ export const voteAndPowerLoss = scenario(
   "vote-and-power-loss",
   "voters lose power as their votes leave, again and again: no vote is forgotten, no identity lost",
   { brokers: 5, replicas: [4, 5], minIsr: 1 },
-  async (story) => {
+  async (script) => {
     for (let round = 1; round <= 6; round++) {
-      await story.until("there is a controller", () => story.controller !== NONE);
-      const leader = story.controller;
-      story.kill(leader);
-      const { from, to } = await story.untilSent("a vote is given", ({ channel, message }) => {
+      await script.until("there is a controller", () => script.controller !== NONE);
+      const leader = script.controller;
+      script.kill(leader);
+      const { from, to } = await script.untilSent("a vote is given", ({ channel, message }) => {
         const sent = message as RaftStreamMessage;
         return channel === "raft" && sent.type === "vote-response" && sent.granted && !sent.preVote;
       });
       const ids = [from.node.name, to].map((name) => Number(name.slice("broker-".length)));
-      story.losePower(...ids);
-      await story.wait(300);
-      story.start(leader, ...ids);
-      await story.untilAtRest();
+      script.losePower(...ids);
+      await script.wait(300);
+      script.start(leader, ...ids);
+      await script.untilAtRest();
     }
-    story.expectEqual("all are who they were", story.said(/new directory id/).length, 0);
+    script.expectEqual("all are who they were", script.said(/new directory id/).length, 0);
   },
 );

@@ -6,7 +6,7 @@
  * `issued`: handed over, so that a crash now leaves it done or not. `completed`: done, but the
  * process has not been told: it cannot have acted upon it.
  */
-import type { EndOfLife } from "./end-of-life.ts";
+import type { ProcessEnd } from "./end-of-life.ts";
 
 export type PointKind =
   | "write"
@@ -38,9 +38,9 @@ export interface CrashAt {
   /** Which of them, from 1; default 1. */
   readonly n?: number;
   /** Count in the next life, from its start: a crash during recovery. Default: from now on. */
-  readonly inNextLife?: boolean;
+  readonly inNextBoot?: boolean;
   /** Default "crash". */
-  readonly how?: Exclude<EndOfLife, "exit">;
+  readonly how?: Exclude<ProcessEnd, "exit">;
   /** What happens instead of the process just ending; e.g. so that somebody restarts it. */
   readonly then?: () => void;
 }
@@ -48,7 +48,7 @@ export interface CrashAt {
 interface Armed {
   readonly crash: CrashAt;
   /** The life in which it counts. */
-  readonly life: number;
+  readonly boot: number;
   seenCount: number;
 }
 
@@ -59,8 +59,8 @@ export class CrashPoints {
     return this.#armed.length;
   }
 
-  add(crash: CrashAt, life: number): () => void {
-    const armed = { crash, life, seenCount: 0 };
+  add(crash: CrashAt, boot: number): () => void {
+    const armed = { crash, boot, seenCount: 0 };
     this.#armed.push(armed);
     return () => {
       this.#armed = this.#armed.filter((each) => each !== armed);
@@ -72,10 +72,10 @@ export class CrashPoints {
   }
 
   /** The crash that is due at this point, if one is. */
-  reach(point: Point, life: number): CrashAt | undefined {
+  reach(point: Point, boot: number): CrashAt | undefined {
     for (const armed of this.#armed) {
       const { kind, stage, detail, n = 1 } = armed.crash;
-      if (armed.life !== life || kind !== point.kind || stage !== point.stage) continue;
+      if (armed.boot !== boot || kind !== point.kind || stage !== point.stage) continue;
       if (detail !== undefined && !point.detail.includes(detail)) continue;
       armed.seenCount++;
       if (armed.seenCount < n) continue;
@@ -86,7 +86,7 @@ export class CrashPoints {
   }
 
   /** A life has ended: what should have happened in it does not any more. */
-  ended(life: number): void {
-    this.#armed = this.#armed.filter((each) => each.life > life);
+  ended(boot: number): void {
+    this.#armed = this.#armed.filter((each) => each.boot > boot);
   }
 }

@@ -1,3 +1,3 @@
 /** How a simulated process ends. */
 
-export type EndOfLife = "crash" | "power loss" | "exit";
+export type ProcessEnd = "crash" | "power loss" | "exit";

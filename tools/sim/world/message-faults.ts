@@ -40,7 +40,7 @@ export interface MessageFault {
   readonly action: MessageAction;
 }
 
-export interface MessageOnTheWay {
+export interface InFlightMessage {
   readonly from: string;
   readonly to: string;
   readonly channel: PeerChannel;
@@ -72,7 +72,7 @@ export class MessageFaults {
   }
 
   /** What happens to this message; each fault happens once. */
-  take(message: MessageOnTheWay): MessageAction | undefined {
+  take(message: InFlightMessage): MessageAction | undefined {
     for (const waiting of this.#waiting) {
       if (!fits(waiting.fault, message)) continue;
       waiting.seenCount++;
@@ -84,7 +84,7 @@ export class MessageFaults {
   }
 }
 
-function fits(fault: MessageFault, { from, to, channel, message }: MessageOnTheWay): boolean {
+function fits(fault: MessageFault, { from, to, channel, message }: InFlightMessage): boolean {
   if (fault.channel !== undefined && fault.channel !== channel) return false;
   if (fault.from !== undefined && fault.from !== from) return false;
   if (fault.to !== undefined && fault.to !== to) return false;

@@ -6,7 +6,7 @@ import type { Prng } from "../../../src/base/prng.ts";
 import { LIMITS } from "../../../src/model/limits.ts";
 import type { PeerChannel, PeerStream } from "../../../src/ports/peer-network.ts";
 import { copyMessage, copyThroughJson } from "./copy-message.ts";
-import { bytesWithin, type MessageAction, type MessageOnTheWay } from "./message-faults.ts";
+import { bytesWithin, type InFlightMessage, type MessageAction } from "./message-faults.ts";
 import type { DeliveredMessage, SentMessage, StreamOfProcess } from "./network-events.ts";
 import type { Link } from "./sim-links.ts";
 import type { Incarnation } from "./sim-node.ts";
@@ -28,7 +28,7 @@ export interface Carrier {
   arrivalMs(link: Link, nowMs: number): number;
   drawKeepaliveMs(): number;
   losesAt(link: Link): boolean;
-  faultOf(message: MessageOnTheWay): MessageAction | undefined;
+  faultOf(message: InFlightMessage): MessageAction | undefined;
   breakUnlessPaused(end: StreamEnd): void;
   sent(sent: SentMessage): void;
   delivered(delivered: DeliveredMessage): void;

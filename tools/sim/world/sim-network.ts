@@ -32,12 +32,12 @@ import type {
   PeerNetwork,
   PeerStream,
 } from "../../../src/ports/peer-network.ts";
-import type { EndOfLife } from "./end-of-life.ts";
+import type { ProcessEnd } from "./end-of-life.ts";
 import {
+  type InFlightMessage,
   type MessageAction,
   type MessageFault,
   MessageFaults,
-  type MessageOnTheWay,
 } from "./message-faults.ts";
 import type { DeliveredMessage, SentMessage, StreamOfProcess } from "./network-events.ts";
 import { Connection, type StreamEnd } from "./sim-connection.ts";
@@ -205,11 +205,11 @@ export class SimNetwork {
 
   /** To be called after a node was paused: its peers notice if it stays so. */
   nodePaused(node: SimNode): void {
-    const { incarnation: life, pausesCount } = node;
+    const { incarnation: boot, pausesCount } = node;
     for (const connection of this.#connections) {
       if (!connection.touches(node.name)) continue;
       this.world.schedule(this.drawKeepaliveMs(), "keepalive", () => {
-        if (!node.paused || node.incarnation !== life || node.pausesCount !== pausesCount) return;
+        if (!node.paused || node.incarnation !== boot || node.pausesCount !== pausesCount) return;
         const frozen = connection.endOf(node.name);
         frozen?.peer?.breakAfter(0, "keepalive timed out");
         // What lies in its sockets comes before their end, unless its own timers come first.
@@ -258,7 +258,7 @@ export class SimNetwork {
     return oneIn > 0 && this.#losses.chance(1, oneIn);
   }
 
-  faultOf(message: MessageOnTheWay): MessageAction | undefined {
+  faultOf(message: InFlightMessage): MessageAction | undefined {
     return this.#faults.size === 0 ? undefined : this.#faults.take(message);
   }
 
@@ -351,7 +351,7 @@ export class SimNetwork {
     });
   }
 
-  #processEnded(incarnation: Incarnation, how: EndOfLife): void {
+  #processEnded(incarnation: Incarnation, how: ProcessEnd): void {
     for (const [key, listening] of [...this.#listeners]) {
       if (listening.incarnation === incarnation) this.#listeners.delete(key);
     }

@@ -8,7 +8,7 @@
  *
  * - `crash`, `losePower`, `exit`: the process ends;
  * - `crashAt(point)`: it ends just there, see `crash-points.ts`; with `kind: "event"` at any await,
- *   with `inNextLife` during recovery;
+ *   with `inNextBoot` during recovery;
  * - `pause`, `resume`: SIGSTOP, or a stalled event loop;
  * - `slowTimes`: each event takes so many times as long, and those that come meanwhile wait;
  * - `memoryCapBytes`: more than that in its queues, and the operating system kills it;
@@ -20,7 +20,7 @@
 import type { Prng } from "../../../src/base/prng.ts";
 import type { LogFields } from "../../../src/ports/logger.ts";
 import { type CrashAt, CrashPoints, type PointKind } from "./crash-points.ts";
-import type { EndOfLife } from "./end-of-life.ts";
+import type { ProcessEnd } from "./end-of-life.ts";
 import { MachineClock } from "./machine-clock.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { type EventOwner, type Scheduled, type SimEvent, textHash, type World } from "./world.ts";
@@ -68,9 +68,9 @@ export class SimNode {
   /** It was killed by the operating system, or by a crash point that says no more. */
   onKilled: (reason: string) => void = () => {};
   /** Told of each end of an incarnation, so that its connections break. */
-  readonly onEnd: ((incarnation: Incarnation, how: EndOfLife) => void)[] = [];
+  readonly onEnd: ((incarnation: Incarnation, how: ProcessEnd) => void)[] = [];
   readonly #points = new CrashPoints();
-  #lives = 0;
+  #boots = 0;
   /** Which pause it is: a keepalive that began in an earlier one must not fail in this. */
   pausesCount = 0;
   /** When it went on after its last pause, by the world's time. */
@@ -105,9 +105,9 @@ export class SimNode {
 
   start(): Incarnation {
     if (this.incarnation !== undefined) throw new Error(`${this.name} is running already`);
-    this.#lives++;
+    this.#boots++;
     this.clock.processStarts();
-    this.incarnation = new Incarnation(this, this.#lives);
+    this.incarnation = new Incarnation(this, this.#boots);
     return this.incarnation;
   }
 
@@ -129,14 +129,14 @@ export class SimNode {
   /** The process ends once it reaches that point. The returned function takes that back. */
   crashAt(crash: CrashAt): () => void {
     const running = this.incarnation === undefined ? 0 : 1;
-    const begins = crash.inNextLife === true || running === 0 ? this.#lives + 1 : this.#lives;
+    const begins = crash.inNextBoot === true || running === 0 ? this.#boots + 1 : this.#boots;
     return this.#points.add(crash, begins);
   }
 
   /** Whatever the process does with the world passes here. */
   reach(kind: PointKind, stage: "issued" | "completed", detail: string): void {
     if (this.#points.size === 0 || this.incarnation === undefined) return;
-    const crash = this.#points.reach({ kind, stage, detail }, this.#lives);
+    const crash = this.#points.reach({ kind, stage, detail }, this.#boots);
     if (crash === undefined) return;
     const where = `${kind} ${stage} (${detail})`;
     this.world.note(`${this.name}: ${crash.how ?? "crash"} at ${where}`);
@@ -229,7 +229,7 @@ export class SimNode {
     }
   }
 
-  #end(how: EndOfLife): void {
+  #end(how: ProcessEnd): void {
     const incarnation = this.incarnation;
     if (incarnation === undefined) return;
     this.incarnation = undefined;
@@ -237,7 +237,7 @@ export class SimNode {
     this.#deferred = [];
     this.#busy = false;
     this.#goesOn?.cancel();
-    this.#points.ended(incarnation.life);
+    this.#points.ended(incarnation.boot);
     incarnation.ended();
     for (const told of this.onEnd) told(incarnation, how);
     this.disk.processEnded(how === "power loss");
@@ -255,7 +255,7 @@ const SPENT_TIMERS_MAX = 32;
 export class Incarnation implements EventOwner {
   readonly node: SimNode;
   /** 1 for the first life. */
-  readonly life: number;
+  readonly boot: number;
   readonly traceId: number;
   alive = true;
   /** Timers that are set and have neither fired nor been cancelled. */
@@ -266,10 +266,10 @@ export class Incarnation implements EventOwner {
   queuedBytes = 0;
   #diskBytes = 0;
 
-  constructor(node: SimNode, life: number) {
+  constructor(node: SimNode, boot: number) {
     this.node = node;
-    this.life = life;
-    this.traceId = textHash(node.name) ^ life;
+    this.boot = boot;
+    this.traceId = textHash(node.name) ^ boot;
   }
 
   get world(): World {

@@ -14,7 +14,7 @@ import { SimRandom } from "./sim-random.ts";
 import { SimStores } from "./sim-stores.ts";
 import { SimClock, SimTimers } from "./sim-timers.ts";
 
-export interface SimLife {
+export interface SimProcess {
   readonly incarnation: Incarnation;
   readonly ports: Ports;
   readonly meter: SimMeter;
@@ -24,7 +24,7 @@ export interface SimLife {
  * Starts a process on the machine. Its ports work until `node.crash()`, `losePower()` or `exit()`:
  * from then on none of their promises settles, no timer fires and no message arrives.
  */
-export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
+export function createIncarnation(node: SimNode, network: SimNetwork): SimProcess {
   const incarnation = node.start();
   const meter = new SimMeter();
   const timers = new SimTimers(incarnation);
@@ -33,7 +33,7 @@ export function createIncarnation(node: SimNode, network: SimNetwork): SimLife {
     timers,
     // Simulated work takes no time.
     turns: { isSpent: false, admits: () => true, next: () => timers.yield() },
-    random: new SimRandom(node.prng.fork(`random ${incarnation.life}`)),
+    random: new SimRandom(node.prng.fork(`random ${incarnation.boot}`)),
     stores: new SimStores(incarnation),
     files: new SimFiles(incarnation),
     codecs: new SimCodecs(incarnation),

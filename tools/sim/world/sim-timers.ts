@@ -19,7 +19,7 @@ export class SimClock implements Clock {
   constructor(incarnation: Incarnation) {
     this.#incarnation = incarnation;
     // Each machine counts from somewhere else: nobody may compare two machines' monotonic times.
-    this.#startMs = incarnation.node.name.length * 1_000 + incarnation.life * 100_000;
+    this.#startMs = incarnation.node.name.length * 1_000 + incarnation.boot * 100_000;
   }
 
   monotonicMs(): number {

@@ -3,7 +3,7 @@ import type { PeerChannel, PeerStream } from "../../../src/ports/peer-network.ts
 import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../support/memory-ports.ts";
 
-export interface Heard {
+export interface Received {
   /** Indexes of numbered messages, in the order in which they came. */
   readonly numbers: number[];
   /** When each came. */
@@ -16,7 +16,7 @@ export interface TwoMachines {
   readonly left: MemoryPorts;
   readonly right: MemoryPorts;
   /** What the right one hears. */
-  readonly heard: Heard;
+  readonly heard: Received;
   /** Opens a stream from left to right; `ends` gets the reason for which it ended on the left. */
   open(channel?: PeerChannel): {
     readonly stream: PeerStream<RaftStreamMessage, unknown>;
@@ -46,7 +46,7 @@ export async function twoMachines(
   const left = createMemoryPorts({ auto: false, name: "left", seed: options.seed ?? 1 });
   const { world, network } = left;
   const right = createMemoryPorts({ auto: false, name: "right", world, network });
-  const heard: Heard = { numbers: [], atMs: [], streams: [], ends: [] };
+  const heard: Received = { numbers: [], atMs: [], streams: [], ends: [] };
   const take = (stream: PeerStream<unknown, unknown>): void => {
     heard.streams.push(stream);
     stream.onEnd = (reason) => heard.ends.push(reason);

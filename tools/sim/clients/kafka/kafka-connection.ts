@@ -79,7 +79,7 @@ export class KafkaConnection {
   }
 
   /** A request that is never answered: Produce with acks 0. False if the connection has ended. */
-  tell<Name extends ApiName>(api: Name, version: number, body: RequestInputs[Name]): boolean {
+  sendOneWay<Name extends ApiName>(api: Name, version: number, body: RequestInputs[Name]): boolean {
     if (this.#ended !== undefined) return false;
     this.#write(api, version, ++this.#correlationId, body);
     return true;

@@ -7,7 +7,7 @@ import type { Responses } from "../../../../src/kafka-wire/messages.ts";
 import { OttlaError } from "../../../../src/model/errors.ts";
 import { codeOf, type KafkaLink, kafkaError } from "./kafka-link.ts";
 
-export interface FetchPlace {
+export interface FetchPosition {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
@@ -22,7 +22,7 @@ export interface Fetched {
 }
 
 interface InSession {
-  readonly place: FetchPlace;
+  readonly place: FetchPosition;
   readonly leaderEpoch: number;
   readonly topicId: string;
 }
@@ -50,7 +50,7 @@ export class KafkaFetcher {
   }
 
   /** What the broker said of these places. Rejects when there is no answer, or it is an error as a whole. */
-  async fetch(places: readonly FetchPlace[]): Promise<readonly Fetched[]> {
+  async fetch(places: readonly FetchPosition[]): Promise<readonly Fetched[]> {
     const { broker, link, maxBytes, maxWaitMs, version } = this.#options;
     const wanted = new Map<string, InSession>();
     for (const place of places) {

@@ -52,7 +52,7 @@ interface Identity {
   readonly producerEpoch: number;
 }
 
-const NOBODY: Identity = { producerId: -1, producerEpoch: -1 };
+const NO_IDENTITY: Identity = { producerId: -1, producerEpoch: -1 };
 const BATCH_BYTES = 2_400;
 const OVERHEAD_BYTES = 100;
 const INIT_PRODUCER_ID_VERSION = 4;
@@ -210,14 +210,14 @@ export class KafkaProducer {
   async #round(lane: Lane, generation: number, anew: boolean): Promise<void> {
     const { acks, idempotent, maxInFlight } = this.#options;
     const leader = await this.#bounded(lane, this.#link.leader(lane.topic, lane.partition, anew));
-    const identity = idempotent ? await this.#bounded(lane, this.#identify()) : NOBODY;
+    const identity = idempotent ? await this.#bounded(lane, this.#identify()) : NO_IDENTITY;
     if (generation !== this.#generation) return;
     const batches = lane.queue.slice(0, maxInFlight);
     for (const batch of batches) batch.bytes ??= await this.#seal(batch, identity);
     if (generation !== this.#generation) return;
     if (acks === 0) {
       for (const batch of batches) {
-        const told = this.#link.connection(leader).tell("Produce", this.#options.version, {
+        const told = this.#link.connection(leader).sendOneWay("Produce", this.#options.version, {
           ...this.#request(lane, batch),
         });
         if (!told) throw new OttlaError("NETWORK_EXCEPTION", "the connection has ended");

@@ -87,14 +87,14 @@ export class KafkaReader {
       failure: undefined,
       resetting: false,
     });
-    this.#tell();
+    this.#sendOneWay();
   }
 
   pause(partition: TopicPartition, paused: boolean): void {
     const reading = this.reading(partition);
     if (reading === undefined) return;
     reading.paused = paused;
-    this.#tell();
+    this.#sendOneWay();
   }
 
   drop({ topic, partition }: TopicPartition): void {
@@ -137,7 +137,7 @@ export class KafkaReader {
         this.#readings.set(`${reading.topic}-${reading.partition}`, reading);
         const last = batch.messages.at(-1)?.offset ?? reading.position;
         reading.position = reading.ready.length === 0 ? reading.endOfReady : last + 1;
-        if (reading.ready.length === 0) this.#tell();
+        if (reading.ready.length === 0) this.#sendOneWay();
         return batch;
       }
       await this.#change(signal);
@@ -147,10 +147,10 @@ export class KafkaReader {
   close(): void {
     this.#closed = true;
     this.link.close();
-    this.#tell();
+    this.#sendOneWay();
   }
 
-  #tell(): void {
+  #sendOneWay(): void {
     for (const waiting of this.#waiting.splice(0)) waiting();
   }
 
@@ -175,7 +175,7 @@ export class KafkaReader {
         try {
           await this.link.refresh(topics);
           this.#refreshedMs = this.link.nowMs;
-          this.#tell();
+          this.#sendOneWay();
         } catch {
           this.#stale = true;
         }
@@ -271,7 +271,7 @@ export class KafkaReader {
     reading.endOfReady = next;
     reading.ready.push(...batches);
     if (batches.length === 0) reading.position = next;
-    this.#tell();
+    this.#sendOneWay();
   }
 
   async #outOfRange(reading: Reading): Promise<void> {
@@ -280,7 +280,7 @@ export class KafkaReader {
     if (autoOffsetReset === "none") {
       const text = `${topic}-${partition} has no offset ${reading.fetchOffset}`;
       reading.failure = new OttlaError("OFFSET_OUT_OF_RANGE", text);
-      this.#tell();
+      this.#sendOneWay();
       return;
     }
     reading.resetting = true;
@@ -297,6 +297,6 @@ export class KafkaReader {
 
   #failAll(error: OttlaError): void {
     for (const reading of this.#readings.values()) reading.failure = error;
-    this.#tell();
+    this.#sendOneWay();
   }
 }

@@ -206,13 +206,13 @@ function apiFile(api) {
   const text = body.join("\n");
   const imports = [];
   if (text.includes("EMPTY_BYTES")) {
-    imports.push('import { EMPTY_BYTES } from "../../base/bytes.ts";');
+    imports.push('import { EMPTY_BYTES } from "../../core/base/bytes.ts";');
   }
   const values = ["ZERO_UUID", "WireReader"].filter((name) => text.includes(name));
   const named = values.map((name) => (name === "WireReader" ? `type ${name}` : name)).join(", ");
-  imports.push(`import { ${named} } from "../../kafka-wire/reader.ts";`);
+  imports.push(`import { ${named} } from "../../core/kafka-wire/reader.ts";`);
   const writers = ["WireRecords", "WireWriter"].filter((name) => text.includes(name)).join(", ");
-  imports.push(`import type { ${writers} } from "../../kafka-wire/writer.ts";`);
+  imports.push(`import type { ${writers} } from "../../core/kafka-wire/writer.ts";`);
   return `/** Generated from proto/kafka by proto/generate-kafka.mjs. */\n${imports.join("\n")}\n\n${text}`;
 }
 
@@ -476,8 +476,8 @@ function messagesFile(apis) {
       );
     }
   }
-  lines.push('import type { WireReader } from "../../kafka-wire/reader.ts";');
-  lines.push('import type { WireWriter } from "../../kafka-wire/writer.ts";', "");
+  lines.push('import type { WireReader } from "../../core/kafka-wire/reader.ts";');
+  lines.push('import type { WireWriter } from "../../core/kafka-wire/writer.ts";', "");
   lines.push("/** Every API: its key, the versions that have a codec, the first flexible one. */");
   lines.push("export const APIS = {");
   for (const { name, key, lowest, highest, flexible } of apis) {

@@ -1,7 +1,7 @@
 /** The longest event loop stall of a coordinator while 1,000 members join and receive 10,000 partitions. */
 import { randomUUID } from "node:crypto";
 import { Admin } from "../../src/client/index.ts";
-import type { Responses } from "../../src/kafka-wire/messages.ts";
+import type { Responses } from "../../src/core/kafka-wire/messages.ts";
 import type { Cluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import type { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";

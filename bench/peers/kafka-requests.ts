@@ -1,9 +1,9 @@
 /** The Kafka requests that set up and inspect a cluster. Every cluster gets the same ones. */
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
-import type { ApiName } from "../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
+import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
 
 const ANSWER_MS = 10_000;

@@ -8,16 +8,16 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import { createNodePorts } from "../../src/adapters/node-ports.ts";
 import type { TopicConfig } from "../../src/config/topic-config.ts";
 import { effectiveTopicConfig } from "../../src/config/values.ts";
+import { type Batch, placeBatch, splitBatches } from "../../src/core/record/batch.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 import type { Ports } from "../../src/ports/ports.ts";
-import { type Batch, placeBatch, splitBatches } from "../../src/record/batch.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
-import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/storage/cleaner/log-cleaner.ts";
-import { LevelLogs } from "../../src/storage/log/level-logs.ts";
-import type { PartitionLog } from "../../src/storage/log-api.ts";
+import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/server/storage/cleaner/log-cleaner.ts";
+import type { PartitionLog } from "../../src/server/storage/log-api.ts";
+import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
 import { type CleanerRun, KEYS_COUNT, VALUE_BYTES } from "./cleaner-run.ts";
 
 const RECORDS_PER_BATCH = 1_000;

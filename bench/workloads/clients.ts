@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { installPlatformatic } from "../../tools/compat/platformatic.ts";
 import { ClientProcess, type Load } from "../clients/client-process.ts";

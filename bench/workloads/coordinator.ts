@@ -4,9 +4,12 @@
  */
 import { readFileSync } from "node:fs";
 import { Admin } from "../../src/client/index.ts";
-import { encodeAssignment, encodeSubscription } from "../../src/group/classic/consumer-protocol.ts";
-import { partitionOfGroup } from "../../src/group/offsets-topic/partition-of.ts";
-import { OFFSETS_TOPIC } from "../../src/model/internal-topics.ts";
+import {
+  encodeAssignment,
+  encodeSubscription,
+} from "../../src/core/group/classic/consumer-protocol.ts";
+import { partitionOfGroup } from "../../src/core/group/offsets-topic/partition-of.ts";
+import { OFFSETS_TOPIC } from "../../src/core/model/internal-topics.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { GroupSession } from "../../tools/support/group-client.ts";
 import type { Figure } from "../report.ts";

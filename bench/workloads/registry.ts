@@ -4,7 +4,7 @@
  */
 import { connect } from "node:net";
 import { Producer } from "../../src/client/index.ts";
-import { versionRecord } from "../../src/registry/records.ts";
+import { versionRecord } from "../../src/core/registry/records.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import type { Figure } from "../report.ts";
 

@@ -3,11 +3,11 @@
  * `compressed.batch.validation.enable` on and to one with it off, in alternating turns of one run.
  * The batches are compressed beforehand, so the client takes little CPU.
  */
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { COMPRESSIONS, type Compression } from "../../src/model/compression.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
+import { COMPRESSIONS, type Compression } from "../../src/core/model/compression.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import type { Figure } from "../report.ts";
 import { brokersSeconds } from "./processor.ts";

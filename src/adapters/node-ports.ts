@@ -1,22 +1,22 @@
 /** Builds the production implementations of a broker's ports. */
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
-import type { BrokerId } from "../model/ids.ts";
+import type { BrokerId } from "../core/model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
-import { FairTurns } from "../scheduling/fair-turns.ts";
-import { MemoryBudget } from "../scheduling/memory-budget.ts";
-import { cleanerThreads } from "./cleaner-threads.ts";
-import { GrpcPeerNetwork } from "./grpc-peer-network.ts";
-import { unmappedLevelStores } from "./level-mappings.ts";
-import { createNativeCodecs } from "./native-codecs.ts";
-import { nodeFiles } from "./node-files.ts";
-import { NODE_HASHES } from "./node-hashes.ts";
-import { PinoLogger, type PinoLoggerOptions } from "./pino-logger.ts";
-import { PrometheusMeter } from "./prometheus-meter.ts";
-import { re2Patterns } from "./re2-patterns.ts";
-import { systemClock } from "./system-clock.ts";
-import { systemRandom } from "./system-random.ts";
-import { systemTimers } from "./system-timers.ts";
-import { ThreadedZstd } from "./threaded-zstd.ts";
+import { FairTurns } from "../server/scheduling/fair-turns.ts";
+import { MemoryBudget } from "../server/scheduling/memory-budget.ts";
+import { createNativeCodecs } from "./codecs/native-codecs.ts";
+import { ThreadedZstd } from "./codecs/threaded-zstd.ts";
+import { nodeFiles } from "./disk/node-files.ts";
+import { unmappedLevelStores } from "./leveldb/level-mappings.ts";
+import { PinoLogger, type PinoLoggerOptions } from "./logging/pino-logger.ts";
+import { NODE_HASHES } from "./login/node-hashes.ts";
+import { PrometheusMeter } from "./metrics/prometheus-meter.ts";
+import { re2Patterns } from "./patterns/re2-patterns.ts";
+import { GrpcPeerNetwork } from "./peers/grpc-peer-network.ts";
+import { systemClock } from "./system/system-clock.ts";
+import { systemRandom } from "./system/system-random.ts";
+import { systemTimers } from "./system/system-timers.ts";
+import { cleanerThreads } from "./workers/cleaner-threads.ts";
 
 export interface NodePortsOptions {
   /** Appears in every log line as `nodeId`. */

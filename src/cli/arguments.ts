@@ -1,7 +1,7 @@
 /** Parsers for options and arguments. Each error says which values are allowed. */
 
 import { InvalidArgumentError } from "commander";
-import { isoTime } from "../base/iso-time.ts";
+import { isoTime } from "../core/base/iso-time.ts";
 
 /** Parses an integer from `least` to `most`, inclusive. */
 export function integer(least: number, most: number): (text: string) => number {

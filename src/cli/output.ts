@@ -1,9 +1,9 @@
 /** What commands print: results on standard output, everything else on standard error. */
 
 import stringWidth from "string-width";
-import { count, printable } from "../inspect/wording.ts";
+import { count, printable } from "../api/services/inspect/wording.ts";
+import { ERRORS, type ErrorCode, OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
-import { ERRORS, type ErrorCode, OttlaError, toOttlaError } from "../model/errors.ts";
 import { paint, type Style } from "./colour.ts";
 
 export type OutputFormat = "table" | "json";

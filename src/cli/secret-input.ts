@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { onlyLine, savedText } from "../base/saved-text.ts";
+import { onlyLine, savedText } from "../core/base/saved-text.ts";
 import { UsageError } from "./output.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;

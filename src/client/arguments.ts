@@ -1,5 +1,5 @@
 /** Checks of arguments that JavaScript callers can get wrong. Each throws INVALID_ARGUMENT. */
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 
 const SHOWN_CHARACTERS = 100;
 

@@ -2,7 +2,7 @@
  * Checks the keys of an options object. An unknown key throws if ignoring it would lose data or
  * protection. Any other unknown key causes one process warning.
  */
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { checkObject } from "./arguments.ts";
 import { type ForeignOption, foreignOption, type OptionScope } from "./foreign-options.ts";
 

@@ -1,8 +1,8 @@
 /** The client's access to time, randomness, codecs and the network. A simulation passes its own. */
-import { nativeCodecs } from "../adapters/native-codecs.ts";
-import { systemClock } from "../adapters/system-clock.ts";
-import { systemRandom } from "../adapters/system-random.ts";
-import { systemTimers } from "../adapters/system-timers.ts";
+import { nativeCodecs } from "../adapters/codecs/native-codecs.ts";
+import { systemClock } from "../adapters/system/system-clock.ts";
+import { systemRandom } from "../adapters/system/system-random.ts";
+import { systemTimers } from "../adapters/system/system-timers.ts";
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Random } from "../ports/random.ts";

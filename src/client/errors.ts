@@ -1,5 +1,5 @@
 /** Converts errors in responses to OttlaError. */
-import { isErrorCode, OttlaError } from "../model/errors.ts";
+import { isErrorCode, OttlaError } from "../core/model/errors.ts";
 import type { ErrorMessage } from "./cluster/messages.ts";
 
 /**

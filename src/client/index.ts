@@ -2,8 +2,8 @@
 // The public types use Buffer, and TypeScript does not load @types/node automatically.
 /// <reference types="node" preserve="true" />
 
-export { COMPRESSIONS, type Compression } from "../model/compression.ts";
-export { type ErrorCode, type ErrorDetails, OttlaError } from "../model/errors.ts";
+export { COMPRESSIONS, type Compression } from "../core/model/compression.ts";
+export { type ErrorCode, type ErrorDetails, OttlaError } from "../core/model/errors.ts";
 export {
   Admin,
   type AdminCloseOptions,

@@ -1,7 +1,7 @@
 /** Options common to all clients, and option validation. Constructors read each option once. */
 
-import { OttlaError } from "../model/errors.ts";
-import { LIMITS } from "../model/limits.ts";
+import { OttlaError } from "../core/model/errors.ts";
+import { LIMITS } from "../core/model/limits.ts";
 import { checkObject, describeValue, invalidArgument } from "./arguments.ts";
 import type { KnownKeys } from "./check-options.ts";
 import type { ClientEnvironment } from "./environment.ts";

@@ -1,6 +1,6 @@
 /** The `tls` and `auth` options. No message quotes their values, which may be secrets. */
-import { ClientTls, type TlsOptions, tlsProblem } from "../adapters/client-tls.ts";
-import { OttlaError } from "../model/errors.ts";
+import { ClientTls, type TlsOptions, tlsProblem } from "../adapters/tls/client-tls.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { isObject } from "./arguments.ts";
 
 export { ClientTls, type TlsOptions, tlsProblem };

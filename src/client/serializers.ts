@@ -1,6 +1,6 @@
 /** Converts application values to bytes and back. */
-import { utf8 } from "../base/bytes.ts";
-import { OttlaError } from "../model/errors.ts";
+import { utf8 } from "../core/base/bytes.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { invalidArgument, isPromiseLike } from "./arguments.ts";
 
 /**

@@ -2,7 +2,7 @@
  * Topic names are validated in the client, because one bad name makes a broker reject the whole
  * request.
  */
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { describeValue } from "./arguments.ts";
 
 export const TOPIC_NAME = /^[a-zA-Z0-9._-]{1,249}$/;

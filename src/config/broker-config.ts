@@ -1,5 +1,5 @@
 /** A broker's parsed configuration. `parse-broker-config.ts` builds it from properties. */
-import type { BrokerId, ClusterId } from "../model/ids.ts";
+import type { BrokerId, ClusterId } from "../core/model/ids.ts";
 
 /** The API of a listener. PLAINTEXT is the Kafka protocol, with or without TLS and SASL. */
 export type ListenerProtocol = "PLAINTEXT" | "GRPC" | "INTERNAL" | "HTTP";

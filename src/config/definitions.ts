@@ -8,9 +8,9 @@
  * by commas; `i:` before them ignores case; `non-empty`), update mode (of a topic or group key: the
  * broker keys that give its default), effect, documentation.
  */
-import { assert } from "../base/assert.ts";
-import { OttlaError } from "../model/errors.ts";
-import { LIMITS } from "../model/limits.ts";
+import { assert } from "../core/base/assert.ts";
+import { OttlaError } from "../core/model/errors.ts";
+import { LIMITS } from "../core/model/limits.ts";
 import { DEFAULT_DIFFERENCES } from "./keys/default-differences.ts";
 import { GROUP_CONFIGS } from "./keys/group.ts";
 import { BROKER_CONFIGS_GROUPS } from "./keys/groups.ts";

@@ -1,5 +1,5 @@
 /** A group's effective configuration: its override, else the broker's value, else the default. */
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { BROKER_CONFIG_KEYS, knownConfig, splitList } from "./definitions.ts";
 import { quoteValue } from "./secrets.ts";
 import { type ConfigSources, configBoolean, configNumber, resolveConfig } from "./values.ts";

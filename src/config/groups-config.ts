@@ -1,6 +1,6 @@
 /** The group coordinator's settings, read from the broker's properties. */
-import { type Compression, compressionFromId } from "../model/compression.ts";
-import { OttlaError } from "../model/errors.ts";
+import { type Compression, compressionFromId } from "../core/model/compression.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { configNumber } from "./values.ts";
 
 /** Each field corresponds to the Kafka key of the same name. */

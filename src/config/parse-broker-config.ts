@@ -3,8 +3,8 @@
  * value and the allowed values. Only keys from the table of definitions are read.
  */
 
-import type { BrokerId, ClusterId } from "../model/ids.ts";
-import { HIGHEST_METADATA_VERSION } from "../model/metadata-version.ts";
+import type { BrokerId, ClusterId } from "../core/model/ids.ts";
+import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
 import type { BrokerConfig, Listener, VoterAddress } from "./broker-config.ts";
 import { BROKER_CONFIG_KEYS, knownConfig, splitList, validateConfigValue } from "./definitions.ts";
 import { groupsConfig } from "./groups-config.ts";

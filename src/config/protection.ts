@@ -2,7 +2,7 @@
  * Settings that demand protection which Ottla does not provide. Ignoring one would leave a broker
  * open while its operator believes that it is protected, so each is refused.
  */
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 
 const KERBEROS = "Kerberos";
 const TOKENS = "delegation tokens";

@@ -1,4 +1,4 @@
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import { quoteValue } from "./secrets.ts";
 
 /** Throws INVALID_CONFIG with the key, its value and what is allowed. */

@@ -1,5 +1,5 @@
 /** A topic's effective configuration: its override, else the broker's value, else the default. */
-import type { Compression } from "../model/compression.ts";
+import type { Compression } from "../core/model/compression.ts";
 
 export interface TopicConfig {
   readonly cleanupPolicy: readonly ("delete" | "compact")[];

@@ -3,7 +3,7 @@
  * value, cluster-wide dynamic value, broker properties, default. A topic key falls back to its broker
  * synonyms, finest unit first, and so does a group key.
  */
-import { assert } from "../base/assert.ts";
+import { assert } from "../core/base/assert.ts";
 import {
   type ConfigDefinition,
   type ConfigScope,

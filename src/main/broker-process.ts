@@ -15,9 +15,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../adapters/package-root.ts";
-import { isErrorCode, OttlaError } from "../model/errors.ts";
-import type { BrokerId } from "../model/ids.ts";
+import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
+import { isErrorCode, OttlaError } from "../core/model/errors.ts";
+import type { BrokerId } from "../core/model/ids.ts";
 import { isBrokerVariable } from "./environment.ts";
 import { formatProperties } from "./local-cluster.ts";
 import { knownNodeFlags, NODE_FLAGS } from "./node-flags.ts";

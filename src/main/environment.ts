@@ -12,7 +12,7 @@ import {
 } from "../config/definitions.ts";
 import { protectionOf } from "../config/protection.ts";
 import { mayHoldSecret, quoteValue } from "../config/secrets.ts";
-import { OttlaError, toOttlaError } from "../model/errors.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { JAAS_FILE_PROPERTY, JAVA_OPTIONS } from "./jaas-file.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

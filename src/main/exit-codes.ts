@@ -1,4 +1,4 @@
-import { type ErrorCode, toOttlaError } from "../model/errors.ts";
+import { type ErrorCode, toOttlaError } from "../core/model/errors.ts";
 
 /** Process exit codes. They are stable because scripts depend on them. */
 export const EXIT = {

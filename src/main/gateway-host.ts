@@ -3,14 +3,14 @@
  * forward, but it loads a gateway of its own only when one of its APIs needs it.
  */
 import { ForwardedCalls } from "../api/grpc/forwarded-calls.ts";
-import { assert } from "../base/assert.ts";
-import type { Broker } from "../broker/broker.ts";
-import type { Caller } from "../broker/caller.ts";
+import type { Gateway } from "../api/services/gateway/gateway.ts";
+import type { Registry } from "../api/services/registry/registry.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
-import type { Gateway } from "../gateway/gateway.ts";
+import { assert } from "../core/base/assert.ts";
 import type { PeerHandlers, PeerNetwork } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
-import type { Registry } from "../registry-host/registry.ts";
+import type { Broker } from "../server/broker/broker.ts";
+import type { Caller } from "../server/broker/caller.ts";
 
 export class GatewayHost {
   /** The network for the broker: its listener also accepts the gateway channel. */
@@ -49,7 +49,9 @@ export class GatewayHost {
     const { broker } = this.#attached;
     const { interBrokerListenerName } = this.#config;
     const options = { broker, ports: this.#ports, interBrokerListenerName, accept: this.#accept };
-    this.#gateway ??= import("../gateway/gateway.ts").then(({ Gateway }) => new Gateway(options));
+    this.#gateway ??= import("../api/services/gateway/gateway.ts").then(
+      ({ Gateway }) => new Gateway(options),
+    );
     return this.#gateway;
   }
 
@@ -59,7 +61,7 @@ export class GatewayHost {
     const { broker } = this.#attached;
     const { interBrokerListenerName } = this.#config;
     const options = { broker, log: broker.schemaLog, ports: this.#ports, interBrokerListenerName };
-    this.#registry ??= import("../registry-host/registry.ts").then(
+    this.#registry ??= import("../api/services/registry/registry.ts").then(
       ({ Registry }) => new Registry(options),
     );
     return this.#registry;

@@ -1,8 +1,8 @@
 /** The JAAS file that `KAFKA_OPTS` names, in which Kafka's examples define their PLAIN users. */
 import { readFile } from "node:fs/promises";
-import { savedText } from "../base/saved-text.ts";
 import type { JaasFile } from "../config/security/jaas.ts";
-import { OttlaError } from "../model/errors.ts";
+import { savedText } from "../core/base/saved-text.ts";
+import { OttlaError } from "../core/model/errors.ts";
 
 export const JAVA_OPTIONS = "KAFKA_OPTS";
 export const JAAS_FILE_PROPERTY = "java.security.auth.login.config";

@@ -1,11 +1,11 @@
 /** Loads the TLS files of a broker's listeners. A broker without TLS loads none of that code. */
-import type { GrpcPeerNetwork } from "../adapters/grpc-peer-network.ts";
+import type { GrpcPeerNetwork } from "../adapters/peers/grpc-peer-network.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import type { TlsPorts } from "../adapters/tls/credentials.ts";
-import { assert } from "../base/assert.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { interBrokerSettingsOf } from "../config/security/inter-broker-config.ts";
 import { tlsSettingsOf } from "../config/security/tls-config.ts";
+import { assert } from "../core/base/assert.ts";
 
 const ALPN = { PLAINTEXT: undefined, GRPC: "h2", HTTP: "http/1.1" } as const;
 

@@ -1,7 +1,7 @@
 /** What the brokers of a cluster on one machine are configured with. */
 import { createServer } from "node:net";
-import { OttlaError } from "../model/errors.ts";
-import type { BrokerId } from "../model/ids.ts";
+import { OttlaError } from "../core/model/errors.ts";
+import type { BrokerId } from "../core/model/ids.ts";
 
 export interface LocalBroker {
   readonly id: BrokerId;

@@ -1,9 +1,6 @@
 /** Builds a broker's `Authenticator` from its configuration. */
 import { readFile } from "node:fs/promises";
-import { NODE_HASHES } from "../adapters/node-hashes.ts";
-import { onlyLine, savedText } from "../base/saved-text.ts";
-import { Authenticator, type AuthenticatorOptions } from "../broker/login/authenticator.ts";
-import { LOGIN_OUTCOMES } from "../broker/login/listener-login.ts";
+import { NODE_HASHES } from "../adapters/login/node-hashes.ts";
 import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { adminPasswordFileOf } from "../config/security/access-config.ts";
 import { usersOfJaasFile } from "../config/security/jaas.ts";
@@ -12,9 +9,12 @@ import {
   loginSettingsOf,
   type OAuthSettings,
 } from "../config/security/login-config.ts";
-import { OttlaError } from "../model/errors.ts";
+import { onlyLine, savedText } from "../core/base/saved-text.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import type { TokenVerifier } from "../ports/login-crypto.ts";
 import type { Ports } from "../ports/ports.ts";
+import { Authenticator, type AuthenticatorOptions } from "../server/broker/login/authenticator.ts";
+import { LOGIN_OUTCOMES } from "../server/broker/login/listener-login.ts";
 import { readJaasFile } from "./jaas-file.ts";
 
 /**
@@ -75,7 +75,7 @@ const KEY_CHECK_MS = 1_000;
 
 /** A provider that is down does not delay the start, but the log shows the problem at once. */
 async function openVerifier(ports: Ports, settings: OAuthSettings): Promise<TokenVerifier> {
-  const { JoseTokenVerifier } = await import("../adapters/jose-token-verifier.ts");
+  const { JoseTokenVerifier } = await import("../adapters/login/jose-token-verifier.ts");
   const verifier = new JoseTokenVerifier(ports, settings);
   void verifier.load();
   setInterval(() => void verifier.refresh(), KEY_CHECK_MS).unref();

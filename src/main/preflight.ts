@@ -5,10 +5,10 @@
 import { constants } from "node:fs";
 import { access, readdir, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { existingAncestor, isMissing } from "../adapters/durable-directory.ts";
-import { type ErrorCode, OttlaError } from "../model/errors.ts";
-import { FREE_SPACE_RESERVE_BYTES } from "../storage/directory/data-directory.ts";
-import { RESERVE_NAME } from "../storage/directory/disk-reserve.ts";
+import { existingAncestor, isMissing } from "../adapters/disk/durable-directory.ts";
+import { type ErrorCode, OttlaError } from "../core/model/errors.ts";
+import { FREE_SPACE_RESERVE_BYTES } from "../server/storage/directory/data-directory.ts";
+import { RESERVE_NAME } from "../server/storage/directory/disk-reserve.ts";
 
 const MIB = 1024 * 1024;
 /**

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { mayHoldSecret } from "../config/secrets.ts";
-import { OttlaError } from "../model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 

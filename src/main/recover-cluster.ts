@@ -1,11 +1,12 @@
 /** Wires `ottla cluster recover` to this machine's disk and network. */
+
+import { UntouchedStores } from "../adapters/leveldb/untouched-stores.ts";
 import { createNodePorts } from "../adapters/node-ports.ts";
-import { UntouchedStores } from "../adapters/untouched-stores.ts";
-import { planRecovery, type RecoveryPlan } from "../broker/recovery/recovery.ts";
-import { directoriesOf, replaceStoredMetadata } from "../broker/recovery/stored-metadata.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
-import type { BrokerId } from "../model/ids.ts";
-import { storedFormatVersion } from "../storage/directory/meta.ts";
+import type { BrokerId } from "../core/model/ids.ts";
+import { planRecovery, type RecoveryPlan } from "../server/broker/recovery/recovery.ts";
+import { directoriesOf, replaceStoredMetadata } from "../server/broker/recovery/stored-metadata.ts";
+import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import { loadTls } from "./listener-tls.ts";
 
 export interface RecoverOptions {

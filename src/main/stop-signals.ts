@@ -1,7 +1,7 @@
 /** Distinguishes a second stop request from a duplicate of the first signal. */
 import { constants } from "node:os";
 import { isatty } from "node:tty";
-import { systemClock } from "../adapters/system-clock.ts";
+import { systemClock } from "../adapters/system/system-clock.ts";
 import type { Clock } from "../ports/clock.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 
 /** The version of this package. */
 export function version(): string {

@@ -1,14 +1,14 @@
-import type { Offset } from "../model/ids.ts";
+import type { Offset } from "../core/model/ids.ts";
 import type {
   CleanedBatches,
   CleaningRules,
   MappedBatches,
   OpenBatch,
-} from "../record/batch-cleaner.ts";
-import type { OffsetMapOptions } from "../record/offset-map.ts";
+} from "../core/record/batch-cleaner.ts";
+import type { OffsetMapOptions } from "../core/record/offset-map.ts";
 
 /**
- * Runs `record/batch-cleaner.ts` in the background. It uses the CPU time that other work leaves
+ * Runs `core/record/batch-cleaner.ts` in the background. It uses the CPU time that other work leaves
  * idle, and always gets a small share.
  */
 export interface BatchCleaners {

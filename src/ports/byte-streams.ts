@@ -2,7 +2,7 @@
  * Client connections as the Kafka listener sees them: ordered, bidirectional byte streams that end
  * once. Implemented by TCP and by the simulator's network.
  */
-import type { VerifiedCertificate } from "../model/certificate.ts";
+import type { VerifiedCertificate } from "../core/model/certificate.ts";
 import type { PeerAddress } from "./peer-network.ts";
 
 export interface ByteStream {

@@ -2,7 +2,7 @@
  * The messages of the gateway channel. One stream carries one call of the public gRPC API, which a
  * broker makes on behalf of its own client.
  */
-import type { ItemError } from "../metadata/commands.ts";
+import type { ItemError } from "../core/metadata/commands.ts";
 
 export interface GatewayOpen {
   readonly type: "open";

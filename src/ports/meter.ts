@@ -1,11 +1,11 @@
-import type { CounterName, GaugeName, HistogramName } from "../model/metrics.ts";
+import type { CounterName, GaugeName, HistogramName } from "../core/model/metrics.ts";
 
 export type Labels = Readonly<Record<string, string | number>>;
 
 export type SetGauge = (name: GaugeName, labels: Labels, value: number) => void;
 
 /**
- * Records metrics. Their names, help texts, labels and buckets are defined in `model/metrics.ts`.
+ * Records metrics. Their names, help texts, labels and buckets are defined in `core/model/metrics.ts`.
  */
 export interface Meter {
   count(name: CounterName, labels: Labels, amount: number): void;

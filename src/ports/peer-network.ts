@@ -4,13 +4,13 @@
  * message after sending or receiving it.
  */
 
-import type { ControllerChannel } from "../metadata/session-messages.ts";
-import type { RaftStreamMessage } from "../raft/messages.ts";
-import type { ReplicationDown, ReplicationUp } from "../replica/messages.ts";
-import type { OffsetsAnswer, OffsetsQuestion } from "../replica/offsets-messages.ts";
-import type { SharesDown, SharesUp } from "../replica/share-messages.ts";
-import type { TransactionAnswers } from "../replica/transaction-messages.ts";
-import type { TransactionsUp } from "../replica/transaction-stream.ts";
+import type { ControllerChannel } from "../core/metadata/session-messages.ts";
+import type { RaftStreamMessage } from "../core/raft/messages.ts";
+import type { ReplicationDown, ReplicationUp } from "../core/replica/messages.ts";
+import type { OffsetsAnswer, OffsetsQuestion } from "../core/replica/offsets-messages.ts";
+import type { SharesDown, SharesUp } from "../core/replica/share-messages.ts";
+import type { TransactionAnswers } from "../core/replica/transaction-messages.ts";
+import type { TransactionsUp } from "../core/replica/transaction-stream.ts";
 import type { GatewayDown, GatewayUp } from "./gateway-messages.ts";
 
 /** The message types of each channel. `up` is sent by the side that opened the stream. */

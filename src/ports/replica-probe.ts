@@ -1,5 +1,5 @@
 /** The JSON requests and responses of `ProbeReplicas`, a method of the gateway channel. */
-import type { BrokerId, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { BrokerId, Offset, PartitionIndex, TopicId } from "../core/model/ids.ts";
 
 export interface ReplicaProbe {
   readonly topicId: TopicId;

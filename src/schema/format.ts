@@ -1,6 +1,6 @@
 /** What each format implements, and the parts that they share. */
 import { createHash } from "node:crypto";
-import { SCHEMA_LIMITS } from "./limits.ts";
+import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
 import {
   type CheckOptions,
   type Difference,
@@ -9,7 +9,7 @@ import {
   type SchemaCodec,
   type SchemaDescription,
   SchemaError,
-} from "./types.ts";
+} from "../core/model/schema-types.ts";
 
 export interface Format<Model> {
   parse(text: string, references: readonly ResolvedReference[]): Model;

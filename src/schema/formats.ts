@@ -1,9 +1,6 @@
 /** The three schema formats behind one interface. The broker uses `SchemaWorker` instead. */
-import { AVRO } from "./avro/format.ts";
-import { type Format, Mismatch, Report } from "./format.ts";
-import { JSON_SCHEMA } from "./json/format.ts";
-import { SCHEMA_LIMITS } from "./limits.ts";
-import { PROTOBUF } from "./protobuf/format.ts";
+
+import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
 import {
   type CheckOptions,
   type Difference,
@@ -13,7 +10,11 @@ import {
   SchemaError,
   type SchemaSource,
   type SchemaType,
-} from "./types.ts";
+} from "../core/model/schema-types.ts";
+import { AVRO } from "./avro/format.ts";
+import { type Format, Mismatch, Report } from "./format.ts";
+import { JSON_SCHEMA } from "./json/format.ts";
+import { PROTOBUF } from "./protobuf/format.ts";
 
 const FORMATS = new Map<SchemaType, Format<unknown>>([
   ["AVRO", AVRO],

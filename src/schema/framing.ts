@@ -1,5 +1,5 @@
 /** Confluent's wire format: how a record names its schema. */
-import { SchemaError } from "./types.ts";
+import { SchemaError } from "../core/model/schema-types.ts";
 
 export const SCHEMA_ID_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" } as const;
 

@@ -5,7 +5,7 @@ import type {
   EncodeOptions,
   SchemaErrorKind,
   SchemaSource,
-} from "./types.ts";
+} from "../core/model/schema-types.ts";
 
 export type SchemaJob = { readonly source: SchemaSource } & (
   | { readonly kind: "describe"; readonly options: DescribeOptions }

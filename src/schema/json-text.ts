@@ -1,7 +1,7 @@
 /** JSON text whose numbers keep every digit, and helpers for the values that come from it. */
 import { LosslessNumber, parse } from "lossless-json";
-import { SCHEMA_LIMITS } from "./limits.ts";
-import { SchemaError } from "./types.ts";
+import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
+import { SchemaError } from "../core/model/schema-types.ts";
 
 export type JsonObject = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
+import type { ParsedSchema, SchemaSource } from "../core/model/schema-types.ts";
 import { keyOf } from "./format.ts";
 import { parseSchema } from "./formats.ts";
-import type { ParsedSchema, SchemaSource } from "./types.ts";
 
 /** Parsed schemas by their text. The least recently used are dropped first. */
 export class SchemaCache {

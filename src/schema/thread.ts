@@ -1,10 +1,10 @@
 /** The entry point of the schema thread. */
-import { serveJobs } from "../adapters/job-worker.ts";
+import { serveJobs } from "../adapters/workers/job-worker.ts";
+import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
+import { SchemaError } from "../core/model/schema-types.ts";
 import { canRead } from "./formats.ts";
 import type { Outcome, SchemaJob } from "./jobs.ts";
-import { SCHEMA_LIMITS } from "./limits.ts";
 import { SchemaCache } from "./schema-cache.ts";
-import { SchemaError } from "./types.ts";
 
 const cache = new SchemaCache(SCHEMA_LIMITS.workerCachedSchemas, SCHEMA_LIMITS.workerCachedBytes);
 

@@ -1,9 +1,7 @@
 /** The broker's access to the schema formats. All work runs in a thread that starts on first use. */
-import type { JobOwner } from "../adapters/job-queue.ts";
-import { JobThread } from "../adapters/job-thread.ts";
-import type { Timers } from "../ports/clock.ts";
-import type { Outcome, SchemaJob } from "./jobs.ts";
-import { SCHEMA_LIMITS } from "./limits.ts";
+import type { JobOwner } from "../adapters/workers/job-queue.ts";
+import { JobThread } from "../adapters/workers/job-thread.ts";
+import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
 import {
   type CheckOptions,
   type DescribeOptions,
@@ -12,7 +10,9 @@ import {
   type SchemaDescription,
   SchemaError,
   type SchemaSource,
-} from "./types.ts";
+} from "../core/model/schema-types.ts";
+import type { Timers } from "../ports/clock.ts";
+import type { Outcome, SchemaJob } from "./jobs.ts";
 
 export type WorkerLimits = Record<Extract<keyof typeof SCHEMA_LIMITS, `worker${string}`>, number>;
 

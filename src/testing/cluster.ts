@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { describeValue, invalidArgument } from "../client/arguments.ts";
 import { HTTP_APIS } from "../config/http-config.ts";
 import { hasOnlyRole } from "../config/roles.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import type { BrokerId } from "../core/model/ids.ts";
 import { BrokerProcess } from "../main/broker-process.ts";
 import {
   freePorts,
@@ -13,8 +15,6 @@ import {
   votersCountOf,
 } from "../main/local-cluster.ts";
 import { type ClusterSecurity, localSecuritySettings } from "../main/security/local-security.ts";
-import { OttlaError, toOttlaError } from "../model/errors.ts";
-import type { BrokerId } from "../model/ids.ts";
 import {
   parseStartOptions,
   parseStopOptions,

@@ -1,7 +1,8 @@
 /** Generates the certificates and the password of a secure test cluster. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import type { LocalBroker } from "../main/local-cluster.ts";
 import {
   type ClusterSecurity,
@@ -10,7 +11,6 @@ import {
   wasSecure,
 } from "../main/security/local-security.ts";
 import type { LocalSecurityRequest } from "../main/security/prepare-local.ts";
-import { OttlaError } from "../model/errors.ts";
 import type { StartClusterOptions } from "./options.ts";
 
 const SCRIPT = join(PACKAGE_ROOT, "dist", "main", "security", "prepare-local-script.js");

@@ -4,9 +4,9 @@ import type { NewTopic } from "../client/admin/types.ts";
 import { parseBootstrapServers } from "../client/cluster/addresses.ts";
 import type { Connection } from "../client/cluster/transport.ts";
 import { type ClientEnvironment, clientEnvironment } from "../client/environment.ts";
+import { OttlaError } from "../core/model/errors.ts";
+import { NONE } from "../core/model/ids.ts";
 import type { ClusterSecurity } from "../main/security/local-security.ts";
-import { OttlaError } from "../model/errors.ts";
-import { NONE } from "../model/ids.ts";
 
 export interface ClusterClientOptions extends Partial<Pick<ClusterSecurity, "tls" | "auth">> {
   readonly bootstrapServers: readonly string[];

@@ -1,10 +1,10 @@
 /** The log cleaner's work on records: the same contract for a thread and for the simulator's twin. */
 import { describe, expect, test } from "vitest";
+import { recordsSection } from "../../src/core/record/batch.ts";
+import type { CleanedBatch, OpenBatch } from "../../src/core/record/batch-cleaner.ts";
+import { batchOf } from "../../src/core/record/batch-compaction.ts";
+import { OFFSET_MAP_ENTRY_BYTES } from "../../src/core/record/offset-map.ts";
 import type { BatchCleaners } from "../../src/ports/batch-cleaners.ts";
-import { recordsSection } from "../../src/record/batch.ts";
-import type { CleanedBatch, OpenBatch } from "../../src/record/batch-cleaner.ts";
-import { batchOf } from "../../src/record/batch-compaction.ts";
-import { OFFSET_MAP_ENTRY_BYTES } from "../../src/record/offset-map.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
 import { keyedBatch, recordsOf } from "../support/compaction.ts";
 

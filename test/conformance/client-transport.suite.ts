@@ -1,12 +1,12 @@
 /** The SDK's way to one broker: calls, streams, their ends, and what an error is told as. */
 import { describe, expect, test } from "vitest";
-import type { ListenerApi } from "../../src/broker/broker-api.ts";
-import type { FetchSink } from "../../src/broker/fetch/fetch-api.ts";
-import type { ProduceOne } from "../../src/broker/produce/produce-api.ts";
 import type { BrokerAddress } from "../../src/client/cluster/core/metadata-cache.ts";
 import type { ProduceRequest, ProduceResponse } from "../../src/client/cluster/messages.ts";
 import type { Transport } from "../../src/client/cluster/transport.ts";
-import { OttlaError } from "../../src/model/errors.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
+import type { ListenerApi } from "../../src/server/broker/broker-api.ts";
+import type { FetchSink } from "../../src/server/broker/fetch/fetch-api.ts";
+import type { ProduceOne } from "../../src/server/broker/produce/produce-api.ts";
 import { fakeBroker } from "../unit/api/listener-fixture.ts";
 
 export interface ClientTransportSubject {

@@ -1,9 +1,9 @@
 import { createNodePorts } from "../../src/adapters/node-ports.ts";
-import { systemClock } from "../../src/adapters/system-clock.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { startGrpcServer } from "../../src/api/grpc/server.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
-import { openSimGrpcListener } from "../../tools/sim/clients/sim-grpc-listener.ts";
-import { SimTransport } from "../../tools/sim/clients/sim-transport.ts";
+import { openSimGrpcListener } from "../../tools/sim/clients/transport/sim-grpc-listener.ts";
+import { SimTransport } from "../../tools/sim/clients/transport/sim-transport.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { clientTransportSuite } from "./client-transport.suite.ts";

@@ -1,8 +1,8 @@
 /** Checksums and compression: the same contract for the native codecs and for the simulator's. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { concatBytes, utf8 } from "../../src/base/bytes.ts";
-import { COMPRESSIONS } from "../../src/model/compression.ts";
+import { concatBytes, utf8 } from "../../src/core/base/bytes.ts";
+import { COMPRESSIONS } from "../../src/core/model/compression.ts";
 import type { Codecs } from "../../src/ports/codecs.ts";
 
 const MEBIBYTE = 1024 * 1024;

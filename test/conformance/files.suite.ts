@@ -1,6 +1,6 @@
 /** What the few file operations promise, on the simulator's disk and on the real one. */
 import { describe, expect, test } from "vitest";
-import { utf8 } from "../../src/base/bytes.ts";
+import { utf8 } from "../../src/core/base/bytes.ts";
 import type { Files } from "../../src/ports/files.ts";
 
 export interface FilesSubject {

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { IdleWriteBuffer } from "../../src/adapters/idle-write-buffer.ts";
-import { levelStores } from "../../src/adapters/level-stores.ts";
+import { IdleWriteBuffer } from "../../src/adapters/leveldb/idle-write-buffer.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { copyOf, walNames } from "./level-files.ts";
 
 const MEBIBYTE = 1024 * 1024;

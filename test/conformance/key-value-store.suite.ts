@@ -4,7 +4,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { compareBytes, utf8 } from "../../src/base/bytes.ts";
+import { compareBytes, utf8 } from "../../src/core/base/bytes.ts";
 import type {
   Entry,
   KeyRange,

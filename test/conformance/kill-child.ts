@@ -3,9 +3,9 @@
  * whoever kills this process with SIGKILL knows what must be there afterwards.
  */
 import { writeSync } from "node:fs";
-import { levelStores } from "../../src/adapters/level-stores.ts";
-import { nodeFiles } from "../../src/adapters/node-files.ts";
-import { utf8 } from "../../src/base/bytes.ts";
+import { nodeFiles } from "../../src/adapters/disk/node-files.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
+import { utf8 } from "../../src/core/base/bytes.ts";
 
 const [directory = ""] = process.argv.slice(2);
 const store = await levelStores.open(`${directory}/store`);

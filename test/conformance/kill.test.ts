@@ -3,9 +3,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { levelStores } from "../../src/adapters/level-stores.ts";
-import { nodeFiles } from "../../src/adapters/node-files.ts";
-import { text, utf8 } from "../../src/base/bytes.ts";
+import { nodeFiles } from "../../src/adapters/disk/node-files.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
 import { buildChildren } from "./kill-children.ts";
 
 // S1 of the real store: what had settled when the process was killed is there, whole, and so is the

@@ -1,5 +1,6 @@
 /** Streams between brokers: order, wholeness, ends and backpressure. */
 import { describe, expect, test } from "vitest";
+import type { RaftStreamMessage } from "../../src/core/raft/messages.ts";
 import type {
   PeerAddress,
   PeerChannels,
@@ -7,7 +8,6 @@ import type {
   PeerNetwork,
   PeerStream,
 } from "../../src/ports/peer-network.ts";
-import type { RaftStreamMessage } from "../../src/raft/messages.ts";
 
 export interface PeerNetworkSubject {
   /** Two processes that can reach each other. */

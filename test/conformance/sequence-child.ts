@@ -4,7 +4,7 @@
  * Whoever started it ends it with SIGKILL.
  */
 import { writeSync } from "node:fs";
-import { levelStores } from "../../src/adapters/level-stores.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { makeStep, stepOf } from "./store-sequence.ts";
 
 const [directory = "", seed = "", from = ""] = process.argv.slice(2);

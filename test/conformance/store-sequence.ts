@@ -2,8 +2,8 @@
  * A sequence of operations on a store that follows from a seed: whoever knows the seed knows what
  * was done up to any step. Writes of one step overlap; reads come when none is under way.
  */
-import { equalBytes } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
+import { equalBytes } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import type {
   Entry,
   KeyRange,

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { levelStores } from "../../src/adapters/level-stores.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { walNames } from "./level-files.ts";
 
 // A write with a sync covers all earlier ones of its store. LevelDB's own sync covers only the log

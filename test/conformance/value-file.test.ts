@@ -2,7 +2,7 @@ import { copyFile, mkdtemp, readdir, rm, stat, truncate } from "node:fs/promises
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import { levelStores } from "../../src/adapters/level-stores.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import type { KeyValueStore, WriteOperation } from "../../src/ports/key-value-store.ts";
 import { copyOf, sizeOf, walBytes } from "./level-files.ts";
 import { readAll } from "./store-sequence.ts";

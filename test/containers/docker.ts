@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 
 export const IMAGE = process.env["OTTLA_IMAGE"] ?? "ottla:latest";

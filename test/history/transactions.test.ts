@@ -1,6 +1,6 @@
 /** The checker's rules for transactions: scripted histories, then seeded ones with a planted fault. */
 import { describe, expect, it } from "vitest";
-import { Prng } from "../../src/base/prng.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import { checkHistory, type Verdict } from "../../tools/history/check.ts";
 import { cyclesOf } from "../../tools/history/cycles.ts";
 import { TRANSACTION_ANOMALIES } from "../../tools/history/findings.ts";

@@ -7,11 +7,11 @@ import { connect } from "node:net";
 import { gzipSync } from "node:zlib";
 import { Client, credentials } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
+import { LIMITS } from "../../src/core/model/limits.ts";
+import { writeBatchHeader } from "../../src/core/record/batch.ts";
 import { ottla } from "../../src/gen/ottla.js";
-import { LIMITS } from "../../src/model/limits.ts";
-import { writeBatchHeader } from "../../src/record/batch.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { alteredBatch, RawClient, rawBatch } from "../../tools/support/raw-client.ts";
 

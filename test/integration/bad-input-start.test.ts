@@ -14,7 +14,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { pathToFileURL } from "node:url";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -182,7 +182,9 @@ controller.quorum.voters=1@127.0.0.1:${internal}
   // As of a collector that hangs.
   it("may be read by nobody: nothing waits for that, and nothing is lost", async () => {
     const count = 4_000;
-    const logger = pathToFileURL(join(PACKAGE_ROOT, "dist", "adapters", "pino-logger.js"));
+    const logger = pathToFileURL(
+      join(PACKAGE_ROOT, "dist", "adapters", "logging", "pino-logger.js"),
+    );
     const program = `
       import { PinoLogger } from ${JSON.stringify(logger.href)};
       const logger = PinoLogger.create();

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { type DevEvent, DevSupervisor } from "../../src/cli/dev/dev-supervisor.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { type CommandResult, jsonLines, ottla, spawnCommand } from "../support/cli.ts";

@@ -7,13 +7,13 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { afterEach, describe, expect, it } from "vitest";
-import { systemClock } from "../../src/adapters/system-clock.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { ProduceResponse } from "../../src/client/cluster/messages.ts";
 import type { Connection } from "../../src/client/cluster/transport.ts";
 import { Producer } from "../../src/client/index.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
 import { ottla } from "../../src/gen/ottla.js";
-import { OttlaError } from "../../src/model/errors.ts";
 
 const { v1 } = ottla;
 

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, expect, it } from "vitest";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";

@@ -1,12 +1,12 @@
 // A compacted topic on real brokers, which are killed while they clean: consumers find the last
 // value of each key at the offset where it was acknowledged, on every replica.
 import { expect, it } from "vitest";
-import { levelStores } from "../../src/adapters/level-stores.ts";
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
-import { nodeFiles } from "../../src/adapters/node-files.ts";
-import { systemClock } from "../../src/adapters/system-clock.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
+import { nodeFiles } from "../../src/adapters/disk/node-files.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
-import { compareReplicas, verifyDirectory } from "../../src/storage/verify/verify.ts";
+import { compareReplicas, verifyDirectory } from "../../src/server/storage/verify/verify.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 

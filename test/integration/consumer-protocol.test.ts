@@ -1,8 +1,8 @@
 /** The SDK with `groupProtocol: "consumer"` (KIP-848) against three brokers. */
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { explainGroup } from "../../src/api/services/inspect/group-explain.ts";
+import { factsToExplain } from "../../src/api/services/inspect/group-facts.ts";
 import { Producer, type TopicPartition } from "../../src/client/index.ts";
-import { explainGroup } from "../../src/inspect/group-explain.ts";
-import { factsToExplain } from "../../src/inspect/group-facts.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { fill, makeTopic, Seen, textConsumer, Worker } from "../support/consume.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";

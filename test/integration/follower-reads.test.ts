@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";

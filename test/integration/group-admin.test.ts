@@ -1,7 +1,7 @@
 /** Administration of groups by the SDK, on real brokers: each refusal changes nothing. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Admin } from "../../src/client/index.ts";
-import { toOttlaError } from "../../src/model/errors.ts";
+import { toOttlaError } from "../../src/core/model/errors.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { coordinatorOf, LoneMember } from "../support/group-member.ts";

@@ -1,7 +1,7 @@
 /** Consumers in groups, on real brokers: shares, places, callbacks, and what is refused. */
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { systemClock } from "../../src/adapters/system-clock.ts";
-import { systemTimers } from "../../src/adapters/system-timers.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
+import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { MetadataResponse } from "../../src/client/cluster/messages.ts";
 import type { Connection, Transport } from "../../src/client/cluster/transport.ts";

@@ -1,6 +1,6 @@
 /** Consumers that leave their group while other parts of their program go on with them. */
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { systemTimers } from "../../src/adapters/system-timers.ts";
+import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import type { OttlaError } from "../../src/client/index.ts";
 import type { Timers } from "../../src/ports/clock.ts";
 import { eventually } from "../../tools/support/eventually.ts";

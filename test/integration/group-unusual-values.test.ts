@@ -1,7 +1,7 @@
 /** The command, the SDK and the metrics, given group ids and offsets that only Kafka clients commit. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";

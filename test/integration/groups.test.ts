@@ -1,8 +1,8 @@
 /** Consumer groups on real brokers, by raw calls: members, their coordinator, and its death. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Admin } from "../../src/client/index.ts";
+import { encodeSubscription } from "../../src/core/group/classic/consumer-protocol.ts";
 import { ottla } from "../../src/gen/ottla.js";
-import { encodeSubscription } from "../../src/group/classic/consumer-protocol.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { callGroups, GroupSession } from "../../tools/support/group-client.ts";

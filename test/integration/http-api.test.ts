@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import * as contract from "../../src/api/http/v1/contract.ts";
 import { ReplicaSample, Trace } from "../../src/api/http/v1/replicas-contract.ts";
-import { compareText } from "../../src/base/text.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { callApi, openTail } from "../support/http-api.ts";
 

@@ -4,9 +4,9 @@
  */
 import { connect } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { concatBytes, writeInt32 } from "../../src/base/bytes.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { concatBytes, writeInt32 } from "../../src/core/base/bytes.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { alteredBatch, rawBatch } from "../../tools/support/raw-client.ts";

@@ -3,9 +3,9 @@
  * answered, refused, or waits for what never comes; none is a defect.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { concatBytes, writeInt32 } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
 import { Admin } from "../../src/client/index.ts";
+import { concatBytes, writeInt32 } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { damage, makeSamples, type Sample } from "../../tools/fuzz/kafka-wire.ts";
 import { eventually } from "../../tools/support/eventually.ts";

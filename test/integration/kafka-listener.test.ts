@@ -8,10 +8,10 @@ import {
   type RecordMetadata,
 } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { readInt32, text } from "../../src/base/bytes.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
-import { splitBatches } from "../../src/record/batch.ts";
+import { readInt32, text } from "../../src/core/base/bytes.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { splitBatches } from "../../src/core/record/batch.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { rawBatch } from "../../tools/support/raw-client.ts";

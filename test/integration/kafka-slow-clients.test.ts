@@ -8,12 +8,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { concatBytes, writeInt32 } from "../../src/base/bytes.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { encodeRequest } from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { concatBytes, writeInt32 } from "../../src/core/base/bytes.ts";
+import { encodeRequest } from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { LIMITS } from "../../src/core/model/limits.ts";
 import { connectionsBound } from "../../src/main/descriptors.ts";
-import { LIMITS } from "../../src/model/limits.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { rawBatch } from "../../tools/support/raw-client.ts";

@@ -2,10 +2,10 @@
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Admin } from "../../src/client/index.ts";
-import type { RequestInputs } from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
-import { ERRORS, type ErrorCode } from "../../src/model/errors.ts";
-import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
+import type { RequestInputs } from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { ERRORS, type ErrorCode } from "../../src/core/model/errors.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 
 const ENTRY = JSON.stringify(join(PACKAGE_ROOT, "dist", "client", "index.js"));
 

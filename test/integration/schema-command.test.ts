@@ -8,10 +8,10 @@ import {
   avroSerializer,
   SchemaRegistry,
   schemaDeserializer,
-} from "../../src/schema-client/index.ts";
+} from "../../src/client/schema/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
-import { fakeRegistry, UNAVAILABLE } from "../unit/schema-client/fake-registry.ts";
+import { fakeRegistry, UNAVAILABLE } from "../unit/client/schema/fake-registry.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "ottla-schemas-"));
 const avro = (...more: object[]) =>

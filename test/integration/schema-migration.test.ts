@@ -2,17 +2,17 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { importSchemas } from "../../src/cli/schema/import/import.ts";
 import { Producer } from "../../src/client/index.ts";
-import { frame, frameInHeader } from "../../src/schema/framing.ts";
 import {
   avroSerializer,
   protobufSerializer,
   type Schema,
   SchemaRegistry,
   schemaDeserializer,
-} from "../../src/schema-client/index.ts";
+} from "../../src/client/schema/index.ts";
+import { frame, frameInHeader } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { ottla } from "../support/cli.ts";
-import { fakeRegistry, UNAVAILABLE } from "../unit/schema-client/fake-registry.ts";
+import { fakeRegistry, UNAVAILABLE } from "../unit/client/schema/fake-registry.ts";
 
 let clusters: Cluster[] = [];
 let source: SchemaRegistry;

@@ -4,8 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { systemClock } from "../../src/adapters/system-clock.ts";
-import { compareText } from "../../src/base/text.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { Transport } from "../../src/client/cluster/transport.ts";
 import {
@@ -16,6 +15,7 @@ import {
   Producer,
   type ProducerOptions,
 } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
 import { ROOT } from "../tidy/source-files.ts";

@@ -1,6 +1,6 @@
 /** A share group on three brokers whose coordinator is killed, driven over the Kafka protocol. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
 import { metadataApplied } from "../support/metadata-applied.ts";

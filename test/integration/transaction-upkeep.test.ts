@@ -3,7 +3,7 @@
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { Admin, Consumer, Producer, type Transaction } from "../../src/client/index.ts";
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../src/model/internal-topics.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../src/core/model/internal-topics.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 

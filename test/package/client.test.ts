@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import * as sdk from "../../src/client/index.ts";
-import * as schemaSdk from "../../src/schema-client/index.ts";
+import * as schemaSdk from "../../src/client/schema/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { run } from "../../tools/compat/programs.ts";
 import { ROOT, textOf } from "../tidy/source-files.ts";

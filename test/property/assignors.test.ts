@@ -4,13 +4,13 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { ASSIGNORS } from "../../src/group/assignors/all.ts";
-import type { Assignments, AssignorMember } from "../../src/group/assignors/assignor.ts";
-import { COOPERATIVE_STICKY } from "../../src/group/assignors/cooperative-sticky.ts";
-import { RANGE } from "../../src/group/assignors/range.ts";
-import { ROUND_ROBIN } from "../../src/group/assignors/round-robin.ts";
-import { STICKY } from "../../src/group/assignors/sticky.ts";
-import type { TopicPartitions } from "../../src/group/classic/consumer-protocol.ts";
+import { ASSIGNORS } from "../../src/core/group/assignors/all.ts";
+import type { Assignments, AssignorMember } from "../../src/core/group/assignors/assignor.ts";
+import { COOPERATIVE_STICKY } from "../../src/core/group/assignors/cooperative-sticky.ts";
+import { RANGE } from "../../src/core/group/assignors/range.ts";
+import { ROUND_ROBIN } from "../../src/core/group/assignors/round-robin.ts";
+import { STICKY } from "../../src/core/group/assignors/sticky.ts";
+import type { TopicPartitions } from "../../src/core/group/classic/consumer-protocol.ts";
 
 const TOPICS = ["a", "b", "c", "d"];
 const counts = fc

@@ -6,17 +6,22 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Prng } from "../../src/base/prng.ts";
 import type { ProducerBatch } from "../../src/client/producer/core/producer-batch.ts";
 import {
   type ProduceOutcome,
   ProducerCore,
   recordBytes,
 } from "../../src/client/producer/core/producer-core.ts";
-import { type ErrorCode, OttlaError, toOttlaError } from "../../src/model/errors.ts";
-import { type Batch, placeBatch, recordsSection, splitBatches } from "../../src/record/batch.ts";
-import { decodeRecords } from "../../src/record/records.ts";
-import { ProducerStates } from "../../src/replica/producer-states.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../../src/core/model/errors.ts";
+import {
+  type Batch,
+  placeBatch,
+  recordsSection,
+  splitBatches,
+} from "../../src/core/record/batch.ts";
+import { decodeRecords } from "../../src/core/record/records.ts";
+import { ProducerStates } from "../../src/core/replica/producer-states.ts";
 
 const BROKERS = [1, 2, 3];
 

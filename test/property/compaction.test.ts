@@ -5,13 +5,13 @@
 // epochs and producer states are those of the whole log, and the two replicas agree.
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Offset } from "../../src/model/ids.ts";
-import { type Batch, isCompacted, lastOffset } from "../../src/record/batch.ts";
-import { restOfBatch } from "../../src/record/dense-batches.ts";
-import { LeaderEpochs } from "../../src/replica/leader-epochs.ts";
-import { ProducerStates } from "../../src/replica/producer-states.ts";
-import type { PartitionLog } from "../../src/storage/log-api.ts";
-import { verifyDirectory } from "../../src/storage/verify/verify.ts";
+import type { Offset } from "../../src/core/model/ids.ts";
+import { type Batch, isCompacted, lastOffset } from "../../src/core/record/batch.ts";
+import { restOfBatch } from "../../src/core/record/dense-batches.ts";
+import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
+import { ProducerStates } from "../../src/core/replica/producer-states.ts";
+import type { PartitionLog } from "../../src/server/storage/log-api.ts";
+import { verifyDirectory } from "../../src/server/storage/verify/verify.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { BACKOFF_MS, CompactedReplica, differenceOf } from "../support/compacted-replica.ts";

@@ -4,8 +4,8 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { ConsumerGroups } from "../../src/group/consumer/consumer-groups.ts";
-import type { GroupShard } from "../../src/group/shard.ts";
+import { ConsumerGroups } from "../../src/core/group/consumer/consumer-groups.ts";
+import type { GroupShard } from "../../src/core/group/shard.ts";
 import {
   ClassicMember,
   ConsumerShard,

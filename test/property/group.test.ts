@@ -5,9 +5,9 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { text, utf8 } from "../../src/base/bytes.ts";
-import type { Answer, DescribedGroup, Now } from "../../src/group/calls.ts";
-import { encodeSubscription } from "../../src/group/classic/consumer-protocol.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
+import type { Answer, DescribedGroup, Now } from "../../src/core/group/calls.ts";
+import { encodeSubscription } from "../../src/core/group/classic/consumer-protocol.ts";
 import {
   decodeGroupValue,
   decodeKey,
@@ -18,8 +18,8 @@ import {
   encodeOffsetKey,
   encodeOffsetValue,
   type GroupRecord,
-} from "../../src/group/offsets-topic/records.ts";
-import { GroupShard, type ShardConfig } from "../../src/group/shard.ts";
+} from "../../src/core/group/offsets-topic/records.ts";
+import { GroupShard, type ShardConfig } from "../../src/core/group/shard.ts";
 
 const GROUP = "g";
 const PARTITIONS = 6;

@@ -4,28 +4,35 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { AlterPartition } from "../../src/metadata/commands.ts";
-import { decideAlterConfigs } from "../../src/metadata/decide/alter-configs.ts";
-import { decideAlterPartition } from "../../src/metadata/decide/alter-partition.ts";
-import { decideControlledShutdown } from "../../src/metadata/decide/controlled-shutdown.ts";
-import { decideCreatePartitions } from "../../src/metadata/decide/create-partitions.ts";
-import { decideCreateTopics } from "../../src/metadata/decide/create-topics.ts";
-import type { DecideContext, Decision } from "../../src/metadata/decide/decision.ts";
-import { decideDeleteTopics } from "../../src/metadata/decide/delete-topics.ts";
-import { decideBalance, decideElectLeaders } from "../../src/metadata/decide/elect-leaders.ts";
-import { decideFenceBrokers } from "../../src/metadata/decide/fence-brokers.ts";
-import { decideAllocateProducerIds } from "../../src/metadata/decide/producer-ids.ts";
-import { decideReassignPartitions } from "../../src/metadata/decide/reassign-partitions.ts";
-import { decideReconcile } from "../../src/metadata/decide/reconcile.ts";
+import type { AlterPartition } from "../../src/core/metadata/commands.ts";
+import { decideAlterConfigs } from "../../src/core/metadata/decide/alter-configs.ts";
+import { decideControlledShutdown } from "../../src/core/metadata/decide/brokers/controlled-shutdown.ts";
+import { decideFenceBrokers } from "../../src/core/metadata/decide/brokers/fence-brokers.ts";
 import {
   decideAssignDirectories,
   decideReplicasFailed,
-} from "../../src/metadata/decide/replica-reports.ts";
-import { decideUnregisterBroker } from "../../src/metadata/decide/unregister-broker.ts";
-import { imageToRecords, MetadataDelta, recordsToImage } from "../../src/metadata/delta.ts";
-import type { MetadataImage } from "../../src/metadata/image.ts";
-import { decodeRecords, encodeInEntries, encodeRecords } from "../../src/metadata/record-codec.ts";
-import { OttlaError } from "../../src/model/errors.ts";
+} from "../../src/core/metadata/decide/brokers/replica-reports.ts";
+import { decideUnregisterBroker } from "../../src/core/metadata/decide/brokers/unregister-broker.ts";
+import type { DecideContext, Decision } from "../../src/core/metadata/decide/decision.ts";
+import { decideAlterPartition } from "../../src/core/metadata/decide/partitions/alter-partition.ts";
+import {
+  decideBalance,
+  decideElectLeaders,
+} from "../../src/core/metadata/decide/partitions/elect-leaders.ts";
+import { decideReassignPartitions } from "../../src/core/metadata/decide/partitions/reassign-partitions.ts";
+import { decideReconcile } from "../../src/core/metadata/decide/partitions/reconcile.ts";
+import { decideAllocateProducerIds } from "../../src/core/metadata/decide/producer-ids.ts";
+import { decideCreatePartitions } from "../../src/core/metadata/decide/topics/create-partitions.ts";
+import { decideCreateTopics } from "../../src/core/metadata/decide/topics/create-topics.ts";
+import { decideDeleteTopics } from "../../src/core/metadata/decide/topics/delete-topics.ts";
+import { imageToRecords, MetadataDelta, recordsToImage } from "../../src/core/metadata/delta.ts";
+import type { MetadataImage } from "../../src/core/metadata/image.ts";
+import {
+  decodeRecords,
+  encodeInEntries,
+  encodeRecords,
+} from "../../src/core/metadata/record-codec.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
 import { MetadataCluster } from "../support/metadata-cluster.ts";
 
 const BROKERS = 4;

@@ -1,12 +1,12 @@
 /** The planner's rules, on random clusters. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Prng } from "../../src/base/prng.ts";
 import { checkPlan, nameOf } from "../../src/client/admin/core/check-plan.ts";
 import type { Layout } from "../../src/client/admin/core/layout.ts";
 import { planDecommission, planRebalance } from "../../src/client/admin/core/planner.ts";
 import { roomIn } from "../../src/client/admin/reassignment-admin.ts";
 import type { ReassignmentPlan } from "../../src/client/index.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 
 const MIB = 1024 * 1024;
 const RUNS = { seed: 31, numRuns: 300 };

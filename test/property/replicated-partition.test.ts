@@ -6,24 +6,24 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { AlterPartition } from "../../src/metadata/commands.ts";
-import { decideAlterConfigs } from "../../src/metadata/decide/alter-configs.ts";
-import { decideAlterPartition } from "../../src/metadata/decide/alter-partition.ts";
-import { decideControlledShutdown } from "../../src/metadata/decide/controlled-shutdown.ts";
-import { decideCreateTopics } from "../../src/metadata/decide/create-topics.ts";
-import { decideBalance } from "../../src/metadata/decide/elect-leaders.ts";
-import { decideFenceBrokers } from "../../src/metadata/decide/fence-brokers.ts";
-import { decideReassignPartitions } from "../../src/metadata/decide/reassign-partitions.ts";
+import type { AlterPartition } from "../../src/core/metadata/commands.ts";
+import { decideAlterConfigs } from "../../src/core/metadata/decide/alter-configs.ts";
+import { decideControlledShutdown } from "../../src/core/metadata/decide/brokers/controlled-shutdown.ts";
+import { decideFenceBrokers } from "../../src/core/metadata/decide/brokers/fence-brokers.ts";
 import {
   decideAssignDirectories,
   decideReplicasFailed,
-} from "../../src/metadata/decide/replica-reports.ts";
-import type { MetadataImage } from "../../src/metadata/image.ts";
-import { minIsrOf } from "../../src/metadata/image-configs.ts";
-import { OttlaError } from "../../src/model/errors.ts";
-import { type BrokerId, type LeaderEpoch, NONE } from "../../src/model/ids.ts";
-import { LeaderEpochs } from "../../src/replica/leader-epochs.ts";
-import { PartitionLeader } from "../../src/replica/partition-leader.ts";
+} from "../../src/core/metadata/decide/brokers/replica-reports.ts";
+import { decideAlterPartition } from "../../src/core/metadata/decide/partitions/alter-partition.ts";
+import { decideBalance } from "../../src/core/metadata/decide/partitions/elect-leaders.ts";
+import { decideReassignPartitions } from "../../src/core/metadata/decide/partitions/reassign-partitions.ts";
+import { decideCreateTopics } from "../../src/core/metadata/decide/topics/create-topics.ts";
+import type { MetadataImage } from "../../src/core/metadata/image.ts";
+import { minIsrOf } from "../../src/core/metadata/image-configs.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
+import { type BrokerId, type LeaderEpoch, NONE } from "../../src/core/model/ids.ts";
+import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
+import { PartitionLeader } from "../../src/core/replica/partition-leader.ts";
 import { MetadataCluster } from "../support/metadata-cluster.ts";
 
 const BROKERS = [1, 2, 3, 4];

@@ -1,8 +1,8 @@
 import avsc from "avsc";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { SchemaError, type SchemaType } from "../../src/core/model/schema-types.ts";
 import { canRead, parseSchema } from "../../src/schema/formats.ts";
-import { SchemaError, type SchemaType } from "../../src/schema/types.ts";
 
 const parse = (type: SchemaType, schema: unknown) =>
   parseSchema({ type, schema: JSON.stringify(schema) });

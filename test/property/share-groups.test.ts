@@ -1,7 +1,7 @@
 /** Share groups under any order of members, topics, leaders, compaction and coordinator changes. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { assignShares, type ShareAssignment } from "../../src/group/share/assignor.ts";
+import { assignShares, type ShareAssignment } from "../../src/core/group/share/assignor.ts";
 import { SESSION_MS, ShareGroupWorld } from "../support/share-group-world.ts";
 
 const integer = (min: number, max: number) => fc.integer({ min, max });

@@ -1,8 +1,8 @@
 /** Random members, leader changes, compaction and retention, checked against a model of each record. */
 import { expect, test } from "vitest";
-import { Prng } from "../../src/base/prng.ts";
-import { ACKNOWLEDGE } from "../../src/share/acknowledgements.ts";
-import type { LogBatch } from "../../src/share/window.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { ACKNOWLEDGE } from "../../src/core/share-partition/acknowledgements.ts";
+import type { LogBatch } from "../../src/core/share-partition/window.ts";
 import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
 
 interface Model {

@@ -2,13 +2,13 @@
 // losses, storage errors, clean restarts) against a naive model: an array of batches.
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Offset } from "../../src/model/ids.ts";
-import { type Batch, lastOffset } from "../../src/record/batch.ts";
-import { LeaderEpochs } from "../../src/replica/leader-epochs.ts";
-import { type ProducerState, ProducerStates } from "../../src/replica/producer-states.ts";
-import { LevelLogs } from "../../src/storage/log/level-logs.ts";
-import type { PartitionLog, ReplicaName } from "../../src/storage/log-api.ts";
-import { verifyDirectory } from "../../src/storage/verify/verify.ts";
+import type { Offset } from "../../src/core/model/ids.ts";
+import { type Batch, lastOffset } from "../../src/core/record/batch.ts";
+import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
+import { type ProducerState, ProducerStates } from "../../src/core/replica/producer-states.ts";
+import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";
+import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
+import { verifyDirectory } from "../../src/server/storage/verify/verify.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../tools/support/memory-ports.ts";
 import { makeBatch, TOPIC_CONFIG } from "../support/storage.ts";
 

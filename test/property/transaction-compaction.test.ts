@@ -2,7 +2,7 @@
 // through crashes. The model is the uncompacted log with the outcome of each transaction.
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Offset } from "../../src/model/ids.ts";
+import type { Offset } from "../../src/core/model/ids.ts";
 import {
   asNonTransactional,
   type Batch,
@@ -13,12 +13,12 @@ import {
   readBatchHeader,
   withTransactional,
   writeBatchHeader,
-} from "../../src/record/batch.ts";
-import { restOfBatch } from "../../src/record/dense-batches.ts";
-import { buildMarker, readMarker } from "../../src/record/markers.ts";
-import { FollowersCleaned } from "../../src/replica/cleaned-offsets.ts";
-import { ProducerStates } from "../../src/replica/producer-states.ts";
-import type { PartitionLog } from "../../src/storage/log-api.ts";
+} from "../../src/core/record/batch.ts";
+import { restOfBatch } from "../../src/core/record/dense-batches.ts";
+import { buildMarker, readMarker } from "../../src/core/record/markers.ts";
+import { FollowersCleaned } from "../../src/core/replica/cleaned-offsets.ts";
+import { ProducerStates } from "../../src/core/replica/producer-states.ts";
+import type { PartitionLog } from "../../src/server/storage/log-api.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { BACKOFF_MS, CompactedReplica, differenceOf } from "../support/compacted-replica.ts";

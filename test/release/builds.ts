@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type * as Sdk from "../../src/client/index.ts";
-import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 
 const run = promisify(execFile);
 

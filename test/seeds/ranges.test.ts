@@ -1,9 +1,9 @@
 /** Fixed ranges of seeds for each kind of simulation. `npm test` runs the first few of each. */
 import { expect, test } from "vitest";
 import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
-import { runLogSimulation } from "../../tools/sim/log-simulation.ts";
-import { runQuorumSimulation } from "../../tools/sim/quorum-simulation.ts";
-import { runSimulation } from "../../tools/sim/simulation.ts";
+import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
+import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
+import { runQuorumSimulation } from "../../tools/sim/simulations/quorum-simulation.ts";
 import { runSeeds } from "../support/seeds.ts";
 
 test("40 cluster seeds pass", async () => {

@@ -4,8 +4,8 @@
  */
 import { expect, test } from "vitest";
 import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
-import { runLogSimulation } from "../../tools/sim/log-simulation.ts";
-import { runSimulation } from "../../tools/sim/simulation.ts";
+import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
+import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
 
 test.each([
   2_879_769_731, 2_879_769_769, 2_904_393_702, 2_900_837_743, 2_896_389_829, 2_882_753_305,

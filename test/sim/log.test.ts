@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runLogSimulation } from "../../tools/sim/log-simulation.ts";
+import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
 import { runSeeds } from "../support/seeds.ts";
 
 // One partition's log on a faulty disk: durable records survive every crash.

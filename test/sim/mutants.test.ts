@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { MUTANTS } from "../../tools/sim/mutants/all.ts";
 import { applyMutant } from "../../tools/sim/mutants/build.ts";
 import { SCENARIOS } from "../../tools/sim/scenarios/all.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { acknowledgeBeforeDurable } from "../../tools/sim/planted-bugs.ts";
-import { runQuorumSimulation } from "../../tools/sim/quorum-simulation.ts";
+import { acknowledgeBeforeDurable } from "../../tools/sim/mutants/planted-bugs.ts";
+import { runQuorumSimulation } from "../../tools/sim/simulations/quorum-simulation.ts";
 import { runSeeds } from "../support/seeds.ts";
 
 // The metadata quorum alone, on production Raft drivers. `npm run test:seeds` runs more seeds.

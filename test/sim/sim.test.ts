@@ -5,8 +5,8 @@ import {
   type PlantedBug,
   reportReceivedAsDurable,
   withBug,
-} from "../../tools/sim/planted-bugs.ts";
-import { hasFeatures, runSimulation } from "../../tools/sim/simulation.ts";
+} from "../../tools/sim/mutants/planted-bugs.ts";
+import { hasFeatures, runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
 import { runSeeds } from "../support/seeds.ts";
 
 // Whole clusters of production brokers on virtual time. `npm run test:seeds` runs many more seeds.

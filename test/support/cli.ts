@@ -1,7 +1,7 @@
 /** Runs the built command as a user does: another process, its output and its exit code. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { isBrokerVariable } from "../../src/main/environment.ts";
 
 export interface CommandResult {

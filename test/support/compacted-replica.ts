@@ -1,11 +1,11 @@
 /** A replica of a compacted log on a simulated machine of its own, with its log cleaner running. */
 import { expect } from "vitest";
 import type { TopicConfig } from "../../src/config/topic-config.ts";
-import type { Offset } from "../../src/model/ids.ts";
-import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/storage/cleaner/log-cleaner.ts";
-import { LevelLogs } from "../../src/storage/log/level-logs.ts";
-import type { PartitionLog, ReplicaName } from "../../src/storage/log-api.ts";
-import { compareReplicas, type ReplicaComparison } from "../../src/storage/verify/verify.ts";
+import type { Offset } from "../../src/core/model/ids.ts";
+import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/server/storage/cleaner/log-cleaner.ts";
+import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";
+import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
+import { compareReplicas, type ReplicaComparison } from "../../src/server/storage/verify/verify.ts";
 import type { MemoryPorts } from "../../tools/support/memory-ports.ts";
 import { TOPIC_CONFIG } from "./storage.ts";
 

@@ -1,15 +1,15 @@
 /** Keyed batches, and what a reader of last values finds, for tests of compaction. */
-import { text, utf8 } from "../../src/base/bytes.ts";
-import type { LeaderEpoch, Offset } from "../../src/model/ids.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
+import type { LeaderEpoch, Offset } from "../../src/core/model/ids.ts";
 import {
   type Batch,
   lastOffset,
   placeBatch,
   recordsSection,
   splitBatches,
-} from "../../src/record/batch.ts";
-import { BatchBuilder, visitRecords } from "../../src/record/records.ts";
-import type { PartitionLog } from "../../src/storage/log-api.ts";
+} from "../../src/core/record/batch.ts";
+import { BatchBuilder, visitRecords } from "../../src/core/record/records.ts";
+import type { PartitionLog } from "../../src/server/storage/log-api.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
 
 export interface KeyedRecord {

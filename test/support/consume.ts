@@ -1,7 +1,7 @@
 /** What tests of group consumers share: records that say where they are from, and who has seen what. */
 
-import { systemClock } from "../../src/adapters/system-clock.ts";
-import { systemTimers } from "../../src/adapters/system-timers.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
+import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { Connection, StreamEvents, Transport } from "../../src/client/cluster/transport.ts";
 import {

@@ -1,25 +1,25 @@
 /** One `GroupShard` with consumer groups, its log, a list of topics, and a clock that the test moves. */
-import { re2Patterns } from "../../src/adapters/re2-patterns.ts";
-import type { Proposal } from "../../src/coordinator-core/proposal-queue.ts";
-import type { GroupError, GroupResults, JoinGroup, Now } from "../../src/group/calls.ts";
+import { re2Patterns } from "../../src/adapters/patterns/re2-patterns.ts";
+import type { Proposal } from "../../src/core/coordinator/proposal-queue.ts";
+import type { GroupError, GroupResults, JoinGroup, Now } from "../../src/core/group/calls.ts";
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "../../src/group/classic/consumer-protocol.ts";
-import { serverAssignors } from "../../src/group/consumer/assignors/all.ts";
+} from "../../src/core/group/classic/consumer-protocol.ts";
+import { serverAssignors } from "../../src/core/group/consumer/assignors/all.ts";
 import type {
   ConsumerGroupHeartbeat,
   ConsumerGroupHeartbeatResult,
   DescribedConsumerGroup,
-} from "../../src/group/consumer/calls.ts";
-import { ConsumerGroups } from "../../src/group/consumer/consumer-groups.ts";
-import type { ConsumerGroupSettings } from "../../src/group/consumer/settings.ts";
-import type { KnownTopic } from "../../src/group/kind.ts";
-import type { GroupRecord } from "../../src/group/offsets-topic/records.ts";
-import { GroupShard } from "../../src/group/shard.ts";
-import { uuidFrom } from "../../src/model/ids.ts";
+} from "../../src/core/group/consumer/calls.ts";
+import { ConsumerGroups } from "../../src/core/group/consumer/consumer-groups.ts";
+import type { ConsumerGroupSettings } from "../../src/core/group/consumer/settings.ts";
+import type { KnownTopic } from "../../src/core/group/kind.ts";
+import type { GroupRecord } from "../../src/core/group/offsets-topic/records.ts";
+import { GroupShard } from "../../src/core/group/shard.ts";
+import { uuidFrom } from "../../src/core/model/ids.ts";
 
 export const RETENTION_MS = 604_800_000;
 

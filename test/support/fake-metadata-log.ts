@@ -1,14 +1,14 @@
 /**
  * A metadata log without Raft: commits at once, or when told; a test plays elections on it.
  */
-import { OttlaError } from "../../src/model/errors.ts";
-import type { LogIndex, Term } from "../../src/model/ids.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
+import type { LogIndex, Term } from "../../src/core/model/ids.ts";
 import type {
   CommittedEntry,
   MetadataLog,
   MetadataLogStatus,
   MetadataStateMachine,
-} from "../../src/quorum/metadata-log.ts";
+} from "../../src/server/quorum/metadata-log.ts";
 
 interface Waiting {
   readonly entry: CommittedEntry;

@@ -3,7 +3,7 @@ import {
   encodeAssignment,
   encodeSubscription,
   type TopicPartitions,
-} from "../../src/group/classic/consumer-protocol.ts";
+} from "../../src/core/group/classic/consumer-protocol.ts";
 import type { Cluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { GroupSession } from "../../tools/support/group-client.ts";

@@ -4,6 +4,8 @@
  * the real encoding. Nothing else happens by itself: steps of a rebalance are done when `done` says so,
  * unless the world does them.
  */
+
+import { errorMessage } from "../../src/api/grpc/calls/status.ts";
 import {
   commitFrom,
   fetchFrom,
@@ -16,8 +18,7 @@ import {
   partitionsMessage,
   syncFrom,
   syncMessage,
-} from "../../src/api/grpc/group-messages.ts";
-import { errorMessage } from "../../src/api/grpc/status.ts";
+} from "../../src/api/grpc/messages/group-messages.ts";
 import type { GroupResponse } from "../../src/client/cluster/messages.ts";
 import {
   GroupCore,
@@ -25,12 +26,12 @@ import {
 } from "../../src/client/consumer/group/core/group-core.ts";
 import type { GroupStep } from "../../src/client/consumer/group/core/member.ts";
 import type { SendCallsEffect } from "../../src/client/consumer/group/core/session-calls.ts";
+import { ASSIGNORS } from "../../src/core/group/assignors/all.ts";
+import type { Answer, DescribedGroup } from "../../src/core/group/calls.ts";
+import type { GroupRecord } from "../../src/core/group/offsets-topic/records.ts";
+import { GroupShard, type ShardConfig } from "../../src/core/group/shard.ts";
+import { type ErrorCode, OttlaError } from "../../src/core/model/errors.ts";
 import { ottla } from "../../src/gen/ottla.js";
-import { ASSIGNORS } from "../../src/group/assignors/all.ts";
-import type { Answer, DescribedGroup } from "../../src/group/calls.ts";
-import type { GroupRecord } from "../../src/group/offsets-topic/records.ts";
-import { GroupShard, type ShardConfig } from "../../src/group/shard.ts";
-import { type ErrorCode, OttlaError } from "../../src/model/errors.ts";
 
 const { v1 } = ottla;
 type Response = ottla.v1.GroupResponse.$Properties;

@@ -2,17 +2,17 @@
  * A machine for tests of hosts: disk that outlives incarnations, network with latency, virtual time.
  * A crash ends an incarnation's ports: what it waits for never settles, its timers never fire.
  */
-import { NODE_HASHES } from "../../src/adapters/node-hashes.ts";
-import { re2Patterns } from "../../src/adapters/re2-patterns.ts";
-import { compareBytes } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
-import { OttlaError } from "../../src/model/errors.ts";
+import { NODE_HASHES } from "../../src/adapters/login/node-hashes.ts";
+import { re2Patterns } from "../../src/adapters/patterns/re2-patterns.ts";
+import { compareBytes } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
 import type { Timer } from "../../src/ports/clock.ts";
 import type { SlotFile } from "../../src/ports/files.ts";
 import type { Entry, KeyValueStore } from "../../src/ports/key-value-store.ts";
 import type { PeerAddress, PeerStream } from "../../src/ports/peer-network.ts";
 import type { Ports } from "../../src/ports/ports.ts";
-import { MemoryBudget } from "../../src/scheduling/memory-budget.ts";
+import { MemoryBudget } from "../../src/server/scheduling/memory-budget.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, index) => {

@@ -2,25 +2,30 @@
  * A controller's decisions without a controller: each is applied at once. What every record leaves
  * behind is checked, because the log may end after any of them.
  */
-import type { RegisterBroker } from "../../src/metadata/commands.ts";
-import type { DecideContext, Decision } from "../../src/metadata/decide/decision.ts";
-import { decideFoundCluster } from "../../src/metadata/decide/found-cluster.ts";
-import { decideReconcile } from "../../src/metadata/decide/reconcile.ts";
-import { decideRegisterBroker } from "../../src/metadata/decide/register-broker.ts";
-import { decideUnfenceBroker } from "../../src/metadata/decide/unfence-broker.ts";
-import { MetadataDelta } from "../../src/metadata/delta.ts";
+import type { RegisterBroker } from "../../src/core/metadata/commands.ts";
+import { decideRegisterBroker } from "../../src/core/metadata/decide/brokers/register-broker.ts";
+import { decideUnfenceBroker } from "../../src/core/metadata/decide/brokers/unfence-broker.ts";
+import type { DecideContext, Decision } from "../../src/core/metadata/decide/decision.ts";
+import { decideFoundCluster } from "../../src/core/metadata/decide/found-cluster.ts";
+import { decideReconcile } from "../../src/core/metadata/decide/partitions/reconcile.ts";
+import { MetadataDelta } from "../../src/core/metadata/delta.ts";
 import {
   EMPTY_IMAGE,
   type MetadataImage,
   type TopicImage,
   topicByName,
-} from "../../src/metadata/image.ts";
-import { isUncleanAllowed, minIsrOf } from "../../src/metadata/image-configs.ts";
-import { checkImage, checkStep } from "../../src/metadata/invariants.ts";
-import { decodeRecords, encodeInEntries } from "../../src/metadata/record-codec.ts";
-import type { MetadataRecord, PartitionState } from "../../src/metadata/records.ts";
-import { type BrokerId, NONE, partitionKey, type TopicPartition } from "../../src/model/ids.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../../src/model/metadata-version.ts";
+} from "../../src/core/metadata/image.ts";
+import { isUncleanAllowed, minIsrOf } from "../../src/core/metadata/image-configs.ts";
+import { checkImage, checkStep } from "../../src/core/metadata/invariants.ts";
+import { decodeRecords, encodeInEntries } from "../../src/core/metadata/record-codec.ts";
+import type { MetadataRecord, PartitionState } from "../../src/core/metadata/records.ts";
+import {
+  type BrokerId,
+  NONE,
+  partitionKey,
+  type TopicPartition,
+} from "../../src/core/model/ids.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../src/core/model/metadata-version.ts";
 
 /**
  * What the decisions are for: who has every record that was ever committed. While an ISR is large

@@ -1,6 +1,6 @@
 /** Every metric that a broker exports: the catalogue's, and what the metrics library adds of Node. */
-import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/model/metrics.ts";
-import { MONITOR_METRICS } from "../../src/model/monitor-metrics.ts";
+import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/core/model/metrics.ts";
+import { MONITOR_METRICS } from "../../src/core/model/monitor-metrics.ts";
 
 export type MetricType = "counter" | "gauge" | "histogram";
 

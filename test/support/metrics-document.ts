@@ -1,5 +1,5 @@
 /** docs/metrics.md, made from the catalogue. */
-import { LIMITS } from "../../src/model/limits.ts";
+import { LIMITS } from "../../src/core/model/limits.ts";
 import { CATALOGUE, type KnownMetric, NODE_METRICS } from "./metric-catalogue.ts";
 
 interface Section {

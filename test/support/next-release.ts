@@ -1,8 +1,8 @@
 /** A copy of the built package that stands in for a future release with one more level. */
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
-import { HIGHEST_METADATA_VERSION } from "../../src/model/metadata-version.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
+import { HIGHEST_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 
 export const NEXT_LEVEL = HIGHEST_METADATA_VERSION + 1;
 

@@ -10,7 +10,7 @@ import {
 import { consequenceOf } from "../../src/config/keys/consequences.ts";
 import { DEFAULT_DIFFERENCES } from "../../src/config/keys/default-differences.ts";
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
-import { ERRORS } from "../../src/model/errors.ts";
+import { ERRORS } from "../../src/core/model/errors.ts";
 
 export function renderConfigDocument(): string {
   const topics = [...TOPIC_CONFIG_KEYS.values()];

@@ -1,5 +1,5 @@
 /** Runs ranges of simulator seeds for the quick tests (`npm test`) and `npm run test:seeds`. */
-import type { SimulationResult } from "../../tools/sim/run-world.ts";
+import type { SimulationResult } from "../../tools/sim/simulations/run-world.ts";
 
 export interface SeedsResult {
   readonly failures: readonly string[];

@@ -1,22 +1,22 @@
 /** A shard with share groups, its log and its topics, driven step by step. */
 import { Buffer } from "node:buffer";
-import type { Proposal, ProposedRecord } from "../../src/coordinator-core/proposal-queue.ts";
-import type { GroupError, Now, Token } from "../../src/group/calls.ts";
-import type { KnownTopic, TopicCatalog } from "../../src/group/kind.ts";
-import { GroupShard } from "../../src/group/shard.ts";
+import type { Proposal, ProposedRecord } from "../../src/core/coordinator/proposal-queue.ts";
+import type { GroupError, Now, Token } from "../../src/core/group/calls.ts";
+import type { KnownTopic, TopicCatalog } from "../../src/core/group/kind.ts";
+import { GroupShard } from "../../src/core/group/shard.ts";
 import type {
   AlteredShareOffsets,
   DeletedShareOffsets,
   DescribedShareGroup,
   ShareGroupHeartbeat,
   ShareGroupHeartbeatResult,
-} from "../../src/group/share/calls.ts";
-import { ShareGroups, type StoredShareOffsets } from "../../src/group/share/share-groups.ts";
+} from "../../src/core/group/share/calls.ts";
+import { ShareGroups, type StoredShareOffsets } from "../../src/core/group/share/share-groups.ts";
 import type {
   ShareStateReadResult,
   ShareStateRequest,
   ShareStateWrite,
-} from "../../src/model/share-state.ts";
+} from "../../src/core/model/share-state.ts";
 
 export const SESSION_MS = 45_000;
 export const RETENTION_MS = 600_000;

@@ -1,12 +1,12 @@
 /** A share window over a log in an array, driven as its host drives it. */
-import type { SharePartitionState } from "../../src/model/share-state.ts";
-import { Claim, type ClaimOptions } from "../../src/share/claim.ts";
+import type { SharePartitionState } from "../../src/core/model/share-state.ts";
+import { Claim, type ClaimOptions } from "../../src/core/share-partition/claim.ts";
 import {
   type Acquisition,
   type LogBatch,
   ShareWindow,
   type WindowSettings,
-} from "../../src/share/window.ts";
+} from "../../src/core/share-partition/window.ts";
 
 export const WINDOW_SETTINGS: WindowSettings = {
   lockDurationMs: 1_000,

@@ -1,11 +1,11 @@
 /** Batches and configurations for tests of partition logs. */
 
 import type { TopicConfig } from "../../src/config/topic-config.ts";
-import type { LeaderEpoch, Offset } from "../../src/model/ids.ts";
+import type { LeaderEpoch, Offset } from "../../src/core/model/ids.ts";
+import { type Batch, placeBatch, splitBatches } from "../../src/core/record/batch.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 import type { Crc32c } from "../../src/ports/codecs.ts";
-import { type Batch, placeBatch, splitBatches } from "../../src/record/batch.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
-import type { PartitionLog } from "../../src/storage/log-api.ts";
+import type { PartitionLog } from "../../src/server/storage/log-api.ts";
 import { crc32c as softwareCrc32c } from "../../tools/sim/world/sim-codecs.ts";
 
 export const TOPIC_CONFIG: TopicConfig = {

@@ -4,8 +4,8 @@ import {
   placeBatch,
   readBatchHeader,
   writeBatchHeader,
-} from "../../src/record/batch.ts";
-import { buildMarker } from "../../src/record/markers.ts";
+} from "../../src/core/record/batch.ts";
+import { buildMarker } from "../../src/core/record/markers.ts";
 import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
 import { type BatchPlan, makeBatch } from "./storage.ts";
 

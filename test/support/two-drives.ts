@@ -1,6 +1,6 @@
 /** In-memory brokers with the log directories `/one` and `/two`, and one partition on all of them. */
 import { expect } from "vitest";
-import type { PartitionState } from "../../src/metadata/records.ts";
+import type { PartitionState } from "../../src/core/metadata/records.ts";
 import { MemoryBrokers, type Settings } from "./memory-brokers.ts";
 import { makeBatch } from "./storage.ts";
 

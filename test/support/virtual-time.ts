@@ -1,5 +1,5 @@
 /** Virtual time for tests of hosts: nothing happens unless the test lets time pass. */
-import { Heap } from "../../src/base/heap.ts";
+import { Heap } from "../../src/core/base/heap.ts";
 import type { Timer } from "../../src/ports/clock.ts";
 
 interface Event {

@@ -18,8 +18,9 @@ function missingPaths(text: string): string[] {
 }
 
 it("reports a missing file, and a path that does not start at the root", () => {
-  const text = "`src/raft`, `src/raft/gone.ts`, `raft/raft.ts`, `ottla/testing` and `acks=all`";
-  expect(missingPaths(text)).toEqual(["src/raft/gone.ts", "raft/raft.ts"]);
+  const text =
+    "`src/core/raft`, `src/core/raft/gone.ts`, `core/raft/raft.ts`, `ottla/testing` and `acks=all`";
+  expect(missingPaths(text)).toEqual(["src/core/raft/gone.ts", "core/raft/raft.ts"]);
 });
 
 it.each(PAGES)("every path cited in %s exists", (page) => {

@@ -1,7 +1,7 @@
 /** House rules that a person would forget: leftovers, lock file, texts that must agree. */
 import { describe, expect, it } from "vitest";
-import { ERRORS } from "../../src/model/errors.ts";
-import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/model/metrics.ts";
+import { ERRORS } from "../../src/core/model/errors.ts";
+import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/core/model/metrics.ts";
 import { filesBelow, textOf } from "./source-files.ts";
 
 const sources = [
@@ -45,7 +45,7 @@ describe("house", () => {
 
   it("uses every error of the table, and every metric of the catalogue", () => {
     const text = filesBelow("src", ".ts")
-      .filter((file) => file !== "src/model/errors.ts" && file !== "src/model/metrics.ts")
+      .filter((file) => file !== "src/core/model/errors.ts" && file !== "src/core/model/metrics.ts")
       .map(textOf)
       .join("\n");
     const names = [

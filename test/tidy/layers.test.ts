@@ -97,7 +97,7 @@ const BANNED: readonly (readonly [RegExp, string])[] = [
     /\bset(Timeout|Interval|Immediate)\(|\bprocess\.nextTick\b|AbortSignal\.timeout/,
     "ports.timers",
   ],
-  [/\bBuffer\.(from|alloc|concat|allocUnsafe)\b/, "base/bytes.ts"],
+  [/\bBuffer\.(from|alloc|concat|allocUnsafe)\b/, "core/base/bytes.ts"],
   [/\bWeakRef\b|\bFinalizationRegistry\b/, "an owner that closes what it opened"],
 ];
 const BANNED_IN_PURE: readonly (readonly [RegExp, string])[] = [

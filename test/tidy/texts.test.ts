@@ -11,8 +11,8 @@ import {
   TOPIC_CONFIG_KEYS,
 } from "../../src/config/definitions.ts";
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
-import { API_NAMES } from "../../src/kafka-wire/api-keys.ts";
-import { ERRORS } from "../../src/model/errors.ts";
+import { API_NAMES } from "../../src/core/kafka-wire/api-keys.ts";
+import { ERRORS } from "../../src/core/model/errors.ts";
 import { withOptionTables } from "../support/option-tables.ts";
 import { renderConfigDocument, renderErrorDocument } from "../support/reference-documents.ts";
 import { filesBelow, ROOT, textOf } from "./source-files.ts";

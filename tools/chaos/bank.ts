@@ -2,7 +2,7 @@
  * The transactional workload. Tellers move money between accounts with the SDK's transactions, and
  * read_committed auditors check the sum. Every transaction and read also goes into the history.
  */
-import { text } from "../../src/base/bytes.ts";
+
 import {
   Admin,
   type MessageBatch,
@@ -10,10 +10,14 @@ import {
   type TopicPartition,
   type Transaction,
 } from "../../src/client/index.ts";
+import { text } from "../../src/core/base/bytes.ts";
 import type { ClientInstance } from "../sim/clients/client-process.ts";
 import { type ClientShared, errorCode } from "../sim/clients/client-shared.ts";
 import { HistoryReader } from "../sim/clients/history-reader.ts";
-import { expectPossible, RecordedTransaction } from "../sim/clients/transaction-history.ts";
+import {
+  expectPossible,
+  RecordedTransaction,
+} from "../sim/clients/transactions/transaction-history.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { until } from "./waiting.ts";
 

@@ -1,8 +1,8 @@
 /** One run: start a cluster and its clients, inject the seed's faults, read everything, check it. */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Prng } from "../../src/base/prng.ts";
 import { Admin } from "../../src/client/index.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import { HistoryWriter } from "../history/format.ts";
 import { ACCOUNTS, ACCOUNTS_TOPIC, BANK_RULE } from "./bank.ts";
 import { ChaosCluster } from "./cluster.ts";

@@ -3,17 +3,18 @@
  * members, an admin client and the bank's tellers and auditor. A client that ends restarts under a
  * new name.
  */
-import type { Prng } from "../../src/base/prng.ts";
+
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Admin } from "../../src/client/index.ts";
+import type { Prng } from "../../src/core/base/prng.ts";
 import type { HistoryWriter } from "../history/format.ts";
-import { HistoryAdmin } from "../sim/clients/admin-life.ts";
 import type { ClientInstance } from "../sim/clients/client-process.ts";
 import { type ClientShared, historyKey } from "../sim/clients/client-shared.ts";
-import { consume } from "../sim/clients/consume-life.ts";
 import { readAll } from "../sim/clients/final-read.ts";
 import { GroupLedger } from "../sim/clients/group-ledger.ts";
-import { consumeInGroup } from "../sim/clients/group-life.ts";
+import { HistoryAdmin } from "../sim/clients/programs/admin-client.ts";
+import { consume } from "../sim/clients/programs/consumer.ts";
+import { consumeInGroup } from "../sim/clients/programs/group-member.ts";
 import type { ConsumerPlan, GroupPlan } from "../sim/clients/workload-plan.ts";
 import { ACCOUNTS, ACCOUNTS_TOPIC, Bank, TELLERS } from "./bank.ts";
 import { connectStream } from "./tcp-connect.ts";

@@ -3,10 +3,11 @@
  * at a steady rate. Each send goes into the history. They also measure each partition's longest gap
  * between acknowledgements.
  */
-import type { Prng } from "../../src/base/prng.ts";
+
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Producer } from "../../src/client/index.ts";
-import { toOttlaError } from "../../src/model/errors.ts";
+import type { Prng } from "../../src/core/base/prng.ts";
+import { toOttlaError } from "../../src/core/model/errors.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import type { ProducerClient } from "../sim/clients/client-kinds.ts";
 import { KafkaProducer } from "../sim/clients/kafka/kafka-producer.ts";

@@ -3,7 +3,7 @@
  * measures its cost. A fault that could not be injected, or had nothing to disturb, is `unknown`. It
  * is retried once and then reported. A cluster that does not recover fails the run.
  */
-import { Prng } from "../../src/base/prng.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import type { FaultKind, InjectedFault } from "./faults/fault-kind.ts";
 import { flush } from "./faults/network-faults.ts";

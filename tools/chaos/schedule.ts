@@ -1,5 +1,5 @@
 /** Which fault comes next: every chosen kind once, in an order that the seed draws, then again. */
-import type { Prng } from "../../src/base/prng.ts";
+import type { Prng } from "../../src/core/base/prng.ts";
 import type { FaultKind } from "./faults/fault-kind.ts";
 
 export function* scheduleOf(

@@ -1,7 +1,8 @@
 /** What a fault can use: the cluster, the seed, and the cluster's state as seen from outside. */
-import type { Prng } from "../../src/base/prng.ts";
+
 import { Admin, type TopicDescription } from "../../src/client/index.ts";
-import { partitionOfGroup } from "../../src/group/offsets-topic/partition-of.ts";
+import type { Prng } from "../../src/core/base/prng.ts";
+import { partitionOfGroup } from "../../src/core/group/offsets-topic/partition-of.ts";
 import type { ChaosCluster } from "./cluster.ts";
 import type { Leadership } from "./leaderships.ts";
 import type { Load } from "./load.ts";

@@ -1,5 +1,5 @@
 /** What the plan asks of a client, whatever it is written in. */
-import type { Compression } from "../../src/model/compression.ts";
+import type { Compression } from "../../src/core/model/compression.ts";
 
 export interface SentRecord {
   readonly key: string;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { Producer } from "../../src/client/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { LongRun, run } from "./programs.ts";

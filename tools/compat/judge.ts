@@ -1,19 +1,19 @@
 /** What lies in the brokers, read past every client under test, and what may be said against it. */
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
-import { text } from "../../src/base/bytes.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import type { Admin } from "../../src/client/index.ts";
 import { partitionOfKey } from "../../src/client/producer/core/murmur2.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
-import type { Compression } from "../../src/model/compression.ts";
-import { LIMITS } from "../../src/model/limits.ts";
+import { text } from "../../src/core/base/bytes.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import type { Compression } from "../../src/core/model/compression.ts";
+import { LIMITS } from "../../src/core/model/limits.ts";
 import {
   type BatchHeader,
   compressionOf,
   hasValidCrc,
   recordsSection,
   splitBatches,
-} from "../../src/record/batch.ts";
-import { decodeRecords } from "../../src/record/records.ts";
+} from "../../src/core/record/batch.ts";
+import { decodeRecords } from "../../src/core/record/records.ts";
 import type { Cluster } from "../../src/testing/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";

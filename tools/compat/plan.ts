@@ -1,8 +1,8 @@
 /** The steps that every client goes, and what must have come of each. */
 import type { Admin } from "../../src/client/index.ts";
 import { Producer } from "../../src/client/index.ts";
-import { COMPRESSIONS, type Compression } from "../../src/model/compression.ts";
-import { compressionOf } from "../../src/record/batch.ts";
+import { COMPRESSIONS, type Compression } from "../../src/core/model/compression.ts";
+import { compressionOf } from "../../src/core/record/batch.ts";
 import type { Checks } from "../proof/checks.ts";
 import { eventually } from "../support/eventually.ts";
 import type { CallName, CompatClient, GroupMember, SentRecord } from "./client.ts";

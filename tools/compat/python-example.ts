@@ -1,6 +1,6 @@
 /** Runs examples/python with Debian's confluent-kafka. */
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import type { Admin } from "../../src/client/index.ts";
 import { run } from "./programs.ts";
 

@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { inspect, isDeepStrictEqual } from "node:util";
-import { Prng } from "../../src/base/prng.ts";
-import { SchemaRegistry, schemaDeserializer } from "../../src/schema-client/index.ts";
+import { SchemaRegistry, schemaDeserializer } from "../../src/client/schema/index.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import { avroSchema } from "./generated-schemas/avro.ts";
 import { jsonSchema } from "./generated-schemas/json.ts";
 import { protobufSchema } from "./generated-schemas/protobuf.ts";

@@ -1,5 +1,5 @@
 /** One order, and its schema in each format. */
-import type { Schema } from "../../src/schema-client/index.ts";
+import type { Schema } from "../../src/client/schema/index.ts";
 
 export const ORDER = { id: "order-1", quantity: 3, tags: ["gift", "größe"], total: { cents: 450 } };
 

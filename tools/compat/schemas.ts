@@ -5,8 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
-import { SCHEMA_ID_HEADERS } from "../../src/schema/framing.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import {
   avroSerializer,
   jsonSchemaSerializer,
@@ -15,7 +14,8 @@ import {
   SchemaRegistry,
   type SchemaType,
   schemaDeserializer,
-} from "../../src/schema-client/index.ts";
+} from "../../src/client/schema/index.ts";
+import { SCHEMA_ID_HEADERS } from "../../src/schema/framing.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildGoProgram } from "./franz-go.ts";
 import { PROGRAMS } from "./program-client.ts";

@@ -1,7 +1,7 @@
 /** A bare connection that first logs in with SASL PLAIN. A user's password is the user's name. */
-import { utf8 } from "../../src/base/bytes.ts";
-import type { ApiName } from "../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../src/kafka-wire/messages.ts";
+import { utf8 } from "../../src/core/base/bytes.ts";
+import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../src/core/kafka-wire/messages.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";
 
 export class LoggedInClient extends RawKafkaClient {

@@ -3,10 +3,10 @@
  * texts for people. What stands in its place says of which kind it was, so that a missing id or a
  * time that is -1 still shows.
  */
-import { readInt32 } from "../../src/base/bytes.ts";
-import type { ApiName } from "../../src/kafka-wire/api-keys.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
-import { BATCH_OVERHEAD_BYTES, compressionOf, splitBatches } from "../../src/record/batch.ts";
+import { readInt32 } from "../../src/core/base/bytes.ts";
+import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { BATCH_OVERHEAD_BYTES, compressionOf, splitBatches } from "../../src/core/record/batch.ts";
 
 export type Shape =
   | null

@@ -1,5 +1,5 @@
 /** From what two clusters answered to the table of what differs, and why it may. */
-import type { ApiName } from "../../src/kafka-wire/api-keys.ts";
+import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import { compare } from "./compare.ts";
 import type { Observation } from "./target.ts";
 

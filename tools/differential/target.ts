@@ -1,8 +1,8 @@
 /** A cluster that is asked: Ottla or Kafka, over bare connections. Writes down what was answered. */
-import { concatBytes } from "../../src/base/bytes.ts";
-import { APIS, type ApiName } from "../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import { concatBytes } from "../../src/core/base/bytes.ts";
+import { APIS, type ApiName } from "../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { eventually } from "../support/eventually.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";
 import { LoggedInClient } from "./logged-in-client.ts";

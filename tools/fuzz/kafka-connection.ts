@@ -7,20 +7,20 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { KafkaServer } from "../../src/api/kafka/server.ts";
-import { concatBytes, readInt32, writeInt32 } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
-import { Broker } from "../../src/broker/broker.ts";
 import { parseBrokerConfig } from "../../src/config/parse-broker-config.ts";
-import { APIS } from "../../src/kafka-wire/api-keys.ts";
+import { concatBytes, readInt32, writeInt32 } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { APIS } from "../../src/core/kafka-wire/api-keys.ts";
 import {
   decodeRequestHeader,
   decodeResponse,
   encodeRequest,
   type RequestHeader,
-} from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+} from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 import type { ByteStream, ByteStreams } from "../../src/ports/byte-streams.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
+import { Broker } from "../../src/server/broker/broker.ts";
 import { crc32c } from "../sim/world/sim-codecs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../support/memory-ports.ts";
 import { damage, makeSamples } from "./kafka-wire.ts";

@@ -3,9 +3,9 @@
  * value comes out or a refusal; and a value that came out can be written and read again.
  */
 import { isDeepStrictEqual } from "node:util";
-import { concatBytes } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
-import { API_NAMES, APIS, type ApiName } from "../../src/kafka-wire/api-keys.ts";
+import { concatBytes } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { API_NAMES, APIS, type ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import {
   type Decoded,
   decodeRequest,
@@ -15,7 +15,7 @@ import {
   encodeResponse,
   type RequestInputs,
   type ResponseInputs,
-} from "../../src/kafka-wire/messages.ts";
+} from "../../src/core/kafka-wire/messages.ts";
 import { oracleApis, randomMessage } from "../support/kafka-oracle.ts";
 
 export interface FuzzResult {

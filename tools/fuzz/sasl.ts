@@ -2,13 +2,17 @@
  * Damaged messages for the SASL parsers. A parser must read or refuse each without throwing, what it
  * reads must be well formed, and a SCRAM proof that was changed must never be accepted.
  */
-import { NODE_HASHES } from "../../src/adapters/node-hashes.ts";
-import { concatBytes, text, utf8 } from "../../src/base/bytes.ts";
-import { Prng } from "../../src/base/prng.ts";
-import { parseAuthorization } from "../../src/security/sasl/authorization-header.ts";
-import { parseOAuthBearer } from "../../src/security/sasl/oauth-bearer.ts";
-import { parsePlain } from "../../src/security/sasl/plain.ts";
-import { challenge, parseClientFirst, verifyClientFinal } from "../../src/security/sasl/scram.ts";
+import { NODE_HASHES } from "../../src/adapters/login/node-hashes.ts";
+import { concatBytes, text, utf8 } from "../../src/core/base/bytes.ts";
+import { Prng } from "../../src/core/base/prng.ts";
+import { parseAuthorization } from "../../src/core/security/sasl/authorization-header.ts";
+import { parseOAuthBearer } from "../../src/core/security/sasl/oauth-bearer.ts";
+import { parsePlain } from "../../src/core/security/sasl/plain.ts";
+import {
+  challenge,
+  parseClientFirst,
+  verifyClientFinal,
+} from "../../src/core/security/sasl/scram.ts";
 import { scramClientFinal, scramVerifier } from "../support/scram-client.ts";
 import type { FuzzOptions } from "./kafka-wire.ts";
 

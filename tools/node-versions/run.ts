@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { Checks } from "../proof/checks.ts";
 import { scriptCommand } from "../support/script-command.ts";
 

@@ -7,13 +7,13 @@
  *     npm run proof:compaction [-- --records N]
  */
 
-import { levelStores } from "../../src/adapters/level-stores.ts";
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
-import { systemClock } from "../../src/adapters/system-clock.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { integer } from "../../src/cli/arguments.ts";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
-import { ReplicaStates } from "../../src/storage/directory/replica-states.ts";
-import { PendingOperations } from "../../src/storage/pending-operations.ts";
+import { ReplicaStates } from "../../src/server/storage/directory/replica-states.ts";
+import { PendingOperations } from "../../src/server/storage/pending-operations.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { scriptCommand } from "../support/script-command.ts";
 import { Checks } from "./checks.ts";

@@ -1,7 +1,7 @@
 /** The proof's input: every line of the machine's package index, with the package it belongs to. */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { Prng } from "../../src/base/prng.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 
 export interface IndexLine {
   readonly package: string;

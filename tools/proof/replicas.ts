@@ -1,12 +1,12 @@
-import { levelStores } from "../../src/adapters/level-stores.ts";
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
-import { nodeFiles } from "../../src/adapters/node-files.ts";
-import { systemClock } from "../../src/adapters/system-clock.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
+import { nodeFiles } from "../../src/adapters/disk/node-files.ts";
+import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
+import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import {
   compareReplicas as compareDirectories,
   type ReplicaFindings,
   verifyDirectory,
-} from "../../src/storage/verify/verify.ts";
+} from "../../src/server/storage/verify/verify.ts";
 import type { Cluster } from "../../src/testing/index.ts";
 
 const PORTS = {

@@ -6,10 +6,10 @@
  * test simply awaits what it calls.
  */
 
-import { Prng } from "../../src/base/prng.ts";
+import { Prng } from "../../src/core/base/prng.ts";
 import type { Ports } from "../../src/ports/ports.ts";
+import { SimNetwork } from "../sim/world/network/sim-network.ts";
 import type { SimMeter } from "../sim/world/sim-meter.ts";
-import { SimNetwork } from "../sim/world/sim-network.ts";
 import { type LogLine, SimNode } from "../sim/world/sim-node.ts";
 import { createIncarnation, type SimProcess } from "../sim/world/sim-ports.ts";
 import { World } from "../sim/world/world.ts";

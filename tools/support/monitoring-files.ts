@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { PACKAGE_ROOT } from "../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 
 const DEPLOY = join(PACKAGE_ROOT, "deploy");
 export const PROMETHEUS_DIRECTORY = join(DEPLOY, "prometheus");

@@ -1,9 +1,9 @@
 /** What a Raft node's disk holds, in memory: writes are applied as the contract of `RaftWrite` says. */
-import { assert } from "../../src/base/assert.ts";
-import { BEFORE_FIRST, type EntryId } from "../../src/raft/log-view.ts";
-import { formationEntry } from "../../src/raft/membership.ts";
-import type { RaftEntry, RaftNode, SnapshotHead } from "../../src/raft/messages.ts";
-import type { HardState, PersistedState, RaftWrite } from "../../src/raft/state.ts";
+import { assert } from "../../src/core/base/assert.ts";
+import { BEFORE_FIRST, type EntryId } from "../../src/core/raft/log-view.ts";
+import { formationEntry } from "../../src/core/raft/membership.ts";
+import type { RaftEntry, RaftNode, SnapshotHead } from "../../src/core/raft/messages.ts";
+import type { HardState, PersistedState, RaftWrite } from "../../src/core/raft/state.ts";
 
 export class RaftDisk {
   hardState: HardState = { term: 0, votedFor: undefined, commitIndex: 0 };

@@ -22,12 +22,12 @@
  *   status [1], log 1
  *   mute, unmute             whether steps are printed
  */
-import { assert } from "../../src/base/assert.ts";
-import { text, utf8 } from "../../src/base/bytes.ts";
-import { decodeVoters } from "../../src/raft/membership.ts";
-import type { RaftEntry, RaftMessage, RaftNode } from "../../src/raft/messages.ts";
-import { Raft, type Ready } from "../../src/raft/raft.ts";
-import type { RaftLimits, RaftWrite, SnapshotChunk } from "../../src/raft/state.ts";
+import { assert } from "../../src/core/base/assert.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
+import { decodeVoters } from "../../src/core/raft/membership.ts";
+import type { RaftEntry, RaftMessage, RaftNode } from "../../src/core/raft/messages.ts";
+import { Raft, type Ready } from "../../src/core/raft/raft.ts";
+import type { RaftLimits, RaftWrite, SnapshotChunk } from "../../src/core/raft/state.ts";
 import type { Command } from "./golden-script.ts";
 import { RaftDisk } from "./raft-disk.ts";
 

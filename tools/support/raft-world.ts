@@ -3,14 +3,14 @@
  * point, losing the write under way or keeping it; voters are replaced. After every step the
  * invariants of Raft are checked on the nodes that the step touched.
  */
-import { assert } from "../../src/base/assert.ts";
-import { text, utf8 } from "../../src/base/bytes.ts";
-import type { Prng } from "../../src/base/prng.ts";
-import { decodeVoters, sortedNodes } from "../../src/raft/membership.ts";
-import { type RaftMessage, type RaftNode, sameNode } from "../../src/raft/messages.ts";
-import { nodeKey } from "../../src/raft/node.ts";
-import { Raft, type Ready } from "../../src/raft/raft.ts";
-import type { RaftWrite, SnapshotChunk } from "../../src/raft/state.ts";
+import { assert } from "../../src/core/base/assert.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
+import type { Prng } from "../../src/core/base/prng.ts";
+import { decodeVoters, sortedNodes } from "../../src/core/raft/membership.ts";
+import { type RaftMessage, type RaftNode, sameNode } from "../../src/core/raft/messages.ts";
+import { nodeKey } from "../../src/core/raft/node.ts";
+import { Raft, type Ready } from "../../src/core/raft/raft.ts";
+import type { RaftWrite, SnapshotChunk } from "../../src/core/raft/state.ts";
 import { RaftDisk } from "./raft-disk.ts";
 
 interface Member {

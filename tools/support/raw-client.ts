@@ -1,5 +1,5 @@
 /** A client without manners: sends what it is told, byte for byte, to the broker it is told. */
-import { nativeCodecs } from "../../src/adapters/native-codecs.ts";
+import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import type {
   FetchedPartitionMessage,
   FetchRequest,
@@ -7,7 +7,7 @@ import type {
 } from "../../src/client/cluster/messages.ts";
 import type { ClientStream, Connection } from "../../src/client/cluster/transport.ts";
 import { clientEnvironment } from "../../src/client/environment.ts";
-import { BatchBuilder } from "../../src/record/records.ts";
+import { BatchBuilder } from "../../src/core/record/records.ts";
 
 /** Of a topic that was created a moment ago: its leader has not heard of it, or not begun. */
 const NOT_YET: ReadonlySet<string> = new Set([

@@ -1,13 +1,13 @@
 /** A client of Kafka's protocol over a bare socket: sends what no decent client would. */
 import { connect, type Socket } from "node:net";
-import { concatBytes, readInt32 } from "../../src/base/bytes.ts";
-import type { ApiName } from "../../src/kafka-wire/api-keys.ts";
+import { concatBytes, readInt32 } from "../../src/core/base/bytes.ts";
+import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import {
   decodeResponse,
   encodeRequest,
   type RequestInputs,
   type Responses,
-} from "../../src/kafka-wire/messages.ts";
+} from "../../src/core/kafka-wire/messages.ts";
 
 const ANSWER_MS = 120_000;
 

@@ -1,7 +1,7 @@
 /** The client's side of SCRAM, written from RFC 5802 without the broker's code. */
 import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
-import type { ScramVerifier } from "../../src/security/sasl/scram.ts";
-import type { ScramCredential, ScramMechanism } from "../../src/security/scram-credential.ts";
+import type { ScramVerifier } from "../../src/core/security/sasl/scram.ts";
+import type { ScramCredential, ScramMechanism } from "../../src/core/security/scram-credential.ts";
 
 function keys(mechanism: ScramMechanism, password: string, salt: Uint8Array, iterations: number) {
   const [algorithm, size] = mechanism === "SCRAM-SHA-256" ? ["sha256", 32] : ["sha512", 64];

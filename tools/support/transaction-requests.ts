@@ -1,6 +1,6 @@
 /** The requests of a transactional producer in Kafka's protocol, for tests that send them one by one. */
-import type { RequestInputs } from "../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../src/kafka-wire/reader.ts";
+import type { RequestInputs } from "../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { alteredBatch, rawBatch } from "./raw-client.ts";
 
 export interface RawProducer {

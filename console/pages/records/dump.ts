@@ -1,6 +1,6 @@
 /** The NDJSON of `ottla consume --output json` and `ottla produce --input json`. */
-import { memberOf, partsOf } from "../../../src/base/json-spans.ts";
-import { recordList, withOwnFields } from "../../../src/record/printed-record.ts";
+import { memberOf, partsOf } from "../../../src/core/base/json-spans.ts";
+import { recordList, withOwnFields } from "../../../src/core/record/printed-record.ts";
 import type { NewRecord, TopicRecord } from "../../lib/contract.ts";
 import { type Content, headerValue, type Payload, recordKey, recordValue } from "./payload.ts";
 

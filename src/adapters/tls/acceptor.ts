@@ -1,8 +1,8 @@
 /** Performs the TLS handshakes of one listener, within a deadline and a limit on their number. */
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
-import { attachCertificate, type VerifiedCertificate } from "../../model/certificate.ts";
-import { listenTcp, plainAddress, type TcpListener } from "../tcp-listener.ts";
+import { attachCertificate, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import { listenTcp, plainAddress, type TcpListener } from "../network/tcp-listener.ts";
 import type { TlsContext } from "./context.ts";
 import type { TlsCredentials, TlsPorts } from "./credentials.ts";
 

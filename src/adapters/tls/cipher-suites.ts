@@ -1,7 +1,7 @@
 /** `ssl.cipher.suites` as options for Node. */
 import { getCiphers, type SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../config/security/tls-config.ts";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 
 export interface CipherChoice {
   readonly options: Pick<SecureContextOptions, "ciphers" | "dhparam">;

@@ -6,8 +6,8 @@ import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { userOfSubject } from "../../config/security/principal-rules.ts";
 import type { TlsSettings } from "../../config/security/tls-config.ts";
-import type { VerifiedCertificate } from "../../model/certificate.ts";
-import { OttlaError } from "../../model/errors.ts";
+import type { VerifiedCertificate } from "../../core/model/certificate.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import {
   buildContext,

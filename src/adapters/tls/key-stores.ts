@@ -1,6 +1,6 @@
 /** Reads keys and certificates from PEM, PKCS12 and JKS. The content decides the format. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { loadPackage } from "../load-package.ts";
+import { loadPackage } from "../system/load-package.ts";
 
 export interface StoreContent {
   readonly keys: readonly KeyObject[];

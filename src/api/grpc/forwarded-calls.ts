@@ -6,15 +6,12 @@
 import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { ServerDuplexStream, ServiceError } from "@grpc/grpc-js";
-import { AnswerMemory } from "../../broker/answer-memory.ts";
-import { anonymousCaller, type Caller } from "../../broker/caller.ts";
-import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
+import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { ItemError } from "../../core/metadata/commands.ts";
+import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { ottla } from "../../gen/ottla.js";
-import { encodeWithin, type MessageType } from "../../grpc/messages.ts";
-import type { ItemError } from "../../metadata/commands.ts";
-import { isErrorCode, OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
 import type {
   GatewayDown,
   GatewayOpen,
@@ -24,16 +21,19 @@ import type {
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../ports/replica-probe.ts";
-import { ADMIN_METHODS, type AdminMethod } from "./admin.ts";
-import { BidiStream } from "./bidi-stream.ts";
-import { decoder } from "./decoder.ts";
-import { serveFetch } from "./fetch-stream.ts";
-import { serveGroups } from "./group-stream.ts";
-import { GROUP_METHODS } from "./groups.ts";
-import { serveProduce } from "./produce-stream.ts";
-import { type Status, statusOf } from "./status.ts";
-import { TRANSACTION_METHODS } from "./transactions.ts";
-import { answerUnary } from "./unary.ts";
+import { AnswerMemory } from "../../server/broker/answer-memory.ts";
+import { anonymousCaller, type Caller } from "../../server/broker/caller.ts";
+import type { BrokerAccess, CallerApi } from "../../server/broker/caller-api.ts";
+import { BidiStream } from "./calls/bidi-stream.ts";
+import { decoder } from "./calls/decoder.ts";
+import { type Status, statusOf } from "./calls/status.ts";
+import { answerUnary } from "./calls/unary.ts";
+import { ADMIN_METHODS, type AdminMethod } from "./methods/admin.ts";
+import { GROUP_METHODS } from "./methods/groups.ts";
+import { TRANSACTION_METHODS } from "./methods/transactions.ts";
+import { serveFetch } from "./streams/fetch-stream.ts";
+import { serveGroups } from "./streams/group-stream.ts";
+import { serveProduce } from "./streams/produce-stream.ts";
 
 const { v1 } = ottla;
 

@@ -5,7 +5,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpApi, httpAllowedHosts } from "../../config/http-config.ts";
-import { type OttlaError, toOttlaError } from "../../model/errors.ts";
+import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
 import { HttpError, type Refusal, refusalOf, shown } from "./errors.ts";

@@ -5,7 +5,7 @@ import {
   type GrpcStatus,
   OttlaError,
   toOttlaError,
-} from "../../model/errors.ts";
+} from "../../core/model/errors.ts";
 
 /** A refusal whose status is more specific than that of its code. */
 export class HttpError extends OttlaError {

@@ -1,18 +1,18 @@
 /** One API request and its response, with the limits on bodies, streams and slow readers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import type { JobOwner } from "../../adapters/job-queue.ts";
-import { anonymousCaller, type Caller } from "../../broker/caller.ts";
-import type { BrokerAccess, CallerApi } from "../../broker/caller-api.ts";
+import type { JobOwner } from "../../adapters/workers/job-queue.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { HttpApi } from "../../config/http-config.ts";
-import { ClientSpeed } from "../../gateway/client-speed.ts";
-import type { Gateway } from "../../gateway/gateway.ts";
-import { ownerOf } from "../../gateway/reader.ts";
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Turns } from "../../ports/turns.ts";
-import type { Registry } from "../../registry-host/registry.ts";
+import { anonymousCaller, type Caller } from "../../server/broker/caller.ts";
+import type { BrokerAccess, CallerApi } from "../../server/broker/caller-api.ts";
+import { ClientSpeed } from "../services/gateway/client-speed.ts";
+import type { Gateway } from "../services/gateway/gateway.ts";
+import { ownerOf } from "../services/gateway/reader.ts";
+import type { Registry } from "../services/registry/registry.ts";
 import { HttpError } from "./errors.ts";
 import type { HttpLimits } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";

@@ -1,9 +1,9 @@
 /** Reads and validates JSON requests. */
 import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
-import { partsOf } from "../../base/json-spans.ts";
-import { OttlaError } from "../../model/errors.ts";
-import { runInTurns } from "../../scheduling/in-turns.ts";
+import { partsOf } from "../../core/base/json-spans.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { runInTurns } from "../../server/scheduling/in-turns.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 import { type JsonShape, scanJson } from "./json-scan.ts";

@@ -1,5 +1,5 @@
 /** Client quotas over HTTP, where a client that is above its quota is asked to come back later. */
-import type { ByteRateKey } from "../../security/quota/rates.ts";
+import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import { HttpError } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 

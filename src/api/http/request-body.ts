@@ -1,6 +1,6 @@
 /** Receives or discards the body of a request. */
 import type { IncomingMessage } from "node:http";
-import type { ClientSpeed } from "../../gateway/client-speed.ts";
+import type { ClientSpeed } from "../services/gateway/client-speed.ts";
 
 /** Each chunk costs a callback, and a client can make every byte a chunk. */
 const DISCARDED_CHUNKS_COUNT = 10_000;

@@ -1,6 +1,7 @@
 /** What the HTTP requests of one broker hold together, and what gives way at a limit. */
-import type { ClientSpeed } from "../../gateway/client-speed.ts";
+
 import type { WorkMemory } from "../../ports/work-memory.ts";
+import type { ClientSpeed } from "../services/gateway/client-speed.ts";
 import type { HttpLimits } from "./limits.ts";
 
 /** A limited amount that requests take parts of, such as bytes of bodies. */

@@ -13,12 +13,13 @@
  * client that produces with acks=0 or leaves its group does not wait for a response. Its other
  * requests are dropped, and no longer delay the ones behind them.
  */
-import type { AnswerReader } from "../../broker/answer-memory.ts";
-import { ANONYMOUS } from "../../broker/caller.ts";
-import { LIMITS } from "../../model/limits.ts";
+
+import { LIMITS } from "../../core/model/limits.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { AnswerReader } from "../../server/broker/answer-memory.ts";
+import { ANONYMOUS } from "../../server/broker/caller.ts";
 import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
 /** The outcome of a request. */

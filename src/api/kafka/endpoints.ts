@@ -1,10 +1,10 @@
 /** Broker addresses for clients of one listener: the other brokers' listeners of the same name. */
 
-import type { CallerApi } from "../../broker/caller-api.ts";
-import type { LeaderHint } from "../../broker/leader-hint.ts";
-import type { BrokerRegistration } from "../../metadata/image.ts";
-import type { Endpoint } from "../../metadata/records.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import type { BrokerRegistration } from "../../core/metadata/image.ts";
+import type { Endpoint } from "../../core/metadata/records.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import type { CallerApi } from "../../server/broker/caller-api.ts";
+import type { LeaderHint } from "../../server/broker/leader-hint.ts";
 
 /** A broker's address, in the form that several responses share. */
 export interface NodeEndpoint {

@@ -2,11 +2,12 @@
  * Fetch sessions (KIP-227). The broker remembers a consumer's partitions, so that requests and
  * responses carry only those that changed.
  */
-import { ANONYMOUS } from "../../broker/caller.ts";
-import { ZERO_UUID } from "../../kafka-wire/reader.ts";
-import { LIMITS } from "../../model/limits.ts";
+
+import { ZERO_UUID } from "../../core/kafka-wire/reader.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
+import { ANONYMOUS } from "../../server/broker/caller.ts";
 
 /** What a client asks of one partition. */
 export interface FetchTarget {

@@ -3,7 +3,7 @@
  * chunk. A frame that spans chunks gets a buffer of its own once enough of it has arrived, and the
  * stream can receive the rest in place. A declared length alone never allocates memory.
  */
-import { concatBytes, readInt32 } from "../../base/bytes.ts";
+import { concatBytes, readInt32 } from "../../core/base/bytes.ts";
 
 const LENGTH_BYTES = 4;
 /** API key, version, correlation id, and a client id that is null. */

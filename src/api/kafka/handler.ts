@@ -1,9 +1,10 @@
 /** A handler turns the body of a Kafka request into the body of its response. Each API has one. */
-import type { AnswerMemory } from "../../broker/answer-memory.ts";
-import type { CallerApi } from "../../broker/caller-api.ts";
-import type { ApiName } from "../../kafka-wire/api-keys.ts";
-import type { Requests, ResponseInputs } from "../../kafka-wire/messages.ts";
+
+import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
+import type { Requests, ResponseInputs } from "../../core/kafka-wire/messages.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { AnswerMemory } from "../../server/broker/answer-memory.ts";
+import type { CallerApi } from "../../server/broker/caller-api.ts";
 import type { Connection } from "./connection.ts";
 import type { FetchSessions } from "./fetch-sessions.ts";
 import type { KafkaServerConfig } from "./server-config.ts";

@@ -1,10 +1,10 @@
 /** The APIs and features that a cluster offers only from a level of `metadata.version`. */
-import type { ApiName } from "../../kafka-wire/api-keys.ts";
+import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
-} from "../../model/metadata-version.ts";
+} from "../../core/model/metadata-version.ts";
 
 /** Clients choose their group protocol by these API keys, not by the features. */
 const SINCE: Partial<Record<ApiName, number>> = {

@@ -3,11 +3,12 @@
  * overtake its first. If the first is refused for good, aiokafka goes on with the next sequence, and
  * Kafka accepts that. So the listener remembers such refusals, and accepts the batch that follows.
  */
-import type { ProduceOne, ProduceResult } from "../../broker/produce/produce-api.ts";
-import type { ErrorCode } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+
+import type { ErrorCode } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { type BatchHeader, lastSequence, readBatchHeader } from "../../core/record/batch.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { type BatchHeader, lastSequence, readBatchHeader } from "../../record/batch.ts";
+import type { ProduceOne, ProduceResult } from "../../server/broker/produce/produce-api.ts";
 
 /** Beyond this, the oldest refusal is forgotten. */
 const REMEMBERED_COUNT = 10_000;

@@ -1,6 +1,6 @@
 /** How large a Kafka request may be. docs/request-limits.md states these limits. */
-import type { ApiName } from "../../kafka-wire/api-keys.ts";
-import type { WireLimits, WireUsage } from "../../kafka-wire/reader.ts";
+import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
+import type { WireLimits, WireUsage } from "../../core/kafka-wire/reader.ts";
 
 const MIB = 1024 * 1024;
 const TEXT_BYTES = 8 * MIB;

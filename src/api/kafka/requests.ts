@@ -1,9 +1,7 @@
 /** Turns a request frame into a response: decodes it, calls the handler and encodes the result. */
 
-import { readInt16 } from "../../base/bytes.ts";
-import { ANONYMOUS, anonymousCaller } from "../../broker/caller.ts";
-import type { BrokerAccess } from "../../broker/caller-api.ts";
-import { APIS, type ApiName } from "../../kafka-wire/api-keys.ts";
+import { readInt16 } from "../../core/base/bytes.ts";
+import { APIS, type ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   type Decoded,
   decodeRequest,
@@ -12,11 +10,13 @@ import {
   type RequestHeader,
   type Requests,
   type ResponseInputs,
-} from "../../kafka-wire/messages.ts";
-import { MalformedFrame, WireReader, WireUsage } from "../../kafka-wire/reader.ts";
+} from "../../core/kafka-wire/messages.ts";
+import { MalformedFrame, WireReader, WireUsage } from "../../core/kafka-wire/reader.ts";
+import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { admitLarge, type Weighed } from "../../scheduling/admission.ts";
-import type { ByteRateKey } from "../../security/quota/rates.ts";
+import { ANONYMOUS, anonymousCaller } from "../../server/broker/caller.ts";
+import type { BrokerAccess } from "../../server/broker/caller-api.ts";
+import { admitLarge, type Weighed } from "../../server/scheduling/admission.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { Disconnect, type Handler, type Handlers, type ServerState } from "./handler.ts";
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";

@@ -1,11 +1,11 @@
 /** Encodes responses within a size limit, and long ones over several turns of the event loop. */
-import type { ApiName } from "../../kafka-wire/api-keys.ts";
+import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   encodeResponse,
   type ResponseFrame,
   readdressResponse,
-} from "../../kafka-wire/messages.ts";
-import { FrameTooLarge, WireWriter } from "../../kafka-wire/writer.ts";
+} from "../../core/kafka-wire/messages.ts";
+import { FrameTooLarge, WireWriter } from "../../core/kafka-wire/writer.ts";
 import type { Turns } from "../../ports/turns.ts";
 import { Disconnect } from "./handler.ts";
 import { RESPONSE_BYTES } from "./request-limits.ts";

@@ -3,28 +3,29 @@
  * only ApiVersions and the SASL requests pass, frames must be small, and a deadline runs. Later the
  * client may re-authenticate on the same connection (KIP-368).
  */
-import { EMPTY_BYTES, readInt16, writeInt32 } from "../../base/bytes.ts";
-import { anonymousCaller } from "../../broker/caller.ts";
-import { LOGIN_LIMITS } from "../../broker/login/limits.ts";
-import type {
-  Attempt,
-  ListenerLogin,
-  LoginRefusal,
-  ScramChallenge,
-} from "../../broker/login/listener-login.ts";
-import { beginSasl } from "../../broker/login/sasl-exchange.ts";
-import { EXPIRED, type Session } from "../../broker/login/session.ts";
+
 import type { LoginSettings, SaslMechanism } from "../../config/security/login-config.ts";
-import { APIS } from "../../kafka-wire/api-keys.ts";
+import { EMPTY_BYTES, readInt16, writeInt32 } from "../../core/base/bytes.ts";
+import { APIS } from "../../core/kafka-wire/api-keys.ts";
 import {
   decodeRequest,
   decodeRequestHeader,
   encodeResponse,
   type RequestHeader,
   type ResponseInputs,
-} from "../../kafka-wire/messages.ts";
+} from "../../core/kafka-wire/messages.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { anonymousCaller } from "../../server/broker/caller.ts";
+import { LOGIN_LIMITS } from "../../server/broker/login/limits.ts";
+import type {
+  Attempt,
+  ListenerLogin,
+  LoginRefusal,
+  ScramChallenge,
+} from "../../server/broker/login/listener-login.ts";
+import { beginSasl } from "../../server/broker/login/sasl-exchange.ts";
+import { EXPIRED, type Session } from "../../server/broker/login/session.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { errorNumber } from "./wire-errors.ts";
 

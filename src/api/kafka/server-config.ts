@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { connectionOverrides } from "../../config/connection-overrides.ts";
 import { configNumber } from "../../config/values.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 
 export interface KafkaServerConfig {
   readonly requestMaxBytes: number;

@@ -1,6 +1,6 @@
 /** Maps Ottla's error codes to the numbers of the Kafka protocol. */
-import type { ItemError } from "../../metadata/commands.ts";
-import { ERRORS, type ErrorCode } from "../../model/errors.ts";
+import type { ItemError } from "../../core/metadata/commands.ts";
+import { ERRORS, type ErrorCode } from "../../core/model/errors.ts";
 
 /**
  * Ottla-specific errors map to the closest Kafka error. Kafka clients would read them as

@@ -9,7 +9,7 @@ import {
   CLUSTER_RESOURCE_NAME,
   type ResourceType,
   WILDCARD,
-} from "../../security/acl/binding.ts";
+} from "../../core/security/acl/binding.ts";
 import { collect } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 

@@ -6,7 +6,7 @@ import {
   RESOURCE_TYPES,
   WILDCARD,
   WILDCARD_PRINCIPAL,
-} from "../../security/acl/binding.ts";
+} from "../../core/security/acl/binding.ts";
 import { operationNamed } from "./acl-selection.ts";
 
 /** The operations that imply another one. */

@@ -1,10 +1,10 @@
 /** `ottla acl ...`: who may do what. */
 import { createReadStream } from "node:fs";
 import type { Command } from "commander";
+import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
 import type { Admin } from "../../client/index.ts";
-import { ruleOf } from "../../inspect/acl-rule.ts";
+import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
 import { EXIT } from "../../main/exit-codes.ts";
-import type { AclBinding, AclFilter } from "../../security/acl/binding.ts";
 import { type OutputOptions, withAdmin } from "../common.ts";
 import { count, formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
 import { textLinesOf } from "../records/line-reader.ts";

@@ -1,13 +1,13 @@
 /** `ottla quota ...`: limits on the rates of users, client ids and addresses. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import {
   CLIENT_QUOTA_KEYS,
   type ClientQuota,
   IP_QUOTA_KEYS,
   type QuotaEntity,
   type QuotaKey,
-} from "../../security/quota/entity.ts";
+} from "../../core/security/quota/entity.ts";
 import { withAdmin } from "../common.ts";
 import { formatTable, UsageError } from "../output.ts";
 import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";

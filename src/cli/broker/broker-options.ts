@@ -3,10 +3,10 @@ import { readFile } from "node:fs/promises";
 import type { Command } from "commander";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { ConfigWarning } from "../../config/warnings.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../core/model/metadata-version.ts";
 import { brokerEnvironment } from "../../main/environment.ts";
 import { decodeProperties, parseAssignment, parseProperties } from "../../main/properties.ts";
-import { OttlaError } from "../../model/errors.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../../model/metadata-version.ts";
 import { collect } from "../arguments.ts";
 
 export interface BrokerOptions {

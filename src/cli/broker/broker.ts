@@ -1,10 +1,10 @@
 /** `ottla broker`: runs one broker until it receives a stop signal. */
 
 import { type Command, Option } from "commander";
+import { toOttlaError } from "../../core/model/errors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "../../main/exit-codes.ts";
 import { limitHeapGrowth } from "../../main/heap-growth.ts";
 import { lowerV8ThreadPriority } from "../../main/v8-threads.ts";
-import { toOttlaError } from "../../model/errors.ts";
 import { note } from "../output.ts";
 import { type BrokerOptions, brokerConfig, withBrokerConfig } from "./broker-options.ts";
 

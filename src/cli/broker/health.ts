@@ -9,8 +9,8 @@ import type { Command } from "commander";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
 import { hasOnlyRole } from "../../config/roles.ts";
 import { tlsSettingsOf } from "../../config/security/tls-config.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { version } from "../../main/version.ts";
-import { OttlaError } from "../../model/errors.ts";
 import { integer } from "../arguments.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
@@ -125,7 +125,7 @@ async function askAsKafkaClient(
   createConnection: () => Socket,
   { live, timeoutMs }: Pick<Options, "live" | "timeoutMs">,
 ): Promise<string> {
-  const { encodeRequest } = await import("../../kafka-wire/messages.ts");
+  const { encodeRequest } = await import("../../core/kafka-wire/messages.ts");
   const socket = createConnection();
   try {
     addAbortSignal(AbortSignal.timeout(timeoutMs), socket);

@@ -6,7 +6,7 @@ import type {
   ReplicaComparison,
   ReplicaFindings,
   VerifyPorts,
-} from "../../storage/verify/verify.ts";
+} from "../../server/storage/verify/verify.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { formatTable, note, writeJson, writeLine } from "../output.ts";
 
@@ -32,10 +32,10 @@ Examples:
   $ ottla log verify .ottla/dev/broker-1/data --compare .ottla/dev/broker-2/data`,
       ),
   ).action(async (directory: string, options: VerifyOptions) => {
-    const { nodeFiles } = await import("../../adapters/node-files.ts");
-    const { unmappedLevelStores } = await import("../../adapters/level-mappings.ts");
-    const { nativeCodecs } = await import("../../adapters/native-codecs.ts");
-    const { systemClock } = await import("../../adapters/system-clock.ts");
+    const { nodeFiles } = await import("../../adapters/disk/node-files.ts");
+    const { unmappedLevelStores } = await import("../../adapters/leveldb/level-mappings.ts");
+    const { nativeCodecs } = await import("../../adapters/codecs/native-codecs.ts");
+    const { systemClock } = await import("../../adapters/system/system-clock.ts");
     const ports = {
       files: nodeFiles,
       // The check also works with mapped tables, so a failure needs no message.
@@ -53,7 +53,7 @@ Examples:
 }
 
 async function verify(ports: VerifyPorts, path: string, options: VerifyOptions): Promise<boolean> {
-  const { verifyDirectory } = await import("../../storage/verify/verify.ts");
+  const { verifyDirectory } = await import("../../server/storage/verify/verify.ts");
   const found: ReplicaFindings[] = [];
   for await (const replica of verifyDirectory(ports, path)) {
     if (options.output === "json") await writeJson(replica);
@@ -89,7 +89,7 @@ async function compare(
   other: string,
   options: VerifyOptions,
 ): Promise<boolean> {
-  const { compareReplicas } = await import("../../storage/verify/verify.ts");
+  const { compareReplicas } = await import("../../server/storage/verify/verify.ts");
   const { compared, onlyInFirst, onlyInSecond } = await compareReplicas(ports, path, other);
   if (options.output === "json") {
     for (const each of compared) {

@@ -1,7 +1,7 @@
 /** Changes between two snapshots of a cluster. */
 
+import { stateOf } from "../../api/services/inspect/cluster-tally.ts";
 import type { ClusterDescription, TopicDescription } from "../../client/index.ts";
-import { stateOf } from "../../inspect/cluster-tally.ts";
 import { LeaderTracker } from "../dev/leader-watch.ts";
 
 /** Leader changes beyond this number are counted instead of listed. */

@@ -1,7 +1,8 @@
 /** `ottla cluster describe --watch`: the current state of the cluster and its recent changes. */
+
+import { tally } from "../../api/services/inspect/cluster-tally.ts";
 import type { Admin, ClusterDescription, TopicDescription } from "../../client/index.ts";
-import { tally } from "../../inspect/cluster-tally.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import type { OutputFormat } from "../output.ts";
 import { printable, writeJson, writeLine } from "../output.ts";
 import { ClusterChanges } from "./cluster-changes.ts";

@@ -1,11 +1,12 @@
 /** How `cluster describe` shows a cluster. */
-import type { ClusterDescription, QuorumMember } from "../../client/index.ts";
+
 import {
   type BrokerTally,
   lagOf,
   type PartitionTally,
   stateOf,
-} from "../../inspect/cluster-tally.ts";
+} from "../../api/services/inspect/cluster-tally.ts";
+import type { ClusterDescription, QuorumMember } from "../../client/index.ts";
 import { type Cell, formatTable, writeLine } from "../output.ts";
 
 /** The longest column comes last, so that a narrow terminal wraps only that column. */

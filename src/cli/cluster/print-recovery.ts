@@ -1,7 +1,8 @@
 /** The output of `ottla cluster recover`. */
-import type { PartitionOutcome } from "../../broker/recovery/recovered-image.ts";
+
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Recovery } from "../../main/recover-cluster.ts";
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
+import type { PartitionOutcome } from "../../server/broker/recovery/recovered-image.ts";
 import { count, formatTable, printable, styledIf } from "../output.ts";
 
 type Report = ReturnType<typeof recoveryReport>;

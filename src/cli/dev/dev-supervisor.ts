@@ -5,6 +5,8 @@ import { access, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterUpgrade } from "../../client/index.ts";
 import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../config/http-config.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
 import {
   isPortFree,
@@ -21,8 +23,6 @@ import {
   securityDirectoryOf,
   wasSecure,
 } from "../../main/security/local-security.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
 import { note, UsageError } from "../output.ts";
 import type { ConsoleServer } from "./tour/console-server.ts";
 import type { SupervisedBroker } from "./tour/tour.ts";

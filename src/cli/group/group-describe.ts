@@ -1,7 +1,7 @@
 /** Output of `group describe`: Kafka's columns, or one JSON object per line. */
 
+import { type GroupFacts, shownGroup } from "../../api/services/inspect/group-facts.ts";
 import type { GroupState, GroupType } from "../../client/index.ts";
-import { type GroupFacts, shownGroup } from "../../inspect/group-facts.ts";
 import {
   type Cell,
   formatTable,

@@ -1,10 +1,10 @@
 /** `ottla group reset-offsets`, with Kafka's options. It is a dry run without --execute. */
 import { type Command, Option } from "commander";
+import { shownGroup } from "../../api/services/inspect/group-facts.ts";
+import { resetOffsets } from "../../api/services/inspect/reset-offsets.ts";
+import type { PlannedOffset, ResetTarget } from "../../api/services/inspect/reset-plan.ts";
 import type { Admin } from "../../client/index.ts";
-import { shownGroup } from "../../inspect/group-facts.ts";
-import { resetOffsets } from "../../inspect/reset-offsets.ts";
-import type { PlannedOffset, ResetTarget } from "../../inspect/reset-plan.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import { collect, integer } from "../arguments.ts";
 import {
   type ClusterOptions,

@@ -1,13 +1,6 @@
 /** `ottla group ...`: consumer groups, with the options and columns of Kafka's tools. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type {
-  Admin,
-  GroupState,
-  GroupType,
-  MissingGroups,
-  TopicPartition,
-} from "../../client/index.ts";
-import { explainGroup } from "../../inspect/group-explain.ts";
+import { explainGroup } from "../../api/services/inspect/group-explain.ts";
 import {
   factsToExplain,
   findGroup,
@@ -15,8 +8,15 @@ import {
   groupPositions,
   keyOf,
   shownGroup,
-} from "../../inspect/group-facts.ts";
-import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
+} from "../../api/services/inspect/group-facts.ts";
+import type {
+  Admin,
+  GroupState,
+  GroupType,
+  MissingGroups,
+  TopicPartition,
+} from "../../client/index.ts";
+import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { collect } from "../arguments.ts";
 import {
   type ClusterOptions,

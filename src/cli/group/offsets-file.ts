@@ -2,9 +2,9 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { parse } from "csv-parse/sync";
-import { savedText } from "../../base/saved-text.ts";
 import type { TopicPartition } from "../../client/index.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { savedText } from "../../core/base/saved-text.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { UsageError } from "../output.ts";
 
 export interface FileOffset extends TopicPartition {

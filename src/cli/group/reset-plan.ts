@@ -1,7 +1,7 @@
 /** Parses the targets of `group reset-offsets`. */
 import { InvalidArgumentError } from "commander";
-import { isoTime } from "../../base/iso-time.ts";
-import type { TopicScope } from "../../inspect/reset-plan.ts";
+import type { TopicScope } from "../../api/services/inspect/reset-plan.ts";
+import { isoTime } from "../../core/base/iso-time.ts";
 
 /** `TOPIC` or `TOPIC:0,1`. */
 export function topicScope(text: string): TopicScope {

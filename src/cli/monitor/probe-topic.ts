@@ -1,7 +1,7 @@
 /** Reads the probe topic's layout, and applies the changes that `core/placement.ts` decides. */
 import type { Admin, TopicDescription } from "../../client/index.ts";
-import { type ErrorCode, toOttlaError } from "../../model/errors.ts";
-import { OPERATIONS_METADATA_VERSION } from "../../model/metadata-version.ts";
+import { type ErrorCode, toOttlaError } from "../../core/model/errors.ts";
+import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type ProbedBroker, planChanges, type TopicChange } from "./core/placement.ts";
 
 export interface Layout {

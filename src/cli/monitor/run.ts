@@ -1,8 +1,8 @@
 /** The two ways to run the prober: as an exporter, and once as a smoke test. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { MonitorExporter } from "../../adapters/monitor-exporter.ts";
+import { MonitorExporter } from "../../adapters/metrics/monitor-exporter.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { EXIT, formatInOneLine } from "../../main/exit-codes.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { ClusterOptions, OutputOptions } from "../common.ts";
 import { formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
 import { type Finding, RESULTS } from "./core/ledger.ts";

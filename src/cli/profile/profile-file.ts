@@ -2,7 +2,7 @@
 import { mkdir, readFile, realpath, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
-import { savedText } from "../../base/saved-text.ts";
+import { savedText } from "../../core/base/saved-text.ts";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 

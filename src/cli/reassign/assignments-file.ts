@@ -2,9 +2,9 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { z } from "zod";
-import { savedText } from "../../base/saved-text.ts";
 import type { PartitionAssignment } from "../../client/index.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { savedText } from "../../core/base/saved-text.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { UsageError } from "../output.ts";
 
 const ID = "expected an integer from 0 to 2147483647";

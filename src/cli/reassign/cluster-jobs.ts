@@ -1,7 +1,7 @@
 /** `ottla cluster rebalance` and `ottla cluster decommission` */
 import type { Command } from "commander";
 import type { Admin, ReassignmentPlan } from "../../client/index.ts";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { integer } from "../arguments.ts";
 import { withAdmin } from "../common.ts";
 import { note } from "../output.ts";

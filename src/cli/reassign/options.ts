@@ -1,6 +1,6 @@
 /** The options of the commands that move partitions. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { REASSIGNMENT_LIMITS } from "../../model/reassignment-limits.ts";
+import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
 import { integer } from "../arguments.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
 

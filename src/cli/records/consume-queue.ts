@@ -1,7 +1,7 @@
 /** `ottla consume --queue`: prints records as a member of a share group. */
 import type { IsolationLevel } from "../../client/index.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
-import { toOttlaError } from "../../model/errors.ts";
 import type { ClusterOptions } from "../common.ts";
 import { note, write } from "../output.ts";
 import type { RecordDecoder } from "../schema/record-codec.ts";

@@ -1,15 +1,15 @@
 /** `ottla consume`: prints records, from assigned partitions or as a member of a group. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
+import { keyOf } from "../../api/services/inspect/group-facts.ts";
 import type {
   Consumer,
   IsolationLevel,
   PartitionOffset,
   TopicPartition,
 } from "../../client/index.ts";
-import { keyOf } from "../../inspect/group-facts.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { integer, type StartPosition } from "../arguments.ts";
 import {
   type ClusterOptions,

@@ -1,8 +1,8 @@
 /** Records of `ottla produce`: lines of bytes, with or without a key. */
 
 import { isUtf8 } from "node:buffer";
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { asUtf8 } from "./text-encoding.ts";
 
 const NEWLINE = 0x0a;

@@ -2,11 +2,11 @@
 import type { Readable } from "node:stream";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Producer } from "../../client/index.ts";
+import type { Compression } from "../../core/model/compression.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { EXIT, exitCodeOf } from "../../main/exit-codes.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
-import type { Compression } from "../../model/compression.ts";
-import { type ErrorCode, OttlaError, toOttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
 import { integer, partitionNumber } from "../arguments.ts";
 import { type ClusterOptions, type OutputOptions, withCluster } from "../common.ts";
 import {

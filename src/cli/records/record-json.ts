@@ -1,7 +1,7 @@
 /** The JSON form of a record: `consume --output json` prints it and `produce --input json` reads it. */
 import { isUtf8 } from "node:buffer";
-import { memberOf, partsOf } from "../../base/json-spans.ts";
-import { recordList, withOwnFields } from "../../record/printed-record.ts";
+import { memberOf, partsOf } from "../../core/base/json-spans.ts";
+import { recordList, withOwnFields } from "../../core/record/printed-record.ts";
 import type { PrintableRecord } from "./record-format.ts";
 
 type JsonBytes = string | null | { readonly base64: string };

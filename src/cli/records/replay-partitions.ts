@@ -1,6 +1,6 @@
 /** What `ottla produce --keep-partitions` checks before it writes. */
 import { stat } from "node:fs/promises";
-import { toOttlaError } from "../../model/errors.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import { type ClusterOptions, withAdmin } from "../common.ts";
 import { openInput, placeOf, type RecordReader, STANDARD_INPUT } from "./produce-input.ts";
 import { recordLines } from "./record-json.ts";

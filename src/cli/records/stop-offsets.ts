@@ -1,6 +1,7 @@
 /** Decides where each partition ends for `--until` and `--exit-at-end`. */
+
+import { keyOf } from "../../api/services/inspect/group-facts.ts";
 import type { PartitionOffset, TopicPartition } from "../../client/index.ts";
-import { keyOf } from "../../inspect/group-facts.ts";
 import type { UntilPosition } from "./positions.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
 /** Detects the encoding of text input from its first bytes, and converts UTF-16 to UTF-8. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 
 /** The length of the longest byte order mark. */
 const MARK_BYTES = 4;

@@ -1,8 +1,6 @@
 /** What the subcommands of `ottla schema` do. Each takes the registry, its options and its arguments. */
-import { compareText } from "../../base/text.ts";
-import { EXIT } from "../../main/exit-codes.ts";
-import type { SchemaType } from "../../schema/types.ts";
-import { SchemaRegistryError } from "../../schema-client/errors.ts";
+
+import { SchemaRegistryError } from "../../client/schema/errors.ts";
 import type {
   CompatibilityLevel,
   RegistryMode,
@@ -10,7 +8,10 @@ import type {
   SchemaReference,
   SchemaRegistry,
   SchemaVersion,
-} from "../../schema-client/index.ts";
+} from "../../client/schema/index.ts";
+import { compareText } from "../../core/base/text.ts";
+import type { SchemaType } from "../../core/model/schema-types.ts";
+import { EXIT } from "../../main/exit-codes.ts";
 import type { OutputOptions } from "../common.ts";
 import {
   count,

@@ -1,7 +1,7 @@
 /** Selects the schema registry that a command uses. */
 import { type Command, Option } from "commander";
 import type { SecurityOptions } from "../../client/index.ts";
-import type { SchemaRegistry } from "../../schema-client/index.ts";
+import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { registryUrls } from "../arguments.ts";
 import { securityOf } from "../credentials.ts";
 import { UsageError } from "../output.ts";
@@ -67,7 +67,7 @@ export async function openRegistry(
   timeoutMs: number,
   security: SecurityOptions = {},
 ): Promise<SchemaRegistry> {
-  const { SchemaRegistry } = await import("../../schema-client/registry.ts");
+  const { SchemaRegistry } = await import("../../client/schema/registry.ts");
   return new SchemaRegistry({
     url,
     ...security,

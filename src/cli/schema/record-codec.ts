@@ -1,13 +1,13 @@
 /** Encodes JSON for `ottla produce`, and decodes records to JSON for `ottla consume`. */
 import { isUtf8 } from "node:buffer";
-import { OttlaError } from "../../model/errors.ts";
+import { framedOf } from "../../client/schema/deserializers.ts";
+import { isRegistryFault } from "../../client/schema/errors.ts";
+import type { SchemaRegistry } from "../../client/schema/index.ts";
+import { schemasOf } from "../../client/schema/schemas.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { type ParsedSchema, SchemaError } from "../../core/model/schema-types.ts";
 import { frame, SCHEMA_ID_HEADERS, withoutLength } from "../../schema/framing.ts";
 import { isObject, parseJson, printJson } from "../../schema/json-text.ts";
-import { type ParsedSchema, SchemaError } from "../../schema/types.ts";
-import { framedOf } from "../../schema-client/deserializers.ts";
-import { isRegistryFault } from "../../schema-client/errors.ts";
-import type { SchemaRegistry } from "../../schema-client/index.ts";
-import { schemasOf } from "../../schema-client/schemas.ts";
 import { note } from "../output.ts";
 import type { Parsed, RecordReader } from "../records/produce-input.ts";
 import type { Decoding, PrintableRecord } from "../records/record-format.ts";

@@ -1,8 +1,8 @@
 /** Reads a schema file. Its encoding and line endings do not change the schema. */
 import { extname } from "node:path";
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
+import type { SchemaType } from "../../core/model/schema-types.ts";
 import { withoutComments } from "../../schema/avro/comments.ts";
-import { SCHEMA_LIMITS } from "../../schema/limits.ts";
-import type { SchemaType } from "../../schema/types.ts";
 import { UsageError } from "../output.ts";
 import { checkFiles, openInput, placeOf } from "../records/produce-input.ts";
 import { asUtf8 } from "../records/text-encoding.ts";

@@ -1,11 +1,11 @@
 /** `ottla schema ...`: the subcommands and their options. The actions load on first use. */
 import { Argument, type Command, InvalidArgumentError, Option } from "commander";
-import { SCHEMA_TYPES } from "../../schema/types.ts";
 import {
   COMPATIBILITY_LEVELS,
   REGISTRY_MODES,
   type SchemaReference,
-} from "../../schema-client/types.ts";
+} from "../../client/schema/types.ts";
+import { SCHEMA_TYPES } from "../../core/model/schema-types.ts";
 import { integer, registryUrls, requestTimeout } from "../arguments.ts";
 import { withOutput } from "../common.ts";
 import { withCredentials } from "../credentials.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import type { Admin, ReplicaLogDir } from "../../client/index.ts";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { integer, topicPartition } from "../arguments.ts";
 import {
   type ClusterOptions,

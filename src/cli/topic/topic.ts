@@ -1,8 +1,8 @@
 /** `ottla topic ...` */
 import type { Command } from "commander";
+import { fetchUsage, totalUsage, type UsageOf } from "../../api/services/inspect/topic-usage.ts";
 import type { ConfigEntry, ResourceConfig, TopicDescription } from "../../client/index.ts";
-import { fetchUsage, totalUsage, type UsageOf } from "../../inspect/topic-usage.ts";
-import { toOttlaError } from "../../model/errors.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import { collect, configs, integer, recordsBefore, replicaAssignment } from "../arguments.ts";
 import {
   type ClusterOptions,

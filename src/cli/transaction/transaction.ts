@@ -1,7 +1,7 @@
 /** `ottla transaction ...`: lists, describes and aborts transactions. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Admin, TransactionListing, TransactionState } from "../../client/index.ts";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { collect, integer, topicPartition } from "../arguments.ts";
 import {
   type ClusterOptions,

@@ -3,7 +3,7 @@
  * one convert the messages, and make the calls that take several requests.
  */
 
-import type { BrokerId } from "../../model/ids.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";

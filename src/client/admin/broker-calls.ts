@@ -1,7 +1,7 @@
 /** Admin calls that only one particular broker can answer. */
 
-import { OttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { invalidArgument, isObject } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { UnaryCalls, UnaryName } from "../cluster/messages.ts";

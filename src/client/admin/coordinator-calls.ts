@@ -2,8 +2,8 @@
  * Sends unary calls to group coordinators. A group is retried until the deadline if its coordinator
  * has moved, is still loading, or does not answer.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import type { ErrorMessage } from "../cluster/messages.ts";

@@ -1,12 +1,12 @@
 /** Consumer group administration: the requests that `Admin` sends to coordinators. */
-import type { AnyGroupState, GroupType } from "../../group/calls.ts";
+import type { AnyGroupState, GroupType } from "../../core/group/calls.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
   decodeAssignment,
   subscribedTopics,
-} from "../../group/classic/consumer-protocol.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../model/ids.ts";
+} from "../../core/group/classic/consumer-protocol.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { QUICK_ATTEMPT_MS, UNKNOWN_TOPIC_MS } from "../cluster/leader-calls.ts";
 import type {

@@ -2,9 +2,9 @@
  * Lists all groups. Each broker knows only the groups in the `__consumer_offsets` partitions that
  * it leads. Partitions that do not answer are retried and then reported as missing.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, NONE, type PartitionIndex } from "../../model/ids.ts";
-import { OFFSETS_TOPIC } from "../../model/internal-topics.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE, type PartitionIndex } from "../../core/model/ids.ts";
+import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";

@@ -1,5 +1,5 @@
 /** Tracks an admin client's calls in progress, so that `close` can wait for them and end them. */
-import { type OttlaError, toOttlaError } from "../../model/errors.ts";
+import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { onAbort } from "../abort.ts";
 
 export class PendingCalls {

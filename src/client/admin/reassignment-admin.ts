@@ -1,7 +1,7 @@
 /** Reads the cluster's layout for the planner, starts jobs, and measures their progress. */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, NONE, uuidFrom } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE, uuidFrom } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { ReassignmentJobMessage, ReassignmentJobResponse } from "../cluster/messages.ts";
 import type { CallOptions } from "../cluster/transport.ts";

@@ -1,5 +1,5 @@
 /** Parsers for the arguments of `Admin`'s reassignment methods. Each throws INVALID_ARGUMENT. */
-import { REASSIGNMENT_LIMITS } from "../../model/reassignment-limits.ts";
+import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
 import { arrayOf, boolean, integer, object, oneOf, optional, string } from "../shapes.ts";
 import { CALL, options } from "./arguments.ts";
 import type {

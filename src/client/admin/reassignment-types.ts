@@ -1,5 +1,5 @@
 /** The types of `Admin`'s methods that move partitions between brokers. */
-import type { BrokerId } from "../../model/ids.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import type { CallOptions } from "./types.ts";
 

@@ -1,5 +1,5 @@
 /** ACLs, users and client quotas: the types of `Admin`'s methods, and their requests and results. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import {
   ACL_OPERATIONS,
   ACL_PERMISSIONS,
@@ -13,14 +13,14 @@ import {
   RESOURCE_TYPES,
   type ResourceType,
   WILDCARD,
-} from "../../security/acl/binding.ts";
+} from "../../core/security/acl/binding.ts";
 import {
   type ClientQuota,
   QUOTA_ENTITY_FIELDS,
   type QuotaEntity,
   type QuotaKey,
-} from "../../security/quota/entity.ts";
-import type { ScramMechanism, UserDescription } from "../../security/scram-credential.ts";
+} from "../../core/security/quota/entity.ts";
+import type { ScramMechanism, UserDescription } from "../../core/security/scram-credential.ts";
 import { checkObject, invalidArgument } from "../arguments.ts";
 import type {
   AclMessage,

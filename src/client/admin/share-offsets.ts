@@ -1,5 +1,5 @@
 /** The start offsets of share groups (KIP-932): the requests that `Admin` sends to coordinators. */
-import type { LeaderEpoch, Offset } from "../../model/ids.ts";
+import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { CallOptions } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";

@@ -1,8 +1,8 @@
 /** Transaction administration (KIP-664): the requests that `Admin` sends to coordinators and leaders. */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, NONE, type Offset } from "../../model/ids.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE, type Offset } from "../../core/model/ids.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../core/model/internal-topics.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../cluster/coordinator-link.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";

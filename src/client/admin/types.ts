@@ -1,5 +1,5 @@
 /** The arguments and results of the admin client's methods. */
-import type { BrokerId, LeaderEpoch, Offset, PartitionIndex } from "../../model/ids.ts";
+import type { BrokerId, LeaderEpoch, Offset, PartitionIndex } from "../../core/model/ids.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import type { ClientOptions } from "../options.ts";
 import type { GroupState } from "./group-admin.ts";

@@ -1,5 +1,5 @@
 /** Parses and formats `host:port` addresses. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
 
 function invalid(value: unknown): OttlaError {

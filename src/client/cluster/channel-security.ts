@@ -9,8 +9,8 @@ import {
   Metadata,
   type ServiceError,
 } from "@grpc/grpc-js";
-import { expectsTls, type Socket } from "../../adapters/client-tls.ts";
-import { OttlaError } from "../../model/errors.ts";
+import { expectsTls, type Socket } from "../../adapters/tls/client-tls.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { type ClientSecurity, isLoopback, tlsProblem } from "../security.ts";
 import { addressText } from "./addresses.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";

@@ -2,10 +2,10 @@
  * Cluster access for Producer, Consumer and Admin: broker connections, the metadata cache, and
  * unary calls that any broker can answer.
  */
-import { systemDiagnostics } from "../../adapters/system-diagnostics.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { systemDiagnostics } from "../../adapters/system/system-diagnostics.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type ClientEnvironment, clientEnvironment } from "../environment.ts";
 import { abortedError, closedError, isUnreachable } from "../errors.ts";

@@ -1,5 +1,5 @@
 /** Tracks which brokers answer, for connection events and `status()`. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Observer } from "../observability/observer.ts";
 import type { BrokerStatus } from "../observability/status.ts";

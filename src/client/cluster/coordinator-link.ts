@@ -1,6 +1,6 @@
 /** Unary calls to one coordinator, whose address is cached until a call fails. */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { errorFrom } from "../errors.ts";
 import { type ClusterClient, RETRY_LIMITS } from "./cluster-client.ts";
 import { retryDelayMs } from "./core/retry-delay.ts";

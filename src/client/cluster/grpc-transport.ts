@@ -1,7 +1,7 @@
 /** The transport over gRPC: one channel for each broker, all calls and streams on it. */
 import { Client, Metadata, type ServiceError } from "@grpc/grpc-js";
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { onAbort } from "../abort.ts";
 import { abortedError, isDenied } from "../errors.ts";

@@ -2,8 +2,8 @@
  * Sends unary calls to partition leaders. An item is retried until the deadline if its leader has
  * changed or does not answer.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, NONE } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE } from "../../core/model/ids.ts";
 import { errorFrom } from "../errors.ts";
 import { type ClusterClient, RETRY_LIMITS } from "./cluster-client.ts";
 import { retryDelayMs } from "./core/retry-delay.ts";

@@ -1,6 +1,6 @@
 /** Reconnects to lost brokers with backoff, in one loop per broker. */
-import { toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import { isUnreachable } from "../errors.ts";
 import type { ClusterClient } from "./cluster-client.ts";
 import { type RetryLimits, retryDelayMs } from "./core/retry-delay.ts";

@@ -1,5 +1,5 @@
 /** The client's port to brokers. gRPC implements it, and so does the simulator. */
-import type { OttlaError } from "../../model/errors.ts";
+import type { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
 import type {
   FetchRequest,

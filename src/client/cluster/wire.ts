@@ -3,8 +3,8 @@
  * code.
  */
 import { type ServiceError, status } from "@grpc/grpc-js";
+import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { type Calls, METHODS } from "../../gen/ottla.api.js";
-import { isErrorCode, OttlaError } from "../../model/errors.ts";
 
 export function methodPath(name: keyof Calls): string {
   return METHODS[name].path;

@@ -1,6 +1,6 @@
 /** Validates the arguments of the consumer's methods. */
-import { OttlaError } from "../../model/errors.ts";
-import type { PartitionIndex } from "../../model/ids.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { PartitionIndex } from "../../core/model/ids.ts";
 import {
   checkObject,
   checkOptional,

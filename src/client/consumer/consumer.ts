@@ -3,8 +3,8 @@
  * delivery.
  */
 
-import type { OttlaError } from "../../model/errors.ts";
-import { NONE, type Offset } from "../../model/ids.ts";
+import type { OttlaError } from "../../core/model/errors.ts";
+import { NONE, type Offset } from "../../core/model/ids.ts";
 import { checkString, invalidArgument } from "../arguments.ts";
 import { ChangeSignal } from "../change-signal.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";

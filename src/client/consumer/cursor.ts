@@ -2,8 +2,8 @@
  * A read position in the decoded records of one partition. Iterators share one cursor; each
  * concurrent worker has its own. Decoding never moves the partition's position; only delivery does.
  */
-import type { OttlaError } from "../../model/errors.ts";
-import { lastOffset } from "../../record/batch.ts";
+import type { OttlaError } from "../../core/model/errors.ts";
+import { lastOffset } from "../../core/record/batch.ts";
 import type { ReadyBatch } from "./core/fetch-buffer.ts";
 import type { Message, RecordSource } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";

@@ -1,6 +1,6 @@
 /** Writes records that could not be processed to a dead-letter topic. */
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { describeValue } from "../arguments.ts";
 import { closedError } from "../errors.ts";
 import { CLIENT_OPTION_KEYS, type ClientOptions } from "../options.ts";

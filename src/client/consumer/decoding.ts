@@ -1,8 +1,8 @@
 /** Decodes batches into messages, and calls the application's deserializers. */
-import { assert } from "../../base/assert.ts";
-import type { Offset } from "../../model/ids.ts";
-import { lastOffset } from "../../record/batch.ts";
-import { visitRecords } from "../../record/records.ts";
+import { assert } from "../../core/base/assert.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import { lastOffset } from "../../core/record/batch.ts";
+import { visitRecords } from "../../core/record/records.ts";
 import { isPromiseLike } from "../arguments.ts";
 import type { AsyncDeserializer } from "../serializers.ts";
 import {

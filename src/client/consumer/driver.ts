@@ -3,9 +3,9 @@
  * drains the core once in each event loop turn in which something happened, and executes the
  * effects.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
-import { isControl, splitBatches } from "../../record/batch.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import { isControl, splitBatches } from "../../core/record/batch.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { UNKNOWN_TOPIC_MS, UnknownTopics } from "../cluster/core/unknown-topics.ts";

@@ -1,5 +1,5 @@
 /** Reports failed messages to the application's `onError`, and pauses or skips them. */
-import type { Offset } from "../../model/ids.ts";
+import type { Offset } from "../../core/model/ids.ts";
 import { onAbort } from "../abort.ts";
 import { isPromiseLike } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";

@@ -1,5 +1,5 @@
 /** One broker's Fetch stream. The client sends positions and credit, and receives batches. */
-import { isErrorCode, type OttlaError } from "../../model/errors.ts";
+import { isErrorCode, type OttlaError } from "../../core/model/errors.ts";
 import type { FetchedPartitionMessage, FetchRequest } from "../cluster/messages.ts";
 import type { ClientStream, Connection } from "../cluster/transport.ts";
 import type { FetchedData, FetchRequestEffect } from "./core/fetch-effects.ts";

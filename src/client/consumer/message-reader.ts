@@ -2,17 +2,17 @@
  * Turns fetched batches into messages: checks, decompresses and decodes them, and delivers them in
  * order.
  */
-import type { Compression } from "../../model/compression.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { Offset } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
+import type { Compression } from "../../core/model/compression.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import {
   type Batch,
   compressionOf,
   hasValidCrc,
   isControl,
   recordsSection,
-} from "../../record/batch.ts";
+} from "../../core/record/batch.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";

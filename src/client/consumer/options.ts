@@ -1,6 +1,6 @@
 /** A consumer's options: Kafka's, in camel case. */
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { checkOptional, describeValue } from "../arguments.ts";
 import { checkOptions, type KnownKeys } from "../check-options.ts";
 import { RETRY_LIMITS } from "../cluster/cluster-client.ts";

@@ -2,7 +2,7 @@
  * Handles one failed delivery of `run`: retries it with backoff, then writes a dead letter or
  * reports it. The delivery stays unacknowledged throughout, so no commit passes the record.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { invalid } from "./arguments.ts";

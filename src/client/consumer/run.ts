@@ -1,5 +1,5 @@
 /** `Consumer.run`: calls the application's handler for each message or batch, in one or more workers. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { CallSettings } from "./arguments.ts";
 import { DeserializationError, type Message } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";

@@ -1,6 +1,6 @@
 /** Lets a consumer that runs inside a broker decode a batch in slices, within that broker's limits. */
-import type { Offset } from "../../model/ids.ts";
-import type { Batch, BatchHeader } from "../../record/batch.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import type { Batch, BatchHeader } from "../../core/record/batch.ts";
 
 export interface SliceRequest {
   readonly topic: string;

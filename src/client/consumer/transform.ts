@@ -2,7 +2,7 @@
  * `Consumer.transform`: consume, transform and produce exactly once. Each transaction holds the
  * output of some messages and the offsets after them. If it aborts, the consumer rewinds.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { abortable, onAbort } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { RETRY_LIMITS } from "../cluster/cluster-client.ts";

@@ -1,5 +1,5 @@
 /** The argument and result types of the consumer's methods. */
-import type { Offset, PartitionIndex } from "../../model/ids.ts";
+import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
 import type { Message, RawRecord } from "./core/messages.ts";
 import type { StartOffset } from "./core/partition-state.ts";
 import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";

@@ -1,5 +1,5 @@
 /** The lag and health of a consumer's partitions. */
-import { type BrokerId, NONE, type Offset } from "../../model/ids.ts";
+import { type BrokerId, NONE, type Offset } from "../../core/model/ids.ts";
 import {
   type ClusterClient,
   PROBE_INTERVAL_MS,

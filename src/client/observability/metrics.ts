@@ -1,5 +1,5 @@
 /** One client's series in a prom-client registry that other clients may share. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import {
   type AllEvents,
   type ClientIdentity,

@@ -3,8 +3,8 @@
  * It drains the core once in each event loop turn in which something happened, and executes the
  * effects.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { BrokerId } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";

@@ -1,8 +1,8 @@
 /** Producer options. Names are Kafka's in camel case, and so are the defaults unless noted. */
 
-import { COMPRESSIONS, type Compression } from "../../model/compression.ts";
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { COMPRESSIONS, type Compression } from "../../core/model/compression.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { checkOptional, invalidArgument } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { RETRY_LIMITS } from "../cluster/cluster-client.ts";

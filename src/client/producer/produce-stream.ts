@@ -1,5 +1,5 @@
 /** One broker's Produce stream. Responses arrive in any order and are matched by correlation id. */
-import { isErrorCode, type OttlaError } from "../../model/errors.ts";
+import { isErrorCode, type OttlaError } from "../../core/model/errors.ts";
 import type {
   ProducePartitionResultMessage,
   ProduceRequest,

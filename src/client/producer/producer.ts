@@ -1,9 +1,9 @@
 /** The public producer API. */
 
-import { assert } from "../../base/assert.ts";
-import { utf8 } from "../../base/bytes.ts";
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { NONE, type PartitionIndex } from "../../model/ids.ts";
+import { assert } from "../../core/base/assert.ts";
+import { utf8 } from "../../core/base/bytes.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE, type PartitionIndex } from "../../core/model/ids.ts";
 import { abortable } from "../abort.ts";
 import { checkArray, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";

@@ -1,8 +1,8 @@
 /** Validates and serializes the records that an application sends. */
-import { text, utf8 } from "../../base/bytes.ts";
-import { OttlaError } from "../../model/errors.ts";
-import type { PartitionIndex } from "../../model/ids.ts";
-import type { FieldValue, RecordHeader } from "../../record/records.ts";
+import { text, utf8 } from "../../core/base/bytes.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { PartitionIndex } from "../../core/model/ids.ts";
+import type { FieldValue, RecordHeader } from "../../core/record/records.ts";
 import { describeValue, invalidArgument, isObject, isPromiseLike } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import type { AsyncSerializer, Bytes, SerializerContext } from "../serializers.ts";

@@ -1,6 +1,6 @@
 /** Promises for batch outcomes, and sends that wait for memory or metadata. */
-import { type OttlaError, toOttlaError } from "../../model/errors.ts";
-import type { Offset, PartitionIndex } from "../../model/ids.ts";
+import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
 import { abortable, onAbort } from "../abort.ts";
 import { abortedError } from "../errors.ts";
 import type { ProducerBatch } from "./core/producer-batch.ts";

@@ -3,8 +3,8 @@
  * order of their calls. The order is kept by topic, because the partition depends on the
  * serialized key.
  */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { NONE } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE } from "../../core/model/ids.ts";
 import type { Timers } from "../../ports/clock.ts";
 import { WakeTimer } from "../wake-timer.ts";
 import { Fifo, tooManySends, WAITING_SENDS_COUNT } from "./core/send-queue.ts";

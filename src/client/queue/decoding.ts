@@ -1,10 +1,15 @@
 /** Finds the acquired records in the batches of a response. */
-import { OttlaError } from "../../model/errors.ts";
-import type { Offset } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import {
+  compressionOf,
+  hasValidCrc,
+  readBatchHeader,
+  recordsSection,
+} from "../../core/record/batch.ts";
+import { visitRecords } from "../../core/record/records.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { compressionOf, hasValidCrc, readBatchHeader, recordsSection } from "../../record/batch.ts";
-import { visitRecords } from "../../record/records.ts";
 import type { RawRecord } from "../consumer/core/messages.ts";
 import type { QueuePartition } from "./core/held-record.ts";
 

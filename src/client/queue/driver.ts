@@ -1,6 +1,6 @@
 /** Connects the queue's core to streams, timers and metadata, and hands out decoded messages. */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
-import { type BrokerId, NONE, partitionKey } from "../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE, partitionKey } from "../../core/model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";

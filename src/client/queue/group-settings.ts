@@ -1,5 +1,5 @@
 /** Stores the settings of a share group that a queue consumer's options give. */
-import { toOttlaError } from "../../model/errors.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { DescribeConfigsResponse } from "../cluster/messages.ts";
 import { throwIf } from "../errors.ts";

@@ -1,5 +1,5 @@
 /** Decodes acquired records, and gives each message to the caller that has waited longest. */
-import { OttlaError, toOttlaError } from "../../model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { DeserializationError, Message, RawRecord } from "../consumer/core/messages.ts";
 import { type Deserializers, deserialize } from "../consumer/decoding.ts";

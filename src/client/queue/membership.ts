@@ -1,6 +1,6 @@
 /** Keeps a member in its share group, and reports its assignment. */
-import { type OttlaError, toOttlaError } from "../../model/errors.ts";
-import { uuidFrom } from "../../model/ids.ts";
+import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { uuidFrom } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../cluster/coordinator-link.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";

@@ -1,5 +1,5 @@
 /** A record of a queue, with the methods that settle it. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { describeValue } from "../arguments.ts";
 import type { Message, MessageHeader } from "../consumer/core/messages.ts";
 import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";

@@ -1,6 +1,6 @@
 /** The options of a queue consumer, and of its `run`. */
-import { OttlaError } from "../../model/errors.ts";
-import { LIMITS } from "../../model/limits.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type KnownKeys } from "../check-options.ts";
 import {

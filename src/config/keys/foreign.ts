@@ -1,5 +1,5 @@
 /** Keys in existing Kafka configurations that Kafka 4.3 does not define. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 
 /** Removed from Kafka in or before 4.0. Kafka ignores them. */
 const REMOVED_KEYS: ReadonlySet<string> = new Set([

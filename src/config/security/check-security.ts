@@ -1,5 +1,5 @@
 /** Checks the security settings as a whole: what stops the start, and what deserves a warning. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { Listener } from "../broker-config.ts";
 import { BROKER_CONFIG_KEYS, validateConfigValue } from "../definitions.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";

@@ -1,5 +1,5 @@
 /** Reads the PLAIN users of JAAS configurations: of `sasl.jaas.config`, and of Java's login file. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 
 /** Passwords by user name. */
 export type StaticUsers = ReadonlyMap<string, string>;

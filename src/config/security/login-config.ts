@@ -1,5 +1,5 @@
 /** The login settings of one listener. They hold secrets, so they are never logged. */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { Listener } from "../broker-config.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
 import { refuse } from "../refuse.ts";

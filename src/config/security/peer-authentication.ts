@@ -2,12 +2,12 @@
  * The internal listener applies no ACLs, so a host that reaches it can join the cluster and bypass
  * them. From `metadata.version` 8, a broker that enforces ACLs must authenticate its peers or opt out.
  */
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import {
   type MetadataVersionRange,
   PEER_AUTHENTICATION_METADATA_VERSION,
   SUPPORTED_METADATA_VERSIONS,
-} from "../../model/metadata-version.ts";
+} from "../../core/model/metadata-version.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
 import { authorizerSettingsOf } from "./access-config.ts";
 import { INTER_BROKER_TLS_KEY } from "./inter-broker-config.ts";

@@ -2,7 +2,7 @@
 import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { BrokerId } from "../../model/ids.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import {
   createFiles,
   manifestText,

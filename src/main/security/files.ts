@@ -1,7 +1,7 @@
 /** Reads and writes the files of a security directory. Only their owner may read them. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { OttlaError } from "../../model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { securityFiles } from "./layout.ts";
 import type { Manifest } from "./settings.ts";
 

@@ -1,6 +1,6 @@
 /** The files of a security directory. Broker and client files use cert-manager's names. */
 import { join } from "node:path";
-import type { BrokerId } from "../../model/ids.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 
 export const ADMIN_USERNAME = "admin";
 

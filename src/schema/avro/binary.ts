@@ -4,9 +4,9 @@
  * its index, and a map is an array of `{ k, v }`.
  */
 import type { Schema, Type } from "avsc";
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { Mismatch } from "../format.ts";
 import { library } from "../library.ts";
-import { SCHEMA_LIMITS } from "../limits.ts";
 import { type AvroType, isNamed } from "./model.ts";
 
 /** The parts of avsc that read an array. */

@@ -1,7 +1,8 @@
 /** The check of field defaults, which only a new schema must pass. */
+
+import { errorAt } from "../../core/model/schema-types.ts";
 import { Mismatch } from "../format.ts";
 import { isObject, propertyOf } from "../json-text.ts";
-import { errorAt } from "../types.ts";
 import { type AvroSchema, type AvroType, branchName, simpleName } from "./model.ts";
 import { AvroValues } from "./values.ts";
 

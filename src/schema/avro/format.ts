@@ -1,7 +1,7 @@
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
+import { SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { isDeeperThan, parseJson, printJson } from "../json-text.ts";
-import { SCHEMA_LIMITS } from "../limits.ts";
-import { SchemaError } from "../types.ts";
 import { AvroBinary } from "./binary.ts";
 import { compareAvro } from "./compare.ts";
 import { checkDefaults } from "./defaults.ts";

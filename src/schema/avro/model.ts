@@ -1,6 +1,7 @@
 /** A parsed Avro schema. A use of a named type is the same object as its definition. */
+
+import type { SchemaError } from "../../core/model/schema-types.ts";
 import { type JsonObject, numberOf } from "../json-text.ts";
-import type { SchemaError } from "../types.ts";
 
 export const PRIMITIVES = [
   "null",

@@ -3,9 +3,13 @@
  * the model keeps every attribute.
  */
 import { LosslessNumber } from "lossless-json";
+import {
+  errorAt,
+  type ResolvedReference,
+  type SchemaError,
+} from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
 import { isObject, type JsonObject, numberOf, parseJson, shown } from "../json-text.ts";
-import { errorAt, type ResolvedReference, type SchemaError } from "../types.ts";
 import { withoutComments } from "./comments.ts";
 import { isSameDefinition } from "./meaning.ts";
 import {

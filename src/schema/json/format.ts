@@ -1,7 +1,7 @@
 import { isInteger, parse } from "lossless-json";
+import { SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { canonicalJson, isObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
-import { SchemaError } from "../types.ts";
 import { compareJsonSchema } from "./compare.ts";
 import type { JsonSchema } from "./model.ts";
 import { parseJsonSchema } from "./parse.ts";

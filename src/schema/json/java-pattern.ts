@@ -2,7 +2,7 @@
  * Translates a pattern of `java.util.regex` for JavaScript's Unicode mode. Node 20 has no inline
  * flags, so each flag is applied to the parts that it governs.
  */
-import { SCHEMA_LIMITS } from "../limits.ts";
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { classOfEscape, classOfProperty } from "./java-classes.ts";
 
 const CONTROLS: Record<string, number> = { a: 7, t: 9, n: 10, f: 12, r: 13, e: 27 };

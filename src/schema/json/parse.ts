@@ -1,7 +1,8 @@
 /** Reads a JSON Schema into its model, and resolves every `$ref` among the given documents. */
+
+import { errorAt, type ResolvedReference } from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
 import { isObject, type JsonObject, parseJson, shown } from "../json-text.ts";
-import { errorAt, type ResolvedReference } from "../types.ts";
 import type { Draft, JsonSchema, Node } from "./model.ts";
 
 /** Relative names are resolved against this address. It is never contacted. */

@@ -2,8 +2,9 @@
  * JSON Schema specifies JavaScript's regular expressions, but Confluent's registry and serializers use
  * Java's. A pattern is read as Java's if it uses syntax that only Java has.
  */
+
+import { errorAt } from "../../core/model/schema-types.ts";
 import { shown } from "../json-text.ts";
-import { errorAt } from "../types.ts";
 import { regExpOf } from "./java-classes.ts";
 import { translateJavaPattern } from "./java-pattern.ts";
 

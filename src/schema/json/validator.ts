@@ -1,8 +1,8 @@
 /** Validation by ajv. ajv escapes property names and constants in the code that it generates. */
 import type { Ajv, ErrorObject, Options } from "ajv";
+import { errorAt, type SchemaError } from "../../core/model/schema-types.ts";
 import { listed, printJson } from "../json-text.ts";
 import { library } from "../library.ts";
-import { errorAt, type SchemaError } from "../types.ts";
 import type { Draft, Node } from "./model.ts";
 import { patternOf } from "./patterns.ts";
 

@@ -1,8 +1,8 @@
+import { type EncodeOptions, SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { readMessageIndexes, writeMessageIndexes } from "../framing.ts";
 import { listed, parseJson, printJson } from "../json-text.ts";
 import { library } from "../library.ts";
-import { type EncodeOptions, SchemaError } from "../types.ts";
 import { compareProtobuf } from "./compare.ts";
 import { fromValue } from "./from-value.ts";
 import type { ProtobufSchema } from "./model.ts";

@@ -5,7 +5,7 @@ import type {
   FieldDescriptorProto,
   FileDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
-import { errorAt, type SchemaError } from "../types.ts";
+import { errorAt, type SchemaError } from "../../core/model/schema-types.ts";
 import { join, scopedNames, TYPE } from "./model.ts";
 
 export class Linker {

@@ -1,10 +1,10 @@
 /** Converts options between their text and their descriptor form. */
 import type { DescMessage, Message, Registry } from "@bufbuild/protobuf";
 import type { FileOptions } from "@bufbuild/protobuf/wkt";
+import { errorAt } from "../../core/model/schema-types.ts";
 import { Mismatch } from "../format.ts";
 import { byText } from "../json-text.ts";
 import { library } from "../library.ts";
-import { errorAt } from "../types.ts";
 import { fromValue } from "./from-value.ts";
 import {
   type Field,

@@ -1,9 +1,9 @@
 /** Loads a Protobuf schema and its imports, each from text or from a base64 descriptor. */
 import type { FileRegistry } from "@bufbuild/protobuf";
 import type { FileDescriptorProto } from "@bufbuild/protobuf/wkt";
+import { type ResolvedReference, SchemaError } from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
 import { library } from "../library.ts";
-import { type ResolvedReference, SchemaError } from "../types.ts";
 import { builtInText, wellKnownFile } from "./built-in.ts";
 import { Linker } from "./link.ts";
 import { MAIN_FILE, type ProtobufSchema } from "./model.ts";

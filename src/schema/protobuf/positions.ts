@@ -1,8 +1,8 @@
 /** A record names its message by indexes: the positions among the messages of each scope. */
 import type { DescFile, DescMessage, FileRegistry } from "@bufbuild/protobuf";
 import type { DescriptorProto } from "@bufbuild/protobuf/wkt";
+import { SchemaError } from "../../core/model/schema-types.ts";
 import { listed } from "../json-text.ts";
-import { SchemaError } from "../types.ts";
 import { join } from "./model.ts";
 
 export interface IndexedMessage {

@@ -1,7 +1,8 @@
 /** The tokens of `.proto` text, and the grammar of constants. */
+
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
+import { errorAt, SchemaError } from "../../core/model/schema-types.ts";
 import { shortestFloat, shown } from "../json-text.ts";
-import { SCHEMA_LIMITS } from "../limits.ts";
-import { errorAt, SchemaError } from "../types.ts";
 import { bytesOfText, textOfBytes } from "./strings.ts";
 
 /** An option's value: a quoted string, a number or name, a list, or a message. */

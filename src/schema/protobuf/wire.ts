@@ -5,8 +5,8 @@
  */
 import type { DescMessage, Registry } from "@bufbuild/protobuf";
 import type { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { library } from "../library.ts";
-import { SCHEMA_LIMITS } from "../limits.ts";
 import { type Field, isMap, PRESENCE, SCALARS, type Scalar, scalarOf } from "./model.ts";
 import { bytesOfText, isEncodable, textOfBytes } from "./strings.ts";
 

@@ -19,19 +19,19 @@
  *   fail-over [lose]              another coordinator reads what is committed (or all there is)
  *   log                           what the log holds, oldest first
  */
-import { text, utf8 } from "../../../src/base/bytes.ts";
-import type { Answer, GroupError, JoinProtocol, Now } from "../../../src/group/calls.ts";
+import { text, utf8 } from "../../../src/core/base/bytes.ts";
+import type { Answer, GroupError, JoinProtocol, Now } from "../../../src/core/group/calls.ts";
 import {
   decodeSubscription,
   encodeSubscription,
-} from "../../../src/group/classic/consumer-protocol.ts";
+} from "../../../src/core/group/classic/consumer-protocol.ts";
 import {
   decodeGroupValue,
   decodeKey,
   decodeOffsetValue,
   type GroupRecord,
-} from "../../../src/group/offsets-topic/records.ts";
-import { GroupShard, type ShardConfig } from "../../../src/group/shard.ts";
+} from "../../../src/core/group/offsets-topic/records.ts";
+import { GroupShard, type ShardConfig } from "../../../src/core/group/shard.ts";
 import type { Command } from "../../../tools/support/golden-script.ts";
 
 interface Client {

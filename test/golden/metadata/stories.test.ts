@@ -3,20 +3,23 @@
  * and under it stands what became of the partition. `r` replicas, `e` leader epoch.
  */
 import { describe, expect, it } from "vitest";
-import { decideAlterConfigs } from "../../../src/metadata/decide/alter-configs.ts";
-import { decideAlterPartition } from "../../../src/metadata/decide/alter-partition.ts";
+import { decideAlterConfigs } from "../../../src/core/metadata/decide/alter-configs.ts";
 import {
   decideControlledShutdown,
   hasLeadersToMove,
-} from "../../../src/metadata/decide/controlled-shutdown.ts";
-import { decideCreateTopics } from "../../../src/metadata/decide/create-topics.ts";
-import { decideBalance, decideElectLeaders } from "../../../src/metadata/decide/elect-leaders.ts";
-import { decideFenceBrokers } from "../../../src/metadata/decide/fence-brokers.ts";
+} from "../../../src/core/metadata/decide/brokers/controlled-shutdown.ts";
+import { decideFenceBrokers } from "../../../src/core/metadata/decide/brokers/fence-brokers.ts";
 import {
   decideAssignDirectories,
   decideReplicasFailed,
-} from "../../../src/metadata/decide/replica-reports.ts";
-import { topicByName } from "../../../src/metadata/image.ts";
+} from "../../../src/core/metadata/decide/brokers/replica-reports.ts";
+import { decideAlterPartition } from "../../../src/core/metadata/decide/partitions/alter-partition.ts";
+import {
+  decideBalance,
+  decideElectLeaders,
+} from "../../../src/core/metadata/decide/partitions/elect-leaders.ts";
+import { decideCreateTopics } from "../../../src/core/metadata/decide/topics/create-topics.ts";
+import { topicByName } from "../../../src/core/metadata/image.ts";
 import { MetadataCluster } from "../../support/metadata-cluster.ts";
 
 /** Topic `t` with one partition on brokers 1, 2 and 3, all alive, min.insync.replicas 2. */

@@ -1,5 +1,5 @@
 /** Reading a valid history to find a place to break it, and breaking it; for the mutators. */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { AnomalyName } from "../../../tools/history/findings.ts";
 import type {
   HistoryLine,

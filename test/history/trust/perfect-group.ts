@@ -3,7 +3,7 @@
  * given records and commit, partitions change hands, members crash, and some are frozen: they go on
  * with what they had while others have it already, and their commits are refused.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { HistoryWriter, PolledRecord } from "../../../tools/history/format.ts";
 import type { Call, Ending } from "./perfect-call.ts";
 

@@ -5,7 +5,7 @@
  * replaced, clients crash and go on under another name, seek, prefetch, fall out of range as records
  * are deleted. The checker must accuse none of it.
  */
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import {
   type HistoryLine,
   HistoryWriter,

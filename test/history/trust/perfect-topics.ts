@@ -1,5 +1,5 @@
 /** Calls to a controller that never errs, on a few topics; for `perfect-run.ts`. */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { HistoryWriter, JsonObject, JsonValue } from "../../../tools/history/format.ts";
 import type { Call, Ending } from "./perfect-call.ts";
 

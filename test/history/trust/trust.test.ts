@@ -3,7 +3,7 @@
  * anomaly in each of 1,000 histories broken in each of more than forty ways.
  */
 import { describe, expect, it } from "vitest";
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { checkHistory } from "../../../tools/history/check.ts";
 import { LOG_ANOMALIES } from "../../../tools/history/findings.ts";
 import { Site } from "./editing.ts";

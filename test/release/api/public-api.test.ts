@@ -20,7 +20,7 @@ type Edit = readonly [folder: string, suffix: string, from: string | RegExp, to:
 
 const types = (from: string | RegExp, to: string): Edit => ["dist/client", ".d.ts", from, to];
 const command = (from: string | RegExp, to: string): Edit => ["dist/cli", ".js", from, to];
-const model = (from: string | RegExp, to: string): Edit => ["dist/model", ".js", from, to];
+const model = (from: string | RegExp, to: string): Edit => ["dist/core/model", ".js", from, to];
 const proto = (from: string | RegExp, to: string): Edit => ["proto", ".proto", from, to];
 
 async function snapshotAfter(edits: readonly Edit[]): Promise<Snapshot> {
@@ -159,7 +159,12 @@ it("additions, renamed inner types and other comments are compatible", async () 
     types("readonly clusterId: string;", "$& readonly name: string;"),
     types(/ProducerSettings/g, "Renamed"),
     types(/\/\*\*[\s\S]*?\*\//g, ""),
-    ["dist/model", "errors.d.ts", "readonly CORRUPT_MESSAGE:", "readonly NEW_CODE: ErrorRow; $&"],
+    [
+      "dist/core/model",
+      "errors.d.ts",
+      "readonly CORRUPT_MESSAGE:",
+      "readonly NEW_CODE: ErrorRow; $&",
+    ],
     model("CORRUPT_MESSAGE: row", 'NEW_CODE: row(-1, false, "INTERNAL", ""), $&'),
     model('labels: ["topic"]', 'labels: ["topic", "listener"]'),
     command('.option("--rate <n>"', '.option("--burst <n>")$&'),

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { Command } from "commander";
 import protobuf from "protobufjs";
 import type * as Program from "../../../src/cli/program.ts";
-import type * as Errors from "../../../src/model/errors.ts";
-import type * as Metrics from "../../../src/model/metrics.ts";
+import type * as Errors from "../../../src/core/model/errors.ts";
+import type * as Metrics from "../../../src/core/model/metrics.ts";
 import { importFrom } from "../builds.ts";
 import type { Entry } from "./entry.ts";
 
@@ -87,8 +87,13 @@ function entriesOfDefinition(definition: protobuf.ReflectionObject): Entry[] {
   return [[name, []], ...members.flatMap(entriesOfDefinition)];
 }
 
+/** Releases up to 0.2.0 have no `core` folder. */
+function modelFolder(root: string): string {
+  return existsSync(join(root, "dist/core")) ? "dist/core/model" : "dist/model";
+}
+
 export async function metricEntries(root: string): Promise<Entry[]> {
-  const metrics = await importFrom<typeof Metrics>(root, "dist/model/metrics.js");
+  const metrics = await importFrom<typeof Metrics>(root, `${modelFolder(root)}/metrics.js`);
   const kinds = { counter: metrics.COUNTERS, gauge: metrics.GAUGES, histogram: metrics.HISTOGRAMS };
   return Object.entries(kinds).flatMap(([kind, rows]) =>
     Object.entries<Metrics.MetricRow>(rows).map(
@@ -101,7 +106,7 @@ export async function metricEntries(root: string): Promise<Entry[]> {
 }
 
 export async function errorEntries(root: string): Promise<Entry[]> {
-  const { ERRORS } = await importFrom<typeof Errors>(root, "dist/model/errors.js");
+  const { ERRORS } = await importFrom<typeof Errors>(root, `${modelFolder(root)}/errors.js`);
   return Object.entries(ERRORS).map(([code, { grpc, kafka, retriable }]) => [
     `error ${code}`,
     [`kafka ${kafka}`, `grpc ${grpc}`, `retriable ${retriable}`],

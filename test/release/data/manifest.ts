@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
-import { SECURITY_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import { SECURITY_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";

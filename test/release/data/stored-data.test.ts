@@ -8,7 +8,7 @@ import {
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
-} from "../../../src/model/metadata-version.ts";
+} from "../../../src/core/model/metadata-version.ts";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";

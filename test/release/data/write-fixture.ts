@@ -11,7 +11,7 @@ import {
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
-} from "../../../src/model/metadata-version.ts";
+} from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import kafkajs from "kafkajs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
-import { HIGHEST_METADATA_VERSION as LEVEL } from "../../../src/model/metadata-version.ts";
+import { HIGHEST_METADATA_VERSION as LEVEL } from "../../../src/core/model/metadata-version.ts";
 import { type Build, buildRelease, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { newProducer, withBroker } from "../data/sequenced-producer.ts";
 import { MixedCluster } from "../mixed-cluster.ts";

@@ -1,7 +1,7 @@
 /** A cluster of a release is upgraded to the current build under load, then rolled back. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
-import { HIGHEST_METADATA_VERSION } from "../../../src/model/metadata-version.ts";
+import { HIGHEST_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
 import { type Build, buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";

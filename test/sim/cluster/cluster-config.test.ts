@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { brokerConfig, drawProperties } from "../../../tools/sim/cluster/cluster-config.ts";
 
 const SHAPE = { brokersCount: 3, votersCount: 3, properties: new Map(), snapshotBytes: 3_000 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Script } from "../../../tools/sim/scenarios/story.ts";
+import { Script } from "../../../tools/sim/scenarios/script/script.ts";
 
 test("a cluster is not at rest while a broker is taken for its former life", async () => {
   const { failure } = await Script.play({}, async (script) => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { FAULT_KINDS, FAULTS, faultsNamed } from "../../../tools/sim/faults/catalogue.ts";
 import { FaultDraw } from "../../../tools/sim/faults/fault-kind.ts";
 import { drawPlan, parsePlan } from "../../../tools/sim/faults/plan.ts";

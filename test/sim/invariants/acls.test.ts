@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { aclKey } from "../../../src/security/acl/binding.ts";
-import { topicAcl } from "../../../tools/sim/clients/acl-users.ts";
+import { aclKey } from "../../../src/core/security/acl/binding.ts";
+import { topicAcl } from "../../../tools/sim/clients/programs/acl-users.ts";
 import { AclInvariants, DENIED } from "../../../tools/sim/invariants/a-acls.ts";
 
 const READ = topicAcl("User:alice", "read", "orders");

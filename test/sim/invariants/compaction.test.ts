@@ -1,9 +1,7 @@
 import { expect, test } from "vitest";
-import { type Batch, readBatchHeader, recordsSection } from "../../../src/record/batch.ts";
-import { BatchCompaction, batchOf } from "../../../src/record/batch-compaction.ts";
-import { DenseBatches } from "../../../src/record/dense-batches.ts";
-import { cleanedIsCommitted } from "../../../tools/sim/invariants/p19-cleaned-committed.ts";
-import { compaction } from "../../../tools/sim/invariants/p20-compaction.ts";
+import { type Batch, readBatchHeader, recordsSection } from "../../../src/core/record/batch.ts";
+import { BatchCompaction, batchOf } from "../../../src/core/record/batch-compaction.ts";
+import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import {
   bytesOf,
   type Fixture,
@@ -12,7 +10,9 @@ import {
   partitionState,
   play,
   TOPIC,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { cleanedIsCommitted } from "../../../tools/sim/invariants/partitions/p19-cleaned-committed.ts";
+import { compaction } from "../../../tools/sim/invariants/partitions/p20-compaction.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../tools/sim/world/sim-timers.ts";
 

@@ -1,13 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { encodeKey, encodeValue } from "../../../src/group/consumer/records.ts";
-import { encodeGroupKey, encodeGroupValue } from "../../../src/group/offsets-topic/records.ts";
-import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
-import { memberEpochs } from "../../../tools/sim/invariants/g10-member-epochs.ts";
-import {
-  consumerGroupLog,
-  whatIsUnassigned,
-} from "../../../tools/sim/invariants/g14-consumer-group-log.ts";
+import { encodeKey, encodeValue } from "../../../src/core/group/consumer/records.ts";
+import { encodeGroupKey, encodeGroupValue } from "../../../src/core/group/offsets-topic/records.ts";
+import { OFFSETS_TOPIC } from "../../../src/core/model/internal-topics.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
 import {
   type Fixture,
   type Make,
@@ -15,7 +10,12 @@ import {
   play,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { memberEpochs } from "../../../tools/sim/invariants/groups/g10-member-epochs.ts";
+import {
+  consumerGroupLog,
+  whatIsUnassigned,
+} from "../../../tools/sim/invariants/groups/g14-consumer-group-log.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about consumer groups is broken once on purpose, and once almost.

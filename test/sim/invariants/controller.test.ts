@@ -1,16 +1,13 @@
 import { expect, test } from "vitest";
-import type { ControllerRequestName } from "../../../src/metadata/commands.ts";
-import type { MetadataRecord, PartitionState } from "../../../src/metadata/records.ts";
-import type { ControllerRequest } from "../../../tools/sim/cluster/run-context.ts";
-import { partitionMetadata } from "../../../tools/sim/invariants/c-partition-metadata.ts";
-import { isrMembers } from "../../../tools/sim/invariants/c3-isr-members.ts";
-import { cleanElection } from "../../../tools/sim/invariants/c7-clean-election.ts";
-import { alterPartition } from "../../../tools/sim/invariants/c8-alter-partition.ts";
-import { registration as registrationInvariant } from "../../../tools/sim/invariants/c10-registration.ts";
-import { topicIdentity } from "../../../tools/sim/invariants/c14-topic-identity.ts";
-import { activeController } from "../../../tools/sim/invariants/c16-active-controller.ts";
-import { controllerHistory } from "../../../tools/sim/invariants/r20-controller-history.ts";
-import { uniqueIds } from "../../../tools/sim/invariants/r21-unique-ids.ts";
+import type { ControllerRequestName } from "../../../src/core/metadata/commands.ts";
+import type { MetadataRecord, PartitionState } from "../../../src/core/metadata/records.ts";
+import { partitionMetadata } from "../../../tools/sim/invariants/controller/c-partition-metadata.ts";
+import { isrMembers } from "../../../tools/sim/invariants/controller/c3-isr-members.ts";
+import { cleanElection } from "../../../tools/sim/invariants/controller/c7-clean-election.ts";
+import { alterPartition } from "../../../tools/sim/invariants/controller/c8-alter-partition.ts";
+import { registration as registrationInvariant } from "../../../tools/sim/invariants/controller/c10-registration.ts";
+import { topicIdentity } from "../../../tools/sim/invariants/controller/c14-topic-identity.ts";
+import { activeController } from "../../../tools/sim/invariants/controller/c16-active-controller.ts";
 import {
   entry,
   type Fixture,
@@ -22,7 +19,10 @@ import {
   registration,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { controllerHistory } from "../../../tools/sim/invariants/raft/r20-controller-history.ts";
+import { uniqueIds } from "../../../tools/sim/invariants/raft/r21-unique-ids.ts";
+import type { ControllerRequest } from "../../../tools/sim/observers/run-context.ts";
 
 // Each statement about the controller and its metadata is broken once on purpose, and once almost.
 

@@ -1,20 +1,13 @@
 import { expect, test } from "vitest";
-import { encodeAssignment } from "../../../src/group/classic/consumer-protocol.ts";
+import { encodeAssignment } from "../../../src/core/group/classic/consumer-protocol.ts";
 import {
   encodeGroupKey,
   encodeGroupValue,
   encodeOffsetKey,
-} from "../../../src/group/offsets-topic/records.ts";
-import { OFFSETS_TOPIC } from "../../../src/model/internal-topics.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
+} from "../../../src/core/group/offsets-topic/records.ts";
+import { OFFSETS_TOPIC } from "../../../src/core/model/internal-topics.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { GroupLedger } from "../../../tools/sim/clients/group-ledger.ts";
-import type { CallOf, GroupAnswered } from "../../../tools/sim/cluster/group-calls.ts";
-import type { Invariant } from "../../../tools/sim/cluster/run-context.ts";
-import { oneOwner } from "../../../tools/sim/invariants/g1-one-owner.ts";
-import { generations } from "../../../tools/sim/invariants/g2-generations.ts";
-import { fencedMembers } from "../../../tools/sim/invariants/g3-fenced-members.ts";
-import { offsets } from "../../../tools/sim/invariants/o1-offsets.ts";
-import { offsetsStay } from "../../../tools/sim/invariants/o4-offsets-stay.ts";
 import {
   type Fixture,
   type Make,
@@ -22,7 +15,14 @@ import {
   play,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { oneOwner } from "../../../tools/sim/invariants/groups/g1-one-owner.ts";
+import { generations } from "../../../tools/sim/invariants/groups/g2-generations.ts";
+import { fencedMembers } from "../../../tools/sim/invariants/groups/g3-fenced-members.ts";
+import { offsets } from "../../../tools/sim/invariants/groups/o1-offsets.ts";
+import { offsetsStay } from "../../../tools/sim/invariants/groups/o4-offsets-stay.ts";
+import type { CallOf, GroupAnswered } from "../../../tools/sim/observers/requests/group-calls.ts";
+import type { Invariant } from "../../../tools/sim/observers/run-context.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about groups is broken once on purpose, and once almost.

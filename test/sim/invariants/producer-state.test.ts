@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { type Batch, readBatchHeader } from "../../../src/record/batch.ts";
-import { DenseBatches } from "../../../src/record/dense-batches.ts";
-import { producerState } from "../../../tools/sim/invariants/i5-producer-state.ts";
+import { type Batch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import {
   bytesOf,
   type Fixture,
   type MadeBatch,
   play,
   TOPIC,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { producerState } from "../../../tools/sim/invariants/producers/i5-producer-state.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 const of = (id: number, epoch: number, base: number, sequence: number): MadeBatch => ({

@@ -6,24 +6,7 @@ import type {
   SnapshotRequest,
   VoteRequest,
   VoteResponse,
-} from "../../../src/raft/messages.ts";
-import { electionSafety } from "../../../tools/sim/invariants/r1-election-safety.ts";
-import { voteOnce } from "../../../tools/sim/invariants/r2-vote-once.ts";
-import { voteDurability } from "../../../tools/sim/invariants/r3-vote-durability.ts";
-import { ackDurability } from "../../../tools/sim/invariants/r4-ack-durability.ts";
-import { termMonotone } from "../../../tools/sim/invariants/r5-term-monotone.ts";
-import { raftLogMatching } from "../../../tools/sim/invariants/r6-log-matching.ts";
-import { stateMachineSafety } from "../../../tools/sim/invariants/r7-state-machine-safety.ts";
-import { leaderCompleteness } from "../../../tools/sim/invariants/r8-leader-completeness.ts";
-import { leaderAppendOnly } from "../../../tools/sim/invariants/r9-leader-append-only.ts";
-import { commitRule } from "../../../tools/sim/invariants/r10-commit-rule.ts";
-import { commitMonotone } from "../../../tools/sim/invariants/r12-commit-monotone.ts";
-import { voterChanges } from "../../../tools/sim/invariants/r13-voter-changes.ts";
-import { removedVoter } from "../../../tools/sim/invariants/r14-removed-voter.ts";
-import { checkQuorum } from "../../../tools/sim/invariants/r15-check-quorum.ts";
-import { preVoteHarmless } from "../../../tools/sim/invariants/r16-pre-vote.ts";
-import { snapshots } from "../../../tools/sim/invariants/r17-snapshots.ts";
-import { storageHonesty } from "../../../tools/sim/invariants/r22-storage-honesty.ts";
+} from "../../../src/core/raft/messages.ts";
 import {
   config,
   entry,
@@ -32,7 +15,24 @@ import {
   play,
   raftNode,
   VOTERS,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { electionSafety } from "../../../tools/sim/invariants/raft/r1-election-safety.ts";
+import { voteOnce } from "../../../tools/sim/invariants/raft/r2-vote-once.ts";
+import { voteDurability } from "../../../tools/sim/invariants/raft/r3-vote-durability.ts";
+import { ackDurability } from "../../../tools/sim/invariants/raft/r4-ack-durability.ts";
+import { termMonotone } from "../../../tools/sim/invariants/raft/r5-term-monotone.ts";
+import { raftLogMatching } from "../../../tools/sim/invariants/raft/r6-log-matching.ts";
+import { stateMachineSafety } from "../../../tools/sim/invariants/raft/r7-state-machine-safety.ts";
+import { leaderCompleteness } from "../../../tools/sim/invariants/raft/r8-leader-completeness.ts";
+import { leaderAppendOnly } from "../../../tools/sim/invariants/raft/r9-leader-append-only.ts";
+import { commitRule } from "../../../tools/sim/invariants/raft/r10-commit-rule.ts";
+import { commitMonotone } from "../../../tools/sim/invariants/raft/r12-commit-monotone.ts";
+import { voterChanges } from "../../../tools/sim/invariants/raft/r13-voter-changes.ts";
+import { removedVoter } from "../../../tools/sim/invariants/raft/r14-removed-voter.ts";
+import { checkQuorum } from "../../../tools/sim/invariants/raft/r15-check-quorum.ts";
+import { preVoteHarmless } from "../../../tools/sim/invariants/raft/r16-pre-vote.ts";
+import { snapshots } from "../../../tools/sim/invariants/raft/r17-snapshots.ts";
+import { storageHonesty } from "../../../tools/sim/invariants/raft/r22-storage-honesty.ts";
 
 // Each statement about the quorum is broken once on purpose, and once almost: an invariant that
 // cannot fail proves nothing, and one that fails at what is lawful proves less.

@@ -1,33 +1,9 @@
 import { expect, test } from "vitest";
-import type { StreamedPartition } from "../../../src/broker/fetch/fetch-api.ts";
-import type { ProduceResult } from "../../../src/broker/produce/produce-api.ts";
-import { type Batch, readBatchHeader } from "../../../src/record/batch.ts";
-import { DenseBatches } from "../../../src/record/dense-batches.ts";
-import type { FetchRefusal } from "../../../src/replica/messages.ts";
-import type { Fetching, ListCall, ProduceCall } from "../../../tools/sim/cluster/run-context.ts";
-import { noDuplicates } from "../../../tools/sim/invariants/i2-no-duplicates.ts";
-import { retries } from "../../../tools/sim/invariants/i3-retries.ts";
-import { producerIds } from "../../../tools/sim/invariants/i7-producer-ids.ts";
-import { noGrowth } from "../../../tools/sim/invariants/l10-no-growth.ts";
-import { noAcknowledgedLoss } from "../../../tools/sim/invariants/p1-no-acknowledged-loss.ts";
-import { committedImmutable } from "../../../tools/sim/invariants/p2-committed-immutable.ts";
-import { logMatching } from "../../../tools/sim/invariants/p3-log-matching.ts";
-import { servedHighWatermark } from "../../../tools/sim/invariants/p5-served-high-watermark.ts";
-import { offsetsInOrder } from "../../../tools/sim/invariants/p6-offsets-in-order.ts";
-import { maximalIsr } from "../../../tools/sim/invariants/p10-maximal-isr.ts";
-import { leaderEpochs } from "../../../tools/sim/invariants/p11-leader-epochs.ts";
-import { truncation } from "../../../tools/sim/invariants/p12-truncation.ts";
-import { fencing } from "../../../tools/sim/invariants/p13-fencing.ts";
-import { staleLeader } from "../../../tools/sim/invariants/p14-stale-leader.ts";
-import { ackTruth } from "../../../tools/sim/invariants/p16-ack-truth.ts";
-import { refusedNotAppended } from "../../../tools/sim/invariants/p18-refused-not-appended.ts";
-import { storedBytes } from "../../../tools/sim/invariants/p21-bytes.ts";
-import { timestamps } from "../../../tools/sim/invariants/p22-timestamps.ts";
-import { oneFetcher } from "../../../tools/sim/invariants/p23-one-fetcher.ts";
-import { writeFence } from "../../../tools/sim/invariants/p25-write-fence.ts";
-import { recovery } from "../../../tools/sim/invariants/s1-recovery.ts";
-import { durableReports } from "../../../tools/sim/invariants/s2-durable-reports.ts";
-import { lostTail } from "../../../tools/sim/invariants/s3-lost-tail.ts";
+import { type Batch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
+import type { FetchRefusal } from "../../../src/core/replica/messages.ts";
+import type { StreamedPartition } from "../../../src/server/broker/fetch/fetch-api.ts";
+import type { ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
 import {
   bytesOf,
   type Fixture,
@@ -37,7 +13,31 @@ import {
   play,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { noGrowth } from "../../../tools/sim/invariants/liveness/l10-no-growth.ts";
+import { noAcknowledgedLoss } from "../../../tools/sim/invariants/partitions/p1-no-acknowledged-loss.ts";
+import { committedImmutable } from "../../../tools/sim/invariants/partitions/p2-committed-immutable.ts";
+import { logMatching } from "../../../tools/sim/invariants/partitions/p3-log-matching.ts";
+import { servedHighWatermark } from "../../../tools/sim/invariants/partitions/p5-served-high-watermark.ts";
+import { offsetsInOrder } from "../../../tools/sim/invariants/partitions/p6-offsets-in-order.ts";
+import { maximalIsr } from "../../../tools/sim/invariants/partitions/p10-maximal-isr.ts";
+import { leaderEpochs } from "../../../tools/sim/invariants/partitions/p11-leader-epochs.ts";
+import { truncation } from "../../../tools/sim/invariants/partitions/p12-truncation.ts";
+import { fencing } from "../../../tools/sim/invariants/partitions/p13-fencing.ts";
+import { staleLeader } from "../../../tools/sim/invariants/partitions/p14-stale-leader.ts";
+import { ackTruth } from "../../../tools/sim/invariants/partitions/p16-ack-truth.ts";
+import { refusedNotAppended } from "../../../tools/sim/invariants/partitions/p18-refused-not-appended.ts";
+import { storedBytes } from "../../../tools/sim/invariants/partitions/p21-bytes.ts";
+import { timestamps } from "../../../tools/sim/invariants/partitions/p22-timestamps.ts";
+import { oneFetcher } from "../../../tools/sim/invariants/partitions/p23-one-fetcher.ts";
+import { writeFence } from "../../../tools/sim/invariants/partitions/p25-write-fence.ts";
+import { noDuplicates } from "../../../tools/sim/invariants/producers/i2-no-duplicates.ts";
+import { retries } from "../../../tools/sim/invariants/producers/i3-retries.ts";
+import { producerIds } from "../../../tools/sim/invariants/producers/i7-producer-ids.ts";
+import { recovery } from "../../../tools/sim/invariants/storage/s1-recovery.ts";
+import { durableReports } from "../../../tools/sim/invariants/storage/s2-durable-reports.ts";
+import { lostTail } from "../../../tools/sim/invariants/storage/s3-lost-tail.ts";
+import type { Fetching, ListCall, ProduceCall } from "../../../tools/sim/observers/run-context.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about replicas, producers and storage is broken once on purpose, and once almost.

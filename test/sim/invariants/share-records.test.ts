@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { ShareRecordInvariants } from "../../../tools/sim/invariants/q-share-records.ts";
 import {
   type Fixture,
   partitionState,
   play,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { ShareRecordInvariants } from "../../../tools/sim/invariants/groups/q-share-records.ts";
 
 const names = { groupId: "workers", topic: TOPIC, deadLetterTopic: "dead" };
 

@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
-import { NONE } from "../../../src/model/ids.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../../src/model/internal-topics.ts";
+import { NONE } from "../../../src/core/model/ids.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import {
   type Batch,
   placeBatch,
   readBatchHeader,
   withTransactional,
   writeBatchHeader,
-} from "../../../src/record/batch.ts";
-import { buildMarker } from "../../../src/record/markers.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
-import { encodeKey, encodeValue } from "../../../src/transaction/records.ts";
-import type { StoredState } from "../../../src/transaction/transaction.ts";
+} from "../../../src/core/record/batch.ts";
+import { buildMarker } from "../../../src/core/record/markers.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
+import { encodeKey, encodeValue } from "../../../src/core/transaction/records.ts";
+import type { StoredState } from "../../../src/core/transaction/transaction.ts";
 import {
   bytesOf,
   type Fixture,
@@ -20,10 +20,10 @@ import {
   play,
   TOPIC,
   TOPIC_ID,
-} from "../../../tools/sim/invariants/stage.ts";
-import { coordinatorLog } from "../../../tools/sim/invariants/t2-coordinator-log.ts";
-import { markers } from "../../../tools/sim/invariants/t4-markers.ts";
-import { stableOffset } from "../../../tools/sim/invariants/t8-stable-offset.ts";
+} from "../../../tools/sim/invariants/fixture.ts";
+import { coordinatorLog } from "../../../tools/sim/invariants/transactions/t2-coordinator-log.ts";
+import { markers } from "../../../tools/sim/invariants/transactions/t4-markers.ts";
+import { stableOffset } from "../../../tools/sim/invariants/transactions/t8-stable-offset.ts";
 import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 const producerId = 7;

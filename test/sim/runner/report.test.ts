@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { runWorld } from "../../../tools/sim/run-world.ts";
 import { cpuTimeMs, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
 import { timelineOf } from "../../../tools/sim/runner/timeline.ts";
+import { runWorld } from "../../../tools/sim/simulations/run-world.ts";
 import { DEFAULT_BUDGET, type World } from "../../../tools/sim/world/world.ts";
 
 test("the timeline has a column per broker that shows its state", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { numbered, twoMachines } from "../../../tools/sim/world/two-machines.ts";
+import { numbered, twoMachines } from "../../../tools/sim/world/network/two-machines.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 // Faults of processes and of their clocks.

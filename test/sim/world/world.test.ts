@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { utf8 } from "../../../src/base/bytes.ts";
-import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
+import { utf8 } from "../../../src/core/base/bytes.ts";
+import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 // What the simulator itself promises beyond the ports' contracts: a crash ends a life for ever,

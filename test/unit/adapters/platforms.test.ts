@@ -3,8 +3,8 @@ import { mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { syncDirectory } from "../../../src/adapters/durable-directory.ts";
-import { levelStores } from "../../../src/adapters/level-stores.ts";
+import { syncDirectory } from "../../../src/adapters/disk/durable-directory.ts";
+import { levelStores } from "../../../src/adapters/leveldb/level-stores.ts";
 
 let directory = "";
 beforeEach(async () => {

@@ -3,13 +3,13 @@
 import { expect, test } from "vitest";
 import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { KafkaRequests } from "../../../src/api/kafka/requests.ts";
-import { concatBytes } from "../../../src/base/bytes.ts";
-import type { Caller } from "../../../src/broker/caller.ts";
-import type { BrokerAccess } from "../../../src/broker/caller-api.ts";
-import { decodeResponse, encodeRequest } from "../../../src/kafka-wire/messages.ts";
-import type { MetadataImage } from "../../../src/metadata/image.ts";
+import { concatBytes } from "../../../src/core/base/bytes.ts";
+import { decodeResponse, encodeRequest } from "../../../src/core/kafka-wire/messages.ts";
+import type { MetadataImage } from "../../../src/core/metadata/image.ts";
+import type { Caller } from "../../../src/server/broker/caller.ts";
+import type { BrokerAccess } from "../../../src/server/broker/caller-api.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
-import { IMAGE as KAFKA_IMAGE } from "./kafka-image.ts";
+import { IMAGE as KAFKA_IMAGE } from "./kafka/kafka-image.ts";
 import { callRaw, fakeBroker, IMAGE, openListener } from "./listener-fixture.ts";
 
 function recording(callers: Caller[], image: MetadataImage): BrokerAccess {

@@ -5,9 +5,9 @@ import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect } from "node:net";
 import { Server, type ServerDuplexStream } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { startCallsInTurns } from "../../../src/api/grpc/call-turns.ts";
+import { closeServer, listenOn } from "../../../src/adapters/grpc/listener.ts";
+import { startCallsInTurns } from "../../../src/api/grpc/calls/call-turns.ts";
 import { serveInTurns } from "../../../src/api/http/request-turns.ts";
-import { closeServer, listenOn } from "../../../src/grpc/listener.ts";
 import { until } from "./listener-fixture.ts";
 
 /** Every turn is spent, and the test starts the next one. */

@@ -4,13 +4,13 @@ import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { Client, credentials, type ServiceError } from "@grpc/grpc-js";
 import { createNodePorts, type NodePorts } from "../../../src/adapters/node-ports.ts";
 import { type GrpcServer, startGrpcServer } from "../../../src/api/grpc/server.ts";
-import type { BrokerHealth, ListenerApi } from "../../../src/broker/broker-api.ts";
-import { anonymousCaller, type Caller } from "../../../src/broker/caller.ts";
-import { type BrokerAccess, CallerApi } from "../../../src/broker/caller-api.ts";
-import { CaughtUp } from "../../../src/broker/caught-up.ts";
-import type { PartitionFetchResult } from "../../../src/broker/fetch/fetch-api.ts";
-import { EMPTY_IMAGE, type MetadataImage } from "../../../src/metadata/image.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../../src/core/metadata/image.ts";
 import type { Timer, Timers } from "../../../src/ports/clock.ts";
+import type { BrokerHealth, ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import { anonymousCaller, type Caller } from "../../../src/server/broker/caller.ts";
+import { type BrokerAccess, CallerApi } from "../../../src/server/broker/caller-api.ts";
+import { CaughtUp } from "../../../src/server/broker/caught-up.ts";
+import type { PartitionFetchResult } from "../../../src/server/broker/fetch/fetch-api.ts";
 
 export const IMAGE: MetadataImage = {
   ...EMPTY_IMAGE,

@@ -1,23 +1,32 @@
 /** Requests beyond a limit are refused while they are decoded, and responses are bounded. */
 import { describe, expect, test } from "vitest";
-import { checkRepeats } from "../../../src/api/grpc/checks.ts";
-import { decoder, decodeWithin, MALFORMED, Undecoded } from "../../../src/api/grpc/decoder.ts";
+import {
+  encodeMessage,
+  encodeWithin,
+  type MessageType,
+} from "../../../src/adapters/grpc/messages.ts";
+import { checkRepeats } from "../../../src/api/grpc/calls/checks.ts";
+import {
+  decoder,
+  decodeWithin,
+  MALFORMED,
+  Undecoded,
+} from "../../../src/api/grpc/calls/decoder.ts";
 import { GRPC_LIMITS } from "../../../src/api/grpc/limits.ts";
 import { HANDLERS } from "../../../src/api/kafka/handlers/all.ts";
 import { KafkaRequests } from "../../../src/api/kafka/requests.ts";
 import { ResponseEncoder } from "../../../src/api/kafka/response-encoder.ts";
-import { AnswerMemory } from "../../../src/broker/answer-memory.ts";
-import type { ListenerApi } from "../../../src/broker/broker-api.ts";
-import { ottla } from "../../../src/gen/ottla.js";
-import { encodeMessage, encodeWithin, type MessageType } from "../../../src/grpc/messages.ts";
-import type { ApiName } from "../../../src/kafka-wire/api-keys.ts";
+import type { ApiName } from "../../../src/core/kafka-wire/api-keys.ts";
 import {
   encodeRequest,
   encodeResponse,
   type RequestInputs,
-} from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
+} from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
+import { ottla } from "../../../src/gen/ottla.js";
+import { AnswerMemory } from "../../../src/server/broker/answer-memory.ts";
+import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 import { fakeBroker } from "./listener-fixture.ts";
 import { MemoryStream } from "./memory-stream.ts";

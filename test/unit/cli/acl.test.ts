@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { bindingsOf, filtersOf } from "../../../src/cli/access/acl-selection.ts";
 import { AclSuggestions, addCommand } from "../../../src/cli/access/acl-suggestions.ts";
-import { formatAcl } from "../../../src/security/acl/binding.ts";
+import { formatAcl } from "../../../src/core/security/acl/binding.ts";
 
 const user = ["alice"];
 

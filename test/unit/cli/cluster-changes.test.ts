@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { tally } from "../../../src/api/services/inspect/cluster-tally.ts";
 import { ClusterChanges } from "../../../src/cli/cluster/cluster-changes.ts";
 import type { ClusterDescription, TopicDescription } from "../../../src/client/index.ts";
-import { tally } from "../../../src/inspect/cluster-tally.ts";
 
 function cluster(
   controllerId: number,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { explainGroup } from "../../../src/api/services/inspect/group-explain.ts";
+import type { GroupFacts, GroupPartition } from "../../../src/api/services/inspect/group-facts.ts";
 import type { GroupDescription, GroupMemberDescription } from "../../../src/client/index.ts";
-import { explainGroup } from "../../../src/inspect/group-explain.ts";
-import type { GroupFacts, GroupPartition } from "../../../src/inspect/group-facts.ts";
 
 const NOW_MS = Date.UTC(2026, 0, 31, 12);
 const MINUTE_MS = 60_000;

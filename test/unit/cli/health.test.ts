@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, it, vi } from "vitest";
-import { NodeByteStreams } from "../../../src/adapters/node-byte-streams.ts";
+import { NodeByteStreams } from "../../../src/adapters/network/node-byte-streams.ts";
 import { createNodePorts } from "../../../src/adapters/node-ports.ts";
 import { KafkaServer } from "../../../src/api/kafka/server.ts";
 import { makeProgram } from "../../../src/cli/program.ts";

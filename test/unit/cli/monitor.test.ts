@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { type Finding, Ledger, MEMORY_MS } from "../../../src/cli/monitor/core/ledger.ts";
 import { type ProbePartition, planChanges } from "../../../src/cli/monitor/core/placement.ts";
 import { summarize } from "../../../src/cli/monitor/core/summary.ts";
-import { MONITOR_METRICS } from "../../../src/model/monitor-metrics.ts";
+import { MONITOR_METRICS } from "../../../src/core/model/monitor-metrics.ts";
 
 const kinds = (findings: readonly Finding[]) =>
   findings.map((each) => (each.type === "result" ? each.result : each.type));

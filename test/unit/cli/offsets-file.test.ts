@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { formatOffsetLine, readOffsetsFile } from "../../../src/cli/group/offsets-file.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
 
 let directory: string;
 beforeAll(async () => {

@@ -5,8 +5,8 @@ import { completionNodes, completionScript } from "../../../src/cli/completion.t
 import { formatError, formatTable, UsageError } from "../../../src/cli/output.ts";
 import { makeProgram } from "../../../src/cli/program.ts";
 import { runProgram } from "../../../src/cli/root-command.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import { EXIT, exitCodeOf } from "../../../src/main/exit-codes.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
 
 const PATHS = [
   "dev",

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import { formatProperties } from "../../../src/main/local-cluster.ts";
 import {
   decodeProperties,
@@ -7,7 +8,6 @@ import {
   parseProperties,
   type RepeatedKey,
 } from "../../../src/main/properties.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
 
 function parse(text: string): Record<string, string> {
   return Object.fromEntries(parseProperties(text, "broker.properties"));

@@ -1,11 +1,11 @@
 import { describe, expect, it, test } from "vitest";
-import { parseOffsetsFile } from "../../../src/cli/group/offsets-file.ts";
-import { datetime, duration, topicScope } from "../../../src/cli/group/reset-plan.ts";
 import {
   planOffset,
   type ResetPartition,
   type ResetTarget,
-} from "../../../src/inspect/reset-plan.ts";
+} from "../../../src/api/services/inspect/reset-plan.ts";
+import { parseOffsetsFile } from "../../../src/cli/group/offsets-file.ts";
+import { datetime, duration, topicScope } from "../../../src/cli/group/reset-plan.ts";
 
 function plan(target: ResetTarget, change: Partial<ResetPartition> = {}) {
   const partition = {

@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
 import { makeProgram } from "../../../src/cli/program.ts";
 import { runProgram } from "../../../src/cli/root-command.ts";
+import type { MetadataImage, TopicImage } from "../../../src/core/metadata/image.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
 import { EXIT } from "../../../src/main/exit-codes.ts";
-import type { MetadataImage, TopicImage } from "../../../src/metadata/image.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
 import { fakeBroker, IMAGE, openListener } from "../api/listener-fixture.ts";
 
 it("all topics are described, however many there are", async () => {

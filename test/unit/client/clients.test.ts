@@ -1,7 +1,7 @@
 /** Producer and Consumer as programs use them, against brokers in memory. */
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import {
   Consumer,
   type ConsumerOptions,
@@ -11,8 +11,8 @@ import {
   type ProducerOptions,
   serializers,
 } from "../../../src/client/index.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
-import { lastOffset } from "../../../src/record/batch.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
+import { lastOffset } from "../../../src/core/record/batch.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { GroupResponse } from "../../../src/client/cluster/messages.ts";
 import { GroupCore } from "../../../src/client/consumer/group/core/group-core.ts";
 import { groupOptions } from "../../../src/client/consumer/group/options.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 
 const OFFSET = { topic: "t", topicId: "", partition: 0, offset: 7, leaderEpoch: 0, metadata: "" };
 const POLL_MS = 60_000;

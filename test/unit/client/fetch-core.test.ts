@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { FetchCore, type FetchCoreOptions } from "../../../src/client/consumer/core/fetch-core.ts";
 import type { FetchEffects } from "../../../src/client/consumer/core/fetch-effects.ts";
-import { type ErrorCode, OttlaError } from "../../../src/model/errors.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
+import { type ErrorCode, OttlaError } from "../../../src/core/model/errors.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
 
 const OPTIONS: FetchCoreOptions = {
   prefetchBytes: 8_000,

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { UnaryCalls, UnaryName } from "../../../src/client/cluster/messages.ts";
 import type { CallOptions, Connection, Transport } from "../../../src/client/cluster/transport.ts";
 import { Admin } from "../../../src/client/index.ts";
-import { OttlaError, toOttlaError } from "../../../src/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../src/core/model/errors.ts";
 
 type Answer = (request: never, options: CallOptions) => unknown;
 

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { GroupResponse } from "../../../src/client/cluster/messages.ts";
 import { GroupCommits } from "../../../src/client/consumer/group/core/commits.ts";
 import { SessionCalls } from "../../../src/client/consumer/group/core/session-calls.ts";
-import type { ErrorCode } from "../../../src/model/errors.ts";
+import type { ErrorCode } from "../../../src/core/model/errors.ts";
 
 const RETRY = { minMs: 20, maxMs: 250 };
 

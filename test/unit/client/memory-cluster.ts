@@ -3,7 +3,7 @@
  * network. All brokers share each partition's log; only its leader serves it.
  */
 
-import { checkCount, checkName } from "../../../src/api/grpc/checks.ts";
+import { checkCount, checkName } from "../../../src/api/grpc/calls/checks.ts";
 import type { BrokerAddress } from "../../../src/client/cluster/core/metadata-cache.ts";
 import type {
   ErrorMessage,
@@ -23,10 +23,15 @@ import type {
   StreamEvents,
   Transport,
 } from "../../../src/client/cluster/transport.ts";
-import { OttlaError, toOttlaError } from "../../../src/model/errors.ts";
-import { type Batch, lastOffset, placeBatch, splitBatches } from "../../../src/record/batch.ts";
-import { LeaderEpochs } from "../../../src/replica/leader-epochs.ts";
-import { ProducerStates } from "../../../src/replica/producer-states.ts";
+import { OttlaError, toOttlaError } from "../../../src/core/model/errors.ts";
+import {
+  type Batch,
+  lastOffset,
+  placeBatch,
+  splitBatches,
+} from "../../../src/core/record/batch.ts";
+import { LeaderEpochs } from "../../../src/core/replica/leader-epochs.ts";
+import { ProducerStates } from "../../../src/core/replica/producer-states.ts";
 
 interface MemoryPartition {
   leader: number;

@@ -1,7 +1,7 @@
 import dns from "node:dns";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
 
 test("a connection follows a broker to its new IP address without gRPC's 30 s of caching", async () => {

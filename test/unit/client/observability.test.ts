@@ -11,7 +11,7 @@ import {
 import { pino } from "pino";
 import promClient from "prom-client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import {
   Admin,
   type ClientErrorEvent,

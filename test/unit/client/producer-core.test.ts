@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { utf8 } from "../../../src/base/bytes.ts";
 import type { ProducerBatch } from "../../../src/client/producer/core/producer-batch.ts";
 import {
   ProducerCore,
@@ -7,10 +6,11 @@ import {
   type ProducerEffects,
   recordBytes,
 } from "../../../src/client/producer/core/producer-core.ts";
-import { type ErrorCode, OttlaError } from "../../../src/model/errors.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
-import { readBatchHeader, recordsSection, splitBatches } from "../../../src/record/batch.ts";
-import { decodeRecords } from "../../../src/record/records.ts";
+import { utf8 } from "../../../src/core/base/bytes.ts";
+import { type ErrorCode, OttlaError } from "../../../src/core/model/errors.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
+import { readBatchHeader, recordsSection, splitBatches } from "../../../src/core/record/batch.ts";
+import { decodeRecords } from "../../../src/core/record/records.ts";
 
 const OPTIONS: ProducerCoreOptions = {
   idempotent: true,

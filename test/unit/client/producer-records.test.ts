@@ -1,12 +1,12 @@
 /** The shapes of records, async serializers, and closing with a deadline. */
 import { describe, expect, it } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
-import { systemTimers } from "../../../src/adapters/system-timers.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
+import { systemTimers } from "../../../src/adapters/system/system-timers.ts";
 import { Admin, type AsyncSerializer, Producer, serializers } from "../../../src/client/index.ts";
 import { SerializingSends } from "../../../src/client/producer/serializing-sends.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
-import { recordsSection } from "../../../src/record/batch.ts";
-import { decodeRecords } from "../../../src/record/records.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
+import { recordsSection } from "../../../src/core/record/batch.ts";
+import { decodeRecords } from "../../../src/core/record/records.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 function setUp() {

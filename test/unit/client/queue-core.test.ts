@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { QueueConsumer } from "../../../src/client/index.ts";
 import type { HeldRecord } from "../../../src/client/queue/core/held-record.ts";
 import { QueueCore } from "../../../src/client/queue/core/queue-core.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 
 /** A core with one partition at each leader. A partition has the number of its leader. */
 function setUp(leaders: readonly number[]) {

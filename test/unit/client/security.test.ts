@@ -14,12 +14,12 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
 import { methodPath } from "../../../src/client/cluster/wire.ts";
 import { Admin, Consumer, Producer, type SecurityOptions } from "../../../src/client/index.ts";
-import type { OttlaError } from "../../../src/model/errors.ts";
-import { SchemaRegistry } from "../../../src/schema-client/index.ts";
+import { SchemaRegistry } from "../../../src/client/schema/index.ts";
+import type { OttlaError } from "../../../src/core/model/errors.ts";
 import { testAuthority } from "../../support/certificates.ts";
 
 const authority = await testAuthority();

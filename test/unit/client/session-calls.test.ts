@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { GroupRequestCall, GroupResponse } from "../../../src/client/cluster/messages.ts";
 import { SessionCalls } from "../../../src/client/consumer/group/core/session-calls.ts";
-import type { ErrorCode } from "../../../src/model/errors.ts";
+import type { ErrorCode } from "../../../src/core/model/errors.ts";
 
 const MEMBER = { groupId: "g", memberId: "m", groupInstanceId: "", generationId: 1 };
 

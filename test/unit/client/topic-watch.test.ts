@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { systemClock } from "../../../src/adapters/system-clock.ts";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
 import { TopicWatch } from "../../../src/client/consumer/group/topic-watch.ts";
 import { eventually } from "../../../tools/support/eventually.ts";

@@ -20,7 +20,7 @@ import {
   type ProducerOptions,
   type Transaction,
 } from "../../../src/client/index.ts";
-import { isTransactional, withTransactional } from "../../../src/record/batch.ts";
+import { isTransactional, withTransactional } from "../../../src/core/record/batch.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -6,8 +6,8 @@ import {
   validateConfigValue,
 } from "../../../src/config/definitions.ts";
 import { DEFAULT_DIFFERENCES } from "../../../src/config/keys/default-differences.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
 
 function refusal(run: () => unknown): string {
   try {

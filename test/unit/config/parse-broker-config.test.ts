@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { keysWithoutEffect, parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
-import type { OttlaError } from "../../../src/model/errors.ts";
+import type { OttlaError } from "../../../src/core/model/errors.ts";
 
 function parse(properties: Record<string, string>) {
   return parseBrokerConfig(

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { supportedLevelsOf } from "../../../src/config/security/peer-authentication.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../../../src/model/metadata-version.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../../src/core/model/metadata-version.ts";
 
 const STORES = { "ssl.keystore.location": "/k", "ssl.truststore.location": "/t" };
 const CONTROLLER = {

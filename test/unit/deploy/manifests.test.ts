@@ -12,7 +12,7 @@ import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBu
 import { Service } from "kubernetes-models/v1/Service";
 import { describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { PACKAGE_ROOT } from "../../../src/adapters/package-root.ts";
+import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
 import { httpApisOf } from "../../../src/config/http-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { brokerEnvironment } from "../../../src/main/environment.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { toOttlaError } from "../../../src/core/model/errors.ts";
 import { brokerEnvironment, isBrokerVariable } from "../../../src/main/environment.ts";
-import { toOttlaError } from "../../../src/model/errors.ts";
 
 function properties(environment: Record<string, string>): Record<string, string> {
   return Object.fromEntries(brokerEnvironment(environment).properties);

@@ -1,7 +1,7 @@
 import avsc from "avsc";
 import { describe, expect, it } from "vitest";
+import { SCHEMA_LIMITS } from "../../../src/core/model/schema-limits.ts";
 import { canRead, parseSchema } from "../../../src/schema/formats.ts";
-import { SCHEMA_LIMITS } from "../../../src/schema/limits.ts";
 
 const avro = (schema: unknown, references: Record<string, unknown> = {}) =>
   parseSchema({

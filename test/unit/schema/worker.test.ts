@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { systemTimers } from "../../../src/adapters/system-timers.ts";
+import { systemTimers } from "../../../src/adapters/system/system-timers.ts";
+import type { SchemaSource } from "../../../src/core/model/schema-types.ts";
 import { SchemaCache } from "../../../src/schema/schema-cache.ts";
-import type { SchemaSource } from "../../../src/schema/types.ts";
 import { SchemaWorker, type WorkerLimits } from "../../../src/schema/worker.ts";
 
 const avro = (type: string): SchemaSource => ({ type: "AVRO", schema: `"${type}"` });

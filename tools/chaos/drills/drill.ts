@@ -1,6 +1,7 @@
 /** A drill repeats one measurement and compares it with a target. */
-import { Prng } from "../../../src/base/prng.ts";
+
 import { Admin } from "../../../src/client/index.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { HistoryWriter } from "../../history/format.ts";
 import { TOPIC, untilReady } from "../chaos-run.ts";
 import { ChaosCluster } from "../cluster.ts";

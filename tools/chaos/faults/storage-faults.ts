@@ -14,7 +14,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join, relative } from "node:path";
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import { emptyDirectory, filesBelow, losePower } from "../shim-control.ts";
 import type { FaultStage } from "../stage.ts";
 import { someBroker, someVictim } from "../stage.ts";

@@ -1,4 +1,4 @@
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import {
   floatText,
   type GeneratedSchema,

@@ -1,5 +1,5 @@
 /** Protobuf's scalars and well-known types. Python gets each value in Protobuf's text format. */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import {
   floatText,
   type Sample,

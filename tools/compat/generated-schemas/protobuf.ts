@@ -1,5 +1,5 @@
 /** Files in which maps, groups and nested messages come in any order, and any message is a record. */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import {
   type FieldType,
   IMPORTS,

@@ -1,6 +1,7 @@
 /** What the generators of the three formats share. */
-import type { Prng } from "../../../src/base/prng.ts";
-import type { SchemaType } from "../../../src/schema-client/index.ts";
+
+import type { SchemaType } from "../../../src/client/schema/index.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 
 /** One value, as the SDK has it and as the Python program builds it. */
 export interface Sample<Peer = unknown> {

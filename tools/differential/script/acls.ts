@@ -1,7 +1,7 @@
 /** Every request as users with different rights. Each has a topic, a group and a transactional id. */
-import type { ApiName } from "../../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import type { ApiName } from "../../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { eventually } from "../../support/eventually.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 import {

@@ -1,5 +1,5 @@
 /** Configuration of topics and brokers: read, changed, refused. */
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
 import { type Target, versionsOf } from "../target.ts";
 
 const TOPIC = 2;

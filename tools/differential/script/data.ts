@@ -1,9 +1,9 @@
 /** Records in and out, and what is asked about logs. */
 import { crc32 } from "node:zlib";
-import { nativeCodecs } from "../../../src/adapters/native-codecs.ts";
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
+import { nativeCodecs } from "../../../src/adapters/codecs/native-codecs.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { eventually } from "../../support/eventually.ts";
 import { alteredBatch } from "../../support/raw-client.ts";
 import { type Target, versionsOf } from "../target.ts";

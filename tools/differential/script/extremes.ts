@@ -1,5 +1,5 @@
 /** Values at the ends of their ranges: 64-bit numbers, timeouts, long names, and security settings. */
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 import { assignmentsOf, metadataOf, type Target } from "../target.ts";
 

@@ -1,6 +1,6 @@
 /** Consumer groups: members that come, stay and go, offsets that they commit, what administrators ask. */
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { type Target, versionsOf } from "../target.ts";
 
 const SESSION_MS = 30_000;

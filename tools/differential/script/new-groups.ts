@@ -1,5 +1,5 @@
 /** Kafka 4's consumer groups and share groups: mostly requests that must be refused. */
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { Target } from "../target.ts";
 

@@ -1,11 +1,11 @@
 /** Rules that apply to each record of a batch, compression, and producers that a log has forgotten. */
 
 import { gzipSync } from "node:zlib";
-import { nativeCodecs } from "../../../src/adapters/native-codecs.ts";
-import { utf8 } from "../../../src/base/bytes.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
-import { BATCH_HEADER_BYTES } from "../../../src/record/batch.ts";
-import { BatchBuilder } from "../../../src/record/records.ts";
+import { nativeCodecs } from "../../../src/adapters/codecs/native-codecs.ts";
+import { utf8 } from "../../../src/core/base/bytes.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
+import { BATCH_HEADER_BYTES } from "../../../src/core/record/batch.ts";
+import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { alteredBatch } from "../../support/raw-client.ts";
 import type { Target } from "../target.ts";
 

@@ -1,6 +1,6 @@
 /** Topics: made, told, widened, emptied, moved, deleted. */
-import type { RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { assignmentsOf, metadataOf, type Target, versionsOf } from "../target.ts";
 
 type NewTopic = RequestInputs["CreateTopics"]["topics"][number];

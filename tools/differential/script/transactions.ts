@@ -1,5 +1,5 @@
 /** Transactions: both flows, fencing, repeated and late requests, and what operators ask. */
-import { ERRORS } from "../../../src/model/errors.ts";
+import { ERRORS } from "../../../src/core/model/errors.ts";
 import { eventually } from "../../support/eventually.ts";
 import {
   addPartitionsRequest,

@@ -1,7 +1,7 @@
 /** Valid batches that no client would build. */
-import { nativeCodecs } from "../../../src/adapters/native-codecs.ts";
-import { writeVarint } from "../../../src/base/varint.ts";
-import { BATCH_HEADER_BYTES } from "../../../src/record/batch.ts";
+import { nativeCodecs } from "../../../src/adapters/codecs/native-codecs.ts";
+import { writeVarint } from "../../../src/core/base/varint.ts";
+import { BATCH_HEADER_BYTES } from "../../../src/core/record/batch.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 
 export function batchOf(section: Uint8Array, recordsCount: number, codec = 0): Uint8Array {

@@ -2,11 +2,11 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import type { ApiName } from "../../../src/core/kafka-wire/api-keys.ts";
+import { encodeRequest, type RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
+import { BATCH_HEADER_BYTES } from "../../../src/core/record/batch.ts";
 import { ottla } from "../../../src/gen/ottla.js";
-import type { ApiName } from "../../../src/kafka-wire/api-keys.ts";
-import { encodeRequest, type RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
-import { BATCH_HEADER_BYTES } from "../../../src/record/batch.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 import { batchOf, emptyRecords, withHeaders } from "./batches.ts";
 import { askGrpc, askKafka, grpcCall, grpcFrame, grpcSession, kafkaSocket } from "./senders.ts";

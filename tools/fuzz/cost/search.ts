@@ -2,7 +2,7 @@
  * Searches for the requests that cost a broker most. Each list of each request is first grown to the
  * largest size that is not refused. The costliest shapes are then varied, and sent by many clients.
  */
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { LOADS } from "./loads.ts";
 import { askGrpc, askKafka, DISCONNECTED, grpcFrame, UNKNOWN } from "./senders.ts";
 import { allSites, build, FILLS, nameOf, type Shape, siteName } from "./shapes.ts";

@@ -5,8 +5,8 @@ import {
   connect as connectHttp2,
 } from "node:http2";
 import { connect, type Socket } from "node:net";
-import { apiOfKey } from "../../../src/kafka-wire/api-keys.ts";
-import { decodeResponse } from "../../../src/kafka-wire/messages.ts";
+import { apiOfKey } from "../../../src/core/kafka-wire/api-keys.ts";
+import { decodeResponse } from "../../../src/core/kafka-wire/messages.ts";
 
 export const UNKNOWN = "UNKNOWN_SERVER_ERROR";
 export const DISCONNECTED = "disconnected";

@@ -1,8 +1,8 @@
 /** Builds requests of both listeners from their schemas, with one list grown to a given length. */
 import protobuf from "protobufjs";
-import { APIS, type ApiName } from "../../../src/kafka-wire/api-keys.ts";
-import { encodeRequest, type RequestInputs } from "../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../src/kafka-wire/reader.ts";
+import { APIS, type ApiName } from "../../../src/core/kafka-wire/api-keys.ts";
+import { encodeRequest, type RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { type OracleField, oracleApis } from "../../support/kafka-oracle.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 import { GROUP, PARTITIONS_COUNT, TOPIC } from "./target.ts";

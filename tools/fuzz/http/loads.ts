@@ -1,8 +1,8 @@
 /** Costly input that is not in a request: stored records, schemas and filters, and clients that stall. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { BATCH_HEADER_BYTES } from "../../../src/core/record/batch.ts";
 import { ottla } from "../../../src/gen/ottla.js";
-import { BATCH_HEADER_BYTES } from "../../../src/record/batch.ts";
 import { frame } from "../../../src/schema/framing.ts";
 import { eventually } from "../../support/eventually.ts";
 import { rawBatch } from "../../support/raw-client.ts";

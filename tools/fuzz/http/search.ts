@@ -2,7 +2,7 @@
  * Searches for the HTTP requests that cost a broker most. Places in the requests of every route are
  * filled in a seeded order. The costliest inputs are then varied, and sent by many clients.
  */
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import type { Finding } from "../cost/search.ts";
 import { Target } from "../cost/target.ts";
 import { ask, must } from "./client.ts";

@@ -3,17 +3,18 @@
  * ports. A crash ends everything that the process waits for; what comes back is a new process with
  * another name in the history, as after any restart.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+
 import type { ClientEnvironment } from "../../../src/client/environment.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { ByteStream } from "../../../src/ports/byte-streams.ts";
 import type { PeerAddress } from "../../../src/ports/peer-network.ts";
 import type { HistoryWriter } from "../../history/format.ts";
-import type { SimNetwork } from "../world/sim-network.ts";
+import type { SimNetwork } from "../world/network/sim-network.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type World } from "../world/world.ts";
-import { SimByteStreams } from "./sim-byte-streams.ts";
-import { SimTransport } from "./sim-transport.ts";
+import { SimByteStreams } from "./transport/sim-byte-streams.ts";
+import { SimTransport } from "./transport/sim-transport.ts";
 
 /** One life of a client. */
 export interface ClientInstance {

@@ -1,7 +1,8 @@
 /** What all clients of one run share. */
-import { text } from "../../../src/base/bytes.ts";
+
 import type { MessageHeader } from "../../../src/client/index.ts";
-import { toOttlaError } from "../../../src/model/errors.ts";
+import { text } from "../../../src/core/base/bytes.ts";
+import { toOttlaError } from "../../../src/core/model/errors.ts";
 import type { HistoryWriter } from "../../history/format.ts";
 
 /** A topic that lives from the run's beginning to its end. Partitions may be added. */

@@ -6,9 +6,9 @@
  * G9: in one generation one member is given the records of a partition. Over generations nothing is
  * said: a program that stood still goes on with what it had, and only its commits can be refused.
  */
-import type { Offset } from "../../../src/model/ids.ts";
-import type { Invariant, RunContext } from "../cluster/run-context.ts";
-import { TRANSFORM_GROUP } from "./transaction-plan.ts";
+import type { Offset } from "../../../src/core/model/ids.ts";
+import type { Invariant, RunContext } from "../observers/run-context.ts";
+import { TRANSFORM_GROUP } from "./transactions/transaction-plan.ts";
 
 interface Receiver {
   readonly generationId: number;

@@ -3,19 +3,20 @@
  * which the broker decides it, before the network can delay or lose it. An answer that nobody ever
  * hears binds the broker all the same.
  */
-import type { BrokerApi, ListenerApi } from "../../../src/broker/broker-api.ts";
+
+import { minIsrOf } from "../../../src/core/metadata/image-configs.ts";
+import { NONE, type Offset } from "../../../src/core/model/ids.ts";
+import { type BatchHeader, readBatchHeader } from "../../../src/core/record/batch.ts";
+import type { BrokerApi, ListenerApi } from "../../../src/server/broker/broker-api.ts";
 import type {
   FetchStreamControl,
   PartitionStreamStart,
   StreamedPartition,
-} from "../../../src/broker/fetch/fetch-api.ts";
-import type { ProduceOne, ProduceResult } from "../../../src/broker/produce/produce-api.ts";
-import { minIsrOf } from "../../../src/metadata/image-configs.ts";
-import { NONE, type Offset } from "../../../src/model/ids.ts";
-import { type BatchHeader, readBatchHeader } from "../../../src/record/batch.ts";
-import { observedFetch } from "../cluster/heard-once.ts";
-import type { InvariantHooks } from "../cluster/observation.ts";
-import type { PositionMap } from "../cluster/place-map.ts";
+} from "../../../src/server/broker/fetch/fetch-api.ts";
+import type { ProduceOne, ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+import type { InvariantHooks } from "../observers/observation.ts";
+import type { PositionMap } from "../observers/position-map.ts";
+import { observedFetch } from "../observers/requests/observed-fetch.ts";
 import {
   type HighWatermarkExposed,
   type Invariant,
@@ -23,8 +24,8 @@ import {
   logStart,
   partitionByKey,
   type RunContext,
-} from "../cluster/run-context.ts";
-import { WatermarksByProcess } from "../cluster/shown-by.ts";
+} from "../observers/run-context.ts";
+import { WatermarksByProcess } from "../observers/watermarks-by-process.ts";
 import type { Incarnation } from "../world/sim-node.ts";
 
 export interface Tap {

@@ -2,8 +2,9 @@
  * What the clients of one run do, drawn from the seed swarm style: which kinds of clients there are
  * at all, and how busy each is. Some runs only write and read, some are all administration.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { Acks } from "../../history/format.ts";
 import type { ClientProtocol } from "./client-types.ts";
 import {
@@ -11,7 +12,7 @@ import {
   drawConsumerProperties,
   drawConsumerProtocol,
 } from "./consumer-group-plan.ts";
-import { drawTransactions, type TransactionsPlan } from "./transaction-plan.ts";
+import { drawTransactions, type TransactionsPlan } from "./transactions/transaction-plan.ts";
 
 export interface ProducerPlan {
   readonly protocol: ClientProtocol;

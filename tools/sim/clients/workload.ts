@@ -2,29 +2,30 @@
  * All clients of one run: starts them, lets some crash and lose connections, ends them, reads
  * everything once more and has the history judged.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+
 import { Admin, type TopicPartition } from "../../../src/client/index.ts";
-import { decodeGroupValue } from "../../../src/group/offsets-topic/records.ts";
-import { type Offset, partitionKey } from "../../../src/model/ids.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
+import { decodeGroupValue } from "../../../src/core/group/offsets-topic/records.ts";
+import { type Offset, partitionKey } from "../../../src/core/model/ids.ts";
 import { checkHistory, type Verdict } from "../../history/check.ts";
 import { type HistoryLine, HistoryWriter } from "../../history/format.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { bootstrapServers, kafkaServers } from "../cluster/cluster-config.ts";
-import { coordinatorLogs, offsetsRecords } from "../cluster/offsets-log.ts";
-import { keyByName, partitionByKey } from "../cluster/run-context.ts";
-import { whatIsUnassigned } from "../invariants/g14-consumer-group-log.ts";
-import { administer, HistoryAdmin } from "./admin-life.ts";
-import { churn } from "./churn-life.ts";
+import { whatIsUnassigned } from "../invariants/groups/g14-consumer-group-log.ts";
+import { coordinatorLogs, offsetsRecords } from "../observers/logs/offsets-log.ts";
+import { keyByName, partitionByKey } from "../observers/run-context.ts";
 import { type ClientInstance, ClientMachine } from "./client-process.ts";
 import { type ClientShared, historyKey, type PermanentTopic } from "./client-shared.ts";
-import { consume } from "./consume-life.ts";
 import { readAll } from "./final-read.ts";
 import { GroupLedger } from "./group-ledger.ts";
-import { consumeInGroup, tuneOffsetsTopic } from "./group-life.ts";
-import { movePartition } from "./move-partition.ts";
-import { produce } from "./produce-life.ts";
-import { OUTPUT_PARTITIONS, OUTPUT_TOPIC } from "./transaction-plan.ts";
-import { fetchFinalOffsets, transactionalPrograms } from "./transactional-programs.ts";
+import { administer, HistoryAdmin } from "./programs/admin-client.ts";
+import { consume } from "./programs/consumer.ts";
+import { consumeInGroup, tuneOffsetsTopic } from "./programs/group-member.ts";
+import { movePartition } from "./programs/move-partition.ts";
+import { produce } from "./programs/producer.ts";
+import { churn } from "./programs/topic-churn.ts";
+import { OUTPUT_PARTITIONS, OUTPUT_TOPIC } from "./transactions/transaction-plan.ts";
+import { fetchFinalOffsets, transactionalPrograms } from "./transactions/transactional-programs.ts";
 import type { GroupPlan, WorkloadPlan } from "./workload-plan.ts";
 
 export interface WorkloadOptions {

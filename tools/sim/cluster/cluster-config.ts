@@ -1,7 +1,8 @@
 /** Configuration of the simulated brokers: the defaults, with what a seed draws otherwise. */
-import type { Prng } from "../../../src/base/prng.ts";
+
 import type { BrokerConfig, Listener } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 
 export const INTERNAL_PORT = 9_392;
 const GRPC_PORT = 9_192;

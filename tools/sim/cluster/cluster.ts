@@ -2,18 +2,32 @@
  * Production brokers on simulated machines. Whoever kills one may start it again; a process that
  * ends itself is started again by a supervisor, as an operator's would.
  */
-import { AssertionError } from "../../../src/base/assert.ts";
+
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
-import type { MetadataImage } from "../../../src/metadata/image.ts";
-import { toOttlaError } from "../../../src/model/errors.ts";
+import { AssertionError } from "../../../src/core/base/assert.ts";
+import type { MetadataImage } from "../../../src/core/metadata/image.ts";
+import { toOttlaError } from "../../../src/core/model/errors.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import type { MetadataLogStatus } from "../../../src/quorum/metadata-log.ts";
-import { parseDirectoryName } from "../../../src/storage/directory/replica-names.ts";
-import type { SimListener } from "../clients/sim-grpc-listener.ts";
-import { openSimListeners } from "../clients/sim-listeners.ts";
+import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
+import { parseDirectoryName } from "../../../src/server/storage/directory/replica-names.ts";
 import { ExposedWatermarks, tappedBroker } from "../clients/tapped-broker.ts";
-import type { SimDisk } from "../world/sim-disk.ts";
-import { SimNetwork } from "../world/sim-network.ts";
+import type { SimListener } from "../clients/transport/sim-grpc-listener.ts";
+import { openSimListeners } from "../clients/transport/sim-listeners.ts";
+import { ObservedLogs } from "../observers/logs/observed-logs.ts";
+import { ObservedQuorum } from "../observers/logs/observed-quorum.ts";
+import { ObservedStates } from "../observers/logs/observed-states.ts";
+import { ObservedTransactions } from "../observers/logs/observed-transactions.ts";
+import { type HookArguments, Observation } from "../observers/observation.ts";
+import { PositionMap } from "../observers/position-map.ts";
+import { observedApi } from "../observers/requests/observed-api.ts";
+import {
+  type Invariant,
+  isCompacted,
+  partitionsOf,
+  type RunContext,
+} from "../observers/run-context.ts";
+import type { SimDisk } from "../world/disk/sim-disk.ts";
+import { SimNetwork } from "../world/network/sim-network.ts";
 import { type Incarnation, type LogLine, SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type World } from "../world/world.ts";
@@ -24,14 +38,6 @@ import {
   LOG_DIR,
   SESSION_TIMEOUT_MS,
 } from "./cluster-config.ts";
-import { type HookArguments, Observation } from "./observation.ts";
-import { observedApi } from "./observed-api.ts";
-import { ObservedLogs } from "./observed-logs.ts";
-import { ObservedQuorum } from "./observed-quorum.ts";
-import { ObservedStates } from "./observed-states.ts";
-import { ObservedTransactions } from "./observed-transactions.ts";
-import { PositionMap } from "./place-map.ts";
-import { type Invariant, isCompacted, partitionsOf, type RunContext } from "./run-context.ts";
 import type { RunningBroker } from "./running-broker.ts";
 
 /** Starts the production broker; a test of the checker may put a planted bug in between. */

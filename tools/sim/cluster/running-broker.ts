@@ -1,7 +1,7 @@
 /** What the simulator uses of a started broker. */
-import type { ListenerApi } from "../../../src/broker/broker-api.ts";
-import type { BrokerAccess } from "../../../src/broker/caller-api.ts";
-import type { MetadataLogStatus } from "../../../src/quorum/metadata-log.ts";
+import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { BrokerAccess } from "../../../src/server/broker/caller-api.ts";
+import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
 
 export interface RunningBroker {
   readonly api: ListenerApi;

@@ -1,14 +1,15 @@
 /** Every kind of fault, and how the command line names them: by kind or by class. */
-import { excessLossFaults } from "./beyond-faults.ts";
+
 import { clockFaults } from "./clock-faults.ts";
 import { damageFaults } from "./damage-faults.ts";
 import { diskFaults } from "./disk-faults.ts";
+import { excessLossFaults } from "./excess-loss-faults.ts";
 import { FAULT_CLASSES, type FaultKind } from "./fault-kind.ts";
 import { intruderFaults } from "./intruder-faults.ts";
-import { raceFaults } from "./moment-faults.ts";
 import { networkFaults } from "./network-faults.ts";
 import { overloadFaults } from "./overload-faults.ts";
 import { processFaults } from "./process-faults.ts";
+import { raceFaults } from "./race-faults.ts";
 
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...processFaults,

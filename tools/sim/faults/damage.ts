@@ -2,21 +2,21 @@
  * What happens to a disk while its machine is down. Scripts name the part that is hit; drawn faults
  * count through the parts there are.
  */
-import { utf8 } from "../../../src/base/bytes.ts";
-import { type Offset, partitionKey } from "../../../src/model/ids.ts";
+import { utf8 } from "../../../src/core/base/bytes.ts";
+import { type Offset, partitionKey } from "../../../src/core/model/ids.ts";
+import { placeBatch, readBatchHeader } from "../../../src/core/record/batch.ts";
 import type { Entry } from "../../../src/ports/key-value-store.ts";
-import { placeBatch, readBatchHeader } from "../../../src/record/batch.ts";
-import { decodeMarks } from "../../../src/storage/directory/durable-marks.ts";
-import { parseDirectoryName } from "../../../src/storage/directory/replica-names.ts";
+import { decodeMarks } from "../../../src/server/storage/directory/durable-marks.ts";
+import { parseDirectoryName } from "../../../src/server/storage/directory/replica-names.ts";
 import {
   batchKey,
   isBatchKey,
   keyOffset,
   segmentBase,
-} from "../../../src/storage/segments/keys.ts";
+} from "../../../src/server/storage/segments/keys.ts";
 import type { SimBroker } from "../cluster/cluster.ts";
+import type { StoreState } from "../world/disk/store-state.ts";
 import { crc32c } from "../world/sim-codecs.ts";
-import type { StoreState } from "../world/store-state.ts";
 
 const LOGS = "/data/logs";
 const METADATA_LOG = "/data/raft";

@@ -4,7 +4,7 @@
  * leaving one out of a plan leaves the others exactly as they were.
  */
 import { z } from "zod";
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { Stage } from "./stage.ts";
 import type { Target } from "./target.ts";
 

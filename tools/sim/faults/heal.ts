@@ -3,9 +3,9 @@
  * a majority of the voters and, for each partition, somebody of its ISR or ELR. The rest stays dead,
  * cut off, or without a disk that takes what it is given, and the core must do without it.
  */
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import type { SimBroker } from "../cluster/cluster.ts";
-import { partitionsOf } from "../cluster/run-context.ts";
+import { partitionsOf } from "../observers/run-context.ts";
 import type { RestOfCluster } from "./plan.ts";
 import { linksBetween, type Stage } from "./stage.ts";
 

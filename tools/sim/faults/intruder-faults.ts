@@ -4,12 +4,12 @@
  * everything the leader has is on its disk; whoever believes it acknowledges what nobody else holds.
  */
 import { z } from "zod";
-import { Prng } from "../../../src/base/prng.ts";
-import type { BrokerId } from "../../../src/model/ids.ts";
-import type { FetchProgress, FetchStart } from "../../../src/replica/messages.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
+import type { BrokerId } from "../../../src/core/model/ids.ts";
+import type { FetchProgress, FetchStart } from "../../../src/core/replica/messages.ts";
 import type { SimBroker } from "../cluster/cluster.ts";
 import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
-import { partitionsOf } from "../cluster/run-context.ts";
+import { partitionsOf } from "../observers/run-context.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { defineFault, type FaultKind, ms } from "./fault-kind.ts";

@@ -1,9 +1,9 @@
 /** Plays a plan of faults on a cluster, by the world's schedule, and ends them all when it heals. */
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import { LossBudget } from "./atlas.ts";
 import { faultKind } from "./catalogue.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { chooseCore, healCore, healWhole } from "./heal.ts";
+import { LossBudget } from "./loss-budget.ts";
 import type { FaultPlan } from "./plan.ts";
 import { Stage } from "./stage.ts";
 import { Roles } from "./target.ts";

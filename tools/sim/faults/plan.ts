@@ -5,7 +5,7 @@
  * all disk, and some quiet.
  */
 import { z } from "zod";
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import { faultKind } from "./catalogue.ts";
 import { type Fault, FaultDraw, type FaultKind, ms } from "./fault-kind.ts";
 

@@ -3,15 +3,15 @@
  * each acquires and releases its target. The target recovers at the last release.
  */
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import { type DiskLatency, QUIET_LATENCY } from "../world/sim-disk.ts";
+import { type DiskLatency, QUIET_LATENCY } from "../world/disk/sim-disk.ts";
 import {
   type LinkName,
   type LinkQuality,
   type NetworkDelays,
   QUIET_DELAYS,
-} from "../world/sim-network.ts";
+} from "../world/network/sim-network.ts";
 import type { Incarnation } from "../world/sim-node.ts";
-import type { LossBudget } from "./atlas.ts";
+import type { LossBudget } from "./loss-budget.ts";
 import type { Roles, Target } from "./target.ts";
 
 export interface StageOptions {

@@ -5,9 +5,9 @@
  * course of the run gives the same broker.
  */
 import { z } from "zod";
-import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
+import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import { partitionsOf } from "../cluster/run-context.ts";
+import { partitionsOf } from "../observers/run-context.ts";
 
 export type Target =
   | number

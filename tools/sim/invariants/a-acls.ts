@@ -2,9 +2,9 @@
  * A1 to A4: brokers decide by the ACLs that they have applied, and acknowledged changes last. The
  * expected decision is computed here from the image, without the product's index or cache.
  */
-import type { ItemError } from "../../../src/metadata/commands.ts";
-import { type AclBinding, type Acls, aclKey } from "../../../src/security/acl/binding.ts";
-import type { Invariant, RunContext } from "../cluster/run-context.ts";
+import type { ItemError } from "../../../src/core/metadata/commands.ts";
+import { type AclBinding, type Acls, aclKey } from "../../../src/core/security/acl/binding.ts";
+import type { Invariant, RunContext } from "../observers/run-context.ts";
 
 export interface Access {
   readonly node: string;

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   {
     name: "assignment-told-before-it-is-committed",
-    file: "src/group/consumer/heartbeat.ts",
+    file: "src/core/group/consumer/heartbeat.ts",
     find: "return { result, sequence: member.proposedSequence };",
     replace: "return { result, sequence: 0 };",
     scenario: "consumer-group-handover",
@@ -12,7 +12,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "previous-member-epoch-fenced",
-    file: "src/group/consumer/heartbeat.ts",
+    file: "src/core/group/consumer/heartbeat.ts",
     find: "if (!ownsMore) return undefined;",
     replace: "",
     scenario: "consumer-group-handover",
@@ -20,7 +20,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "partition-assigned-while-another-owns-it",
-    file: "src/group/consumer/reconcile.ts",
+    file: "src/core/group/consumer/reconcile.ts",
     find: "if (isOwnedByOther(topicId, partition)) state",
     replace: "if (isOwnedByOther(topicId, -1)) state",
     scenario: "consumer-group-handover",
@@ -28,7 +28,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "revocation-not-awaited",
-    file: "src/group/consumer/reconcile.ts",
+    file: "src/core/group/consumer/reconcile.ts",
     find: 'if (current.state === "unrevoked" && mayOwn(current.revoking)) return current;',
     replace: "",
     scenario: "consumer-group-handover",
@@ -36,7 +36,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "commit-from-before-the-assignment",
-    file: "src/group/consumer/offsets.ts",
+    file: "src/core/group/consumer/offsets.ts",
     find: "return since !== undefined && since <= epoch;",
     replace: "return since !== undefined;",
     scenario: "consumer-group-handover",
@@ -44,7 +44,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "assignment-epoch-ignored",
-    file: "src/group/consumer/offsets.ts",
+    file: "src/core/group/consumer/offsets.ts",
     find: "if (epoch < member.current.epoch && ownsAllSince) return undefined;",
     replace: "",
     scenario: "consumer-group-handover",
@@ -52,7 +52,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-partitions-not-assigned",
-    file: "src/group/shard.ts",
+    file: "src/core/group/shard.ts",
     find: "for (const kind of this.#kinds) kind.onTopicsChanged(now);",
     replace: "",
     scenario: "consumer-group-handover",
@@ -60,7 +60,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "refused-heartbeat-renews-no-session",
-    file: "src/group/consumer/heartbeat.ts",
+    file: "src/core/group/consumer/heartbeat.ts",
     find: "membership.renewSession(group, present);",
     replace: "",
     scenario: "consumer-group-below-min-isr",
@@ -68,7 +68,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "every-heartbeat-needs-min-isr",
-    file: "src/group/consumer/heartbeat.ts",
+    file: "src/core/group/consumer/heartbeat.ts",
     find: "if (present === undefined || isJoin) return writeRefusal;",
     replace: "if (present === undefined || !isJoin) return writeRefusal;",
     scenario: "consumer-group-below-min-isr",
@@ -76,7 +76,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "rebalance-timer-not-restarted",
-    file: "src/group/consumer/membership.ts",
+    file: "src/core/group/consumer/membership.ts",
     find: "this.setTimer(member.rebalance, member.metadata.rebalanceTimeoutMs);",
     replace: "",
     scenario: "consumer-group-failover",
@@ -84,7 +84,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "sessions-not-restarted",
-    file: "src/group/consumer/membership.ts",
+    file: "src/core/group/consumer/membership.ts",
     find: "      this.renewSession(group, member);\n",
     replace: "",
     scenario: "consumer-group-failover",
@@ -92,7 +92,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "replay-needs-the-group-first",
-    file: "src/group/consumer/replay.ts",
+    file: "src/core/group/consumer/replay.ts",
     find: "if (value !== null) values.set(",
     replace: 'if (value !== null && (type === "group" || collected.group.size > 0)) values.set(',
     scenario: "consumer-group-failover",
@@ -100,7 +100,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stale-coordinator-repeats-an-assignment",
-    file: "src/group/consumer/heartbeat.ts",
+    file: "src/core/group/consumer/heartbeat.ts",
     find: "return !isSubset(member.current.assigned, owned ?? NO_PARTITIONS);",
     replace: "return false;",
     scenario: "consumer-group-stale-coordinator",
@@ -108,7 +108,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recreated-topic-taken-for-the-old",
-    file: "src/group/consumer/target.ts",
+    file: "src/core/group/consumer/target.ts",
     find: "hashOf(input.partitionCounts);",
     replace:
       "hashOf(new Map([...input.partitionCounts.values()].map((count, at) => [String(at), count])));",
@@ -117,7 +117,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "topics-not-compared-after-a-load",
-    file: "src/group/consumer/membership.ts",
+    file: "src/core/group/consumer/membership.ts",
     find: "    }\n    this.checkTarget(group);\n",
     replace: "    }\n",
     scenario: "consumer-group-recreated-topic",
@@ -125,7 +125,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "leader-notes-block-conversion",
-    file: "src/group/consumer/migration.ts",
+    file: "src/core/group/consumer/migration.ts",
     find: " || isLeaderNotes(userData)",
     replace: "",
     scenario: "consumer-group-migration",
@@ -133,7 +133,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "conversion-while-rebalancing",
-    file: "src/group/consumer/migration.ts",
+    file: "src/core/group/consumer/migration.ts",
     find: 'if (classic.state !== "Stable" && classic.state !== "Empty") {',
     replace: 'if (classic.state === "PreparingRebalance") {',
     scenario: "consumer-group-migration",
@@ -141,7 +141,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "conversion-forgets-what-is-being-revoked",
-    file: "src/group/consumer/migration.ts",
+    file: "src/core/group/consumer/migration.ts",
     find: "const revoking = unowned(owned);",
     replace: "const revoking = unowned([]);",
     scenario: "consumer-group-migration",
@@ -149,7 +149,7 @@ export const CONSUMER_GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "generation-restarts-after-conversion",
-    file: "src/group/consumer/migration.ts",
+    file: "src/core/group/consumer/migration.ts",
     find: "generation: group.epoch,",
     replace: "generation: 1,",
     scenario: "consumer-group-migration",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const FENCING_MUTANTS: readonly Mutant[] = [
   {
     name: "any-stuck-disk-is-fenced",
-    file: "src/controller/disk-comparison.ts",
+    file: "src/server/controller/disk-comparison.ts",
     find: "const slowestMs = disk === undefined && !wantFence ? 0 : disk?.slowestMs;",
     replace: "const slowestMs = 0;",
     scenario: "all-disks-slow",
@@ -12,7 +12,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "logs-are-not-compared",
-    file: "src/metadata/log-ends.ts",
+    file: "src/core/metadata/log-ends.ts",
     find: "if (ends === undefined) return state.replicas;",
     replace: "return state.replicas;",
     scenario: "outage-longest-log-leads",
@@ -20,7 +20,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "first-back-is-elected",
-    file: "src/controller/election-wait.ts",
+    file: "src/server/controller/election-wait.ts",
     find: "if (nowMs - firstMs >= LONGEST_MS) return true;",
     replace: "return true;",
     scenario: "outage-waits-for-others",
@@ -28,7 +28,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "registered-before-it-is-fenced",
-    file: "src/controller/request-handler.ts",
+    file: "src/server/controller/request-handler.ts",
     find: "this.#options.fencing()?.isAboutToFence(brokerId) === true",
     replace: "false",
     scenario: "outage-first-back-stays-eligible",
@@ -36,7 +36,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-to-register-leads",
-    file: "src/metadata/log-ends.ts",
+    file: "src/core/metadata/log-ends.ts",
     find: "return isOpen && end.endOffset > last.endOffset;",
     replace: "return false;",
     scenario: "outage-in-the-relaxed-profile",
@@ -44,7 +44,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stuck-broker-fences-itself",
-    file: "src/controller/broker-fencing.ts",
+    file: "src/server/controller/broker-fencing.ts",
     find: "wantFence && !disk?.stuck",
     replace: "wantFence",
     scenario: "only-disk-slow",
@@ -52,7 +52,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "slow-follower-looks-dead",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "message.entries.length === 0 && matchIndex > state.durableIndex",
     replace: "false",
     scenario: "all-disks-slow",
@@ -60,7 +60,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "election-outruns-its-votes",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "if (!isWritingVote) state.electionElapsed++;",
     replace: "if (true) state.electionElapsed++;",
     scenario: "election-on-slow-disks",
@@ -68,7 +68,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "only-quick-disks-take-over",
-    file: "src/model/slow-disk.ts",
+    file: "src/core/model/slow-disk.ts",
     find: "return latencyMs * FASTER_TIMES < pendingMs;",
     replace: "return latencyMs * FASTER_TIMES < STUCK_MS;",
     scenario: "hung-among-slow-disks",
@@ -76,7 +76,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-replica-is-fenced",
-    file: "src/metadata/decide/stuck-broker.ts",
+    file: "src/core/metadata/decide/brokers/stuck-broker.ts",
     find: "if (![...state.isr, ...state.elr].some(isBetter)) return false;",
     replace: "if (state.isr.length === 1) return true;",
     scenario: "stuck-last-replica-keeps-leading",
@@ -84,7 +84,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "slow-followers-leave-a-small-isr",
-    file: "src/metadata/decide/stuck-broker.ts",
+    file: "src/core/metadata/decide/brokers/stuck-broker.ts",
     find: "state.replicas.filter(isBetter).length >= minIsr",
     replace: "true",
     scenario: "two-slow-followers",
@@ -92,7 +92,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "late-heartbeat-is-death",
-    file: "src/controller/broker-liveness.ts",
+    file: "src/server/controller/broker-liveness.ts",
     find: "silentMs > this.#sessionTimeoutMs ?",
     replace: "nowMs - incarnation.lastHeardMs > 260 ?",
     scenario: "all-brokers-starved",
@@ -100,7 +100,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "sole-voter-resigns",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "return this.#state.isVoter && this.voters.length === 1;",
     replace: "return false;",
     scenario: "sole-voter-pauses",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const GROUP_MUTANTS: readonly Mutant[] = [
   {
     name: "old-generation-commits",
-    file: "src/group/classic/admission.ts",
+    file: "src/core/group/classic/admission.ts",
     find: "if (error !== undefined || request.generationId === group.generation) return error;",
     replace: "if (error !== undefined || request.generationId <= group.generation) return error;",
     scenario: "zombie-member",
@@ -12,7 +12,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "generation-forgotten-with-the-coordinator",
-    file: "src/group/classic/group.ts",
+    file: "src/core/group/classic/group.ts",
     find: "    this.generation = value.generation;\n",
     replace: "",
     scenario: "rebalance-storm",
@@ -20,7 +20,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "offsets-expire-while-the-group-lives",
-    file: "src/group/offsets/offset-manager.ts",
+    file: "src/core/group/offsets/offset-manager.ts",
     find: "if (knowsTopics && group.isSubscribedTo(topic)) continue;",
     replace: "",
     scenario: "offsets-of-a-live-group",
@@ -28,7 +28,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "members-forgotten-between-join-and-sync",
-    file: "src/group/offsets-topic/records.ts",
+    file: "src/core/group/offsets-topic/records.ts",
     find: "if (tag === COMPLETING_TAG) completing = true;",
     replace: "if (tag === COMPLETING_TAG) completing = false;",
     scenario: "coordinator-dies-in-a-rebalance",
@@ -36,7 +36,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "answered-before-it-is-committed",
-    file: "src/coordinator-core/proposal-queue.ts",
+    file: "src/core/coordinator/proposal-queue.ts",
     find: "if (afterSequence <= this.#committed) this.#answers.push(answer);",
     replace: "if (afterSequence <= this.#sequence) this.#answers.push(answer);",
     scenario: "commit-that-nobody-has",
@@ -44,7 +44,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "swap-forgotten-by-a-crash",
-    file: "src/storage/segments/swap.ts",
+    file: "src/server/storage/segments/swap.ts",
     find: "  if (swap !== undefined) await carryOutSwap(files, replicaPath, swap);\n",
     replace: "",
     scenario: "crash-amid-a-cleaning",
@@ -52,7 +52,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-value-removed",
-    file: "src/record/batch-compaction.ts",
+    file: "src/core/record/batch-compaction.ts",
     find: "if (cursor.offset < last) return false;",
     replace: "if (cursor.offset <= last) return false;",
     scenario: "crash-amid-a-cleaning",
@@ -60,7 +60,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "cleaned-above-the-high-watermark",
-    file: "src/storage/cleaner/cleanable.ts",
+    file: "src/server/storage/cleaner/cleanable.ts",
     find: "if (!segment.sealed || segment.endOffset > lastStableOffset) break;",
     replace: "if (!segment.sealed) break;",
     scenario: "cleaning-below-the-high-watermark",
@@ -68,7 +68,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "cleaned-above-the-last-stable-offset",
-    file: "src/storage/log/log-compaction.ts",
+    file: "src/server/storage/log/log-compaction.ts",
     find: "state.lastStableOffset(state.savedHighWatermark)",
     replace: "state.savedHighWatermark",
     scenario: "replica-away-with-aborted-records",
@@ -76,7 +76,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "aborted-records-survive-cleaning",
-    file: "src/storage/cleaner/compaction-pass.ts",
+    file: "src/server/storage/cleaner/compaction-pass.ts",
     find: "const isAborted = aborted.has(header);",
     replace: "const isAborted = false;",
     scenario: "replica-away-with-aborted-records",
@@ -84,7 +84,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "cleaned-batches-stay-transactional",
-    file: "src/storage/cleaner/compaction-pass.ts",
+    file: "src/server/storage/cleaner/compaction-pass.ts",
     find: "if (batch === undefined || !isTransactional(batch.header)) return batch;",
     replace: "if (batch === undefined || batch.header.recordsCount > 0) return batch;",
     scenario: "replica-away-with-aborted-records",
@@ -92,7 +92,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "emptied-batches-stay-transactional",
-    file: "src/record/dense-batches.ts",
+    file: "src/core/record/dense-batches.ts",
     find: "this.#emptied(withTransactional(header, false))",
     replace: "this.#emptied(header)",
     scenario: "replica-away-with-aborted-records",
@@ -100,7 +100,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-removed-while-a-replica-is-away",
-    file: "src/storage/log/log-compaction.ts",
+    file: "src/server/storage/log/log-compaction.ts",
     find: "Math.min(this.cleanedOffset, this.othersCleanedOffset)",
     replace: "this.cleanedOffset",
     scenario: "replica-away-with-aborted-records",
@@ -108,7 +108,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "followers-ignore-a-replica-that-is-away",
-    file: "src/replica/cleaned-offsets.ts",
+    file: "src/core/replica/cleaned-offsets.ts",
     find: "return Math.min(this.#log.cleanedOffset, this.#log.othersCleanedOffset);",
     replace: "return this.#log.cleanedOffset;",
     scenario: "replica-away-with-aborted-records",
@@ -116,7 +116,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-marker-removed",
-    file: "src/storage/cleaner/compaction-pass.ts",
+    file: "src/server/storage/cleaner/compaction-pass.ts",
     find: "if (lastMarker?.offset === baseOffset) return true;",
     replace: "",
     scenario: "replica-away-with-aborted-records",
@@ -124,7 +124,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "segment-of-transactions-skipped",
-    file: "src/storage/cleaner/compaction-pass.ts",
+    file: "src/server/storage/cleaner/compaction-pass.ts",
     find: "if (!isTransactional(header) || header.baseOffset >= rules.mappedEnd) return false;",
     replace: "if (!isControl(header) || header.baseOffset >= rules.mappedEnd) return false;",
     scenario: "replica-away-with-aborted-records",

@@ -1,7 +1,7 @@
 /** Mutants of the controller's reassignment job. */
 import type { Mutant } from "./mutant.ts";
 
-const file = "src/metadata/decide/reassignment-step.ts";
+const file = "src/core/metadata/decide/partitions/reassignment-step.ts";
 
 export const JOB_MUTANTS: readonly Mutant[] = [
   {

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const KAFKA_LISTENER_MUTANTS: readonly Mutant[] = [
   {
     name: "first-batch-left-out",
-    file: "src/api/kafka/handlers/fetch.ts",
+    file: "src/api/kafka/handlers/records/fetch.ts",
     find: "records: batches.length === 0 ? EMPTY_BYTES : batches.map(({ bytes }) => bytes),",
     replace:
       "records: batches.length < 2 ? EMPTY_BYTES : batches.slice(1).map(({ bytes }) => bytes),",
@@ -13,7 +13,7 @@ export const KAFKA_LISTENER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "kafka-fetch-above-the-high-watermark",
-    file: "src/broker/fetch/delayed-fetch.ts",
+    file: "src/server/broker/fetch/delayed-fetch.ts",
     find: "{ maxBytes, upTo: endOffset,",
     replace: "{ maxBytes, upTo: log.logEndOffset,",
     scenario: "read-bound",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "leader-epoch-not-bumped",
-    file: "src/metadata/delta.ts",
+    file: "src/core/metadata/delta.ts",
     find: "(record.leader === undefined ? 0 : 1)",
     replace: "(record.leader === undefined ? 0 : 0)",
     scenario: "zombie-leader",
@@ -12,7 +12,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "partition-epoch-not-bumped",
-    file: "src/metadata/delta.ts",
+    file: "src/core/metadata/delta.ts",
     find: "partitionEpoch: old.partitionEpoch + 1,",
     replace: "partitionEpoch: old.partitionEpoch,",
     scenario: "zombie-leader",
@@ -20,7 +20,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unclean-without-being-asked",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "if (goal.unclean === true) {",
     replace: "if (goal.unclean !== null) {",
     scenario: "last-replica-standing",
@@ -28,7 +28,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "reassignment-ends-with-one-in-sync",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "!target.every((id) => isr.includes(id))) return undefined;",
     replace: "!target.some((id) => isr.includes(id))) return undefined;",
     scenario: "reassignment-under-deaths",
@@ -36,7 +36,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "reassignment-given-up-to-too-few",
-    file: "src/metadata/decide/reassign-partitions.ts",
+    file: "src/core/metadata/decide/partitions/reassign-partitions.ts",
     find: "kept.length < Math.max(1, enough)",
     replace: "kept.length < 1",
     scenario: "reassignment-given-up",
@@ -44,7 +44,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lost-replica-stays-eligible",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "...isr, ...back])].filter(not(lost));",
     replace: "...isr, ...back])];",
     scenario: "lost-tail",
@@ -52,7 +52,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "failed-replica-forgotten",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "return [...failed, ...[...isr, ...elr].filter((id) => lost.includes(id))];",
     replace: "return failed;",
     scenario: "failed-beside-lost",
@@ -60,7 +60,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "reported-loss-ignored",
-    file: "src/metadata/decide/register-broker.ts",
+    file: "src/core/metadata/decide/brokers/register-broker.ts",
     find: "const tailLost = gone || lost.has(partitionKey(topic.id, partition));",
     replace: "const tailLost = gone;",
     scenario: "lost-tail",
@@ -68,7 +68,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-disk-not-noticed",
-    file: "src/metadata/decide/register-broker.ts",
+    file: "src/core/metadata/decide/brokers/register-broker.ts",
     find: 'const gone = directory === "" ? isDiskGone : !request.directories.includes(directory);',
     replace: 'const gone = directory === "none";',
     scenario: "wiped-eligible-replica",
@@ -76,7 +76,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "replaced-disk-not-noticed",
-    file: "src/metadata/decide/register-broker.ts",
+    file: "src/core/metadata/decide/brokers/register-broker.ts",
     find: "old?.directories.every((directory) => request.directories.includes(directory)) !== true;",
     replace: "false;",
     scenario: "replaced-failed-disk",
@@ -84,7 +84,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "second-process-taken",
-    file: "src/metadata/decide/register-broker.ts",
+    file: "src/core/metadata/decide/brokers/register-broker.ts",
     find: "if (old !== undefined && context.liveIncarnation === old.incarnationId) {",
     replace: "if (old !== undefined && context.liveIncarnation === incarnationId) {",
     scenario: "reborn-broker",
@@ -92,7 +92,7 @@ export const METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "producer-ids-overlap",
-    file: "src/metadata/decide/producer-ids.ts",
+    file: "src/core/metadata/decide/producer-ids.ts",
     find: "const nextProducerId = start + BLOCK_COUNT;",
     replace: "const nextProducerId = start + 1;",
     scenario: "producer-id-blocks",

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { register } from "node:module";
 import { pathToFileURL } from "node:url";
-import type { SimulationResult } from "../simulation.ts";
+import type { SimulationResult } from "../simulations/cluster-simulation.ts";
 
 export type PlayLine =
   | { readonly type: "scenario"; readonly name: string; readonly failure: string | undefined }
@@ -32,16 +32,19 @@ function summary({ failure }: SimulationResult): string | undefined {
 async function runSeed(seed: number): Promise<SimulationResult> {
   switch (kind) {
     case "quorum":
-      return (await import("../quorum-simulation.ts")).runQuorumSimulation({ seed });
+      return (await import("../simulations/quorum-simulation.ts")).runQuorumSimulation({ seed });
     case "raft":
-      return (await import("../raft-simulation.ts")).runRaftSimulation({ seed });
+      return (await import("../simulations/raft-simulation.ts")).runRaftSimulation({ seed });
     case "log":
-      return (await import("../log-simulation.ts")).runLogSimulation({ seed });
+      return (await import("../simulations/log-simulation.ts")).runLogSimulation({ seed });
     default: {
       const { startProductionBroker: startBroker } = await import(
         "../cluster/production-broker.ts"
       );
-      return (await import("../simulation.ts")).runSimulation({ seed, startBroker });
+      return (await import("../simulations/cluster-simulation.ts")).runSimulation({
+        seed,
+        startBroker,
+      });
     }
   }
 }

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "any-member-acknowledges-a-lock",
-    file: "src/share/window.ts",
+    file: "src/core/share-partition/window.ts",
     find: 'const isHeld = range.state === "acquired" && range.owner === owner;',
     replace: 'const isHeld = range.state === "acquired";',
     scenario: "queue-locks",
@@ -12,7 +12,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "locked-record-is-acquired-again",
-    file: "src/share/window.ts",
+    file: "src/core/share-partition/window.ts",
     find: 'if (range.state !== "available") continue;\n      const from',
     replace: "if (isFinished(range)) continue;\n      const from",
     scenario: "queue-locks",
@@ -20,7 +20,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "locks-outlive-their-connection",
-    file: "src/broker/share/share-service.ts",
+    file: "src/server/broker/share/share-service.ts",
     find: "connection.onClose(() => void this.#end(session))",
     replace: "connection.onClose(() => this.#remove(session))",
     scenario: "queue-locks",
@@ -28,7 +28,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "locks-run-during-a-stall",
-    file: "src/coordinator/clock.ts",
+    file: "src/server/coordinator/clock.ts",
     find: "if (lateMs > STALL_MS) this.#stalledMs += lateMs;",
     replace: "",
     scenario: "queue-locks",
@@ -36,7 +36,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "leader-confirms-before-its-write",
-    file: "src/broker/share/share-partition.ts",
+    file: "src/server/broker/share/share-partition.ts",
     find: "    return this.#commit(window);",
     replace: "    this.changed();\n    return Promise.resolve(undefined);",
     scenario: "queue-outcomes-wait-for-the-log",
@@ -44,7 +44,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "share-state-is-confirmed-before-its-commit",
-    file: "src/group/share/share-groups.ts",
+    file: "src/core/group/share/share-groups.ts",
     find: "this.#context.answer(this.#context.proposals.lastSequence, token",
     replace: "this.#context.answer(0, token",
     scenario: "queue-outcomes-wait-for-the-log",
@@ -52,7 +52,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "dead-letter-precedes-its-state",
-    file: "src/share/window.ts",
+    file: "src/core/share-partition/window.ts",
     find: " && range.sinceVersion <= committedVersion",
     replace: "",
     scenario: "queue-dead-letters-across-leaders",
@@ -60,7 +60,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-leader-forgets-dead-letters",
-    file: "src/broker/share/share-partition.ts",
+    file: "src/server/broker/share/share-partition.ts",
     find: "      this.#startLetters(window);\n      this.#wake",
     replace: "      this.#wake",
     scenario: "queue-dead-letters-across-leaders",
@@ -68,7 +68,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "rejected-record-gets-no-letter",
-    file: "src/share/window.ts",
+    file: "src/core/share-partition/window.ts",
     find: 'this.settings.deadLetterTopic === "" ? "archived" : "archiving"',
     replace: '"archived"',
     scenario: "queue-dead-letters-across-leaders",
@@ -76,7 +76,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "older-leader-writes-share-state",
-    file: "src/group/share/states.ts",
+    file: "src/core/group/share/states.ts",
     find: "if (order >= 0) return undefined;",
     replace: "if (order !== undefined) return undefined;",
     scenario: "queue-replaced-leader",
@@ -84,7 +84,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "read-of-share-state-fences-no-leader",
-    file: "src/group/share/states.ts",
+    file: "src/core/group/share/states.ts",
     find: "    group.setState(request, value);",
     replace: "    if (isWrite || stored === undefined) group.setState(request, value);",
     scenario: "queue-replaced-leader",
@@ -92,7 +92,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "isolated-leader-keeps-delivering",
-    file: "src/broker/share/share-fetch.ts",
+    file: "src/server/broker/share/share-fetch.ts",
     find: "return partition.confirmLeader() ? offset : undefined;",
     replace: "return offset;",
     scenario: "queue-isolated-leader",
@@ -100,7 +100,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "latest-from-an-unsettled-leader",
-    file: "src/broker/share/share-partition.ts",
+    file: "src/server/broker/share/share-partition.ts",
     find: "    if (!settled) return undefined;\n",
     replace: "",
     scenario: "queue-starts-at-latest",
@@ -108,7 +108,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "first-start-offset-is-not-stored",
-    file: "src/broker/share/share-partition.ts",
+    file: "src/server/broker/share/share-partition.ts",
     find: "      if (isNew) window.touch();\n",
     replace: "",
     scenario: "queue-starts-at-latest",
@@ -116,7 +116,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "state-epoch-fences-no-window",
-    file: "src/group/share/states.ts",
+    file: "src/core/group/share/states.ts",
     find: "if (isWrite && request.stateEpoch !== stored?.stateEpoch) {",
     replace: "if (isWrite && stored === undefined) {",
     scenario: "queue-reset-under-a-window",
@@ -124,7 +124,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-member-trusts-a-cached-window",
-    file: "src/broker/share/share-service.ts",
+    file: "src/server/broker/share/share-service.ts",
     find: "      this.#partitions.peek(session.groupId, id)?.verify();\n",
     replace: "",
     scenario: "queue-reset-under-a-window",
@@ -132,7 +132,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "poison-takes-its-batch-along",
-    file: "src/share/claim.ts",
+    file: "src/core/share-partition/claim.ts",
     find: "return deliveryCount >= Math.ceil(this.options.deliveryCountLimit / 2);",
     replace: "return deliveryCount < 0;",
     scenario: "queue-poisonous-record",
@@ -140,7 +140,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-delivers-aborted-records",
-    file: "src/broker/share/log-pages.ts",
+    file: "src/server/broker/share/log-pages.ts",
     find: " || aborted?.has(header)",
     replace: "",
     scenario: "queue-read-committed",
@@ -148,7 +148,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-delivers-open-transactions",
-    file: "src/broker/share/log-pages.ts",
+    file: "src/server/broker/share/log-pages.ts",
     find: "? log.lastStableOffset(highWatermark)",
     replace: "? highWatermark",
     scenario: "queue-read-committed",
@@ -156,7 +156,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-acquires-markers",
-    file: "src/broker/share/log-pages.ts",
+    file: "src/server/broker/share/log-pages.ts",
     find: " || isControl(header)",
     replace: "",
     scenario: "queue-read-committed",
@@ -164,7 +164,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-acquires-compacted-offsets",
-    file: "src/broker/share/log-pages.ts",
+    file: "src/server/broker/share/log-pages.ts",
     find: "else if (isCompacted(header)) records = await this.#recordsOf(batch);",
     replace: "",
     scenario: "queue-log-loses-records",
@@ -172,7 +172,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "window-stays-below-the-log-start",
-    file: "src/broker/share/share-partition.ts",
+    file: "src/server/broker/share/share-partition.ts",
     find: "    window?.removeBelow(this.leader.log.logStartOffset);\n",
     replace: "",
     scenario: "queue-log-loses-records",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-forgotten-at-start",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "this.votedFor = hardState.votedFor;",
     replace: "this.votedFor = undefined;",
     scenario: "vote-survives",
@@ -12,7 +12,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "two-votes-a-term",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: ": sameNode(state.votedFor, message.from);",
     replace: ": true;",
     scenario: "vote-survives",
@@ -20,7 +20,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "vote-without-fsync",
-    file: "src/storage/raft/raft-log.ts",
+    file: "src/server/storage/raft/raft-log.ts",
     find: "await this.#store.write(all, { sync: true });",
     replace: "await this.#store.write(all, { sync: entries.length > 0 });",
     scenario: "vote-and-power-loss",
@@ -28,7 +28,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "term-answered-before-durable",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "    if (message.term > this.durableTerm) return true;\n",
     replace: "",
     scenario: "vote-once",
@@ -36,7 +36,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "append-answered-before-durable",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "return message.success && message.matchIndex > this.durableIndex;",
     replace: "return false;",
     scenario: "durable-before-answered",
@@ -44,7 +44,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "own-log-counts-before-durable",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "? state.durableIndex",
     replace: "? state.log.lastIndex",
     scenario: "durable-before-answered",
@@ -52,7 +52,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "late-completion-vouches",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "this.inFlight.stableTo = Math.min(this.inFlight.stableTo, first.index - 1);",
     replace: "",
     scenario: "late-completion",
@@ -60,7 +60,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-term-committed",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "if (index <= state.commitIndex || state.log.termAt(index) !== state.term) return;",
     replace: "if (index <= state.commitIndex) return;",
     scenario: "commit-of-own-term",
@@ -68,7 +68,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "conflict-hint-off-by-one",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "Math.min(message.previousIndex, meet.index + 1)",
     replace: "Math.min(message.previousIndex, meet.index + 2)",
     scenario: "conflicting-logs",
@@ -76,7 +76,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "follower-commits-beyond-match",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "state.commitUpTo(Math.min(message.commitIndex, matchIndex));",
     replace: "state.commitUpTo(Math.min(message.commitIndex, state.log.lastIndex));",
     scenario: "stale-leader",
@@ -84,7 +84,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "pre-vote-despite-leader",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "    !hearsLeader(state) &&\n",
     replace: "",
     scenario: "pre-vote",
@@ -92,7 +92,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "pre-vote-raises-terms",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "beginCampaign(state, { preVote: true, transfer: false });",
     replace: "beginCampaign(state, { preVote: false, transfer: false });",
     scenario: "one-way-voter",
@@ -100,7 +100,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "no-check-quorum",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "    checkQuorum(state);\n",
     replace: "",
     scenario: "partial-partition",
@@ -108,7 +108,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "silent-followers-count",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "return state.tickCount - progress.lastContactTick <= state.electionTicks;",
     replace: "return state.tickCount - progress.lastContactTick <= 100 * state.electionTicks;",
     scenario: "check-quorum",
@@ -116,7 +116,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "short-log-wins",
-    file: "src/raft/log-view.ts",
+    file: "src/core/raft/log-view.ts",
     find: "id.index >= last.index",
     replace: "id.index >= 0",
     scenario: "vote-once",
@@ -124,7 +124,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "half-is-a-majority",
-    file: "src/raft/quorum.ts",
+    file: "src/core/raft/quorum.ts",
     find: "return Math.floor(votersCount / 2) + 1;",
     replace: "return Math.max(1, Math.floor(votersCount / 2));",
     scenario: "unopened-term",
@@ -132,7 +132,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "active-before-own-entry",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: 'role.name === "leader" && appliedIndex >= role.openedAtIndex',
     replace: 'role.name === "leader" && appliedIndex >= 0',
     scenario: "unopened-term",
@@ -140,7 +140,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "voter-set-too-early",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "if (!termIsOpen || state.voters.currentIndex > state.commitIndex) return",
     replace: "if (state.voters.currentIndex > state.commitIndex) return",
     scenario: "voter-set-before-own-entry",
@@ -148,7 +148,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "two-voter-sets-under-way",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "if (!termIsOpen || state.voters.currentIndex > state.commitIndex) return",
     replace: "if (!termIsOpen) return",
     scenario: "voter-set-before-own-entry",
@@ -156,7 +156,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "voter-set-outlives-its-entry",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "      this.voters.truncateFrom(first.index);\n",
     replace: "",
     scenario: "voter-set-forgotten",
@@ -164,7 +164,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "added-voter-not-followed",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "if (this.voters.append([entry])) this.syncProgress();",
     replace: "this.voters.append([entry]);",
     scenario: "voter-set-falls-back",
@@ -172,7 +172,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "observers-do-not-depose",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "if (isFollowed || includesNode(",
     replace: "if (includesNode(",
     scenario: "observer-ahead",
@@ -180,7 +180,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "left-out-too-early",
-    file: "src/raft/state.ts",
+    file: "src/core/raft/state.ts",
     find: "return this.isVoter || includesNode(this.voters.at(this.commitIndex), this.self);",
     replace: "return this.isVoter;",
     scenario: "leader-removed-uncommitted",
@@ -188,7 +188,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "voter-swapped-in-one-step",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "if (!oldIsActive) return voters.filter((other) => !sameNode(other, old));",
     replace: "if (!oldIsActive) return [...voters.filter((other) => !sameNode(other, old)), node];",
     scenario: "voter-replacement",
@@ -196,7 +196,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "snapshot-pieces-mixed",
-    file: "src/raft/snapshot-assembly.ts",
+    file: "src/core/raft/snapshot-assembly.ts",
     find: "return this.#key === SnapshotAssembly.keyOf(message);",
     replace: "return this.#head.sizeBytes >= message.offset;",
     scenario: "newer-snapshot",
@@ -204,7 +204,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lost-piece-not-sent-again",
-    file: "src/raft/replication.ts",
+    file: "src/core/raft/replication.ts",
     find: "    if (lost) progress.chunkSentTick = -1;\n",
     replace: "",
     scenario: "lost-snapshot-piece",
@@ -212,7 +212,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "part-of-a-snapshot-installed",
-    file: "src/raft/snapshot-assembly.ts",
+    file: "src/core/raft/snapshot-assembly.ts",
     find: "return this.#receivedBytes === this.#head.sizeBytes;",
     replace: "return this.#receivedBytes > 0;",
     scenario: "mixed-snapshots",
@@ -220,7 +220,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "snapshot-not-checked",
-    file: "src/storage/raft/snapshot-store.ts",
+    file: "src/server/storage/raft/snapshot-store.ts",
     find: "    if (readUint32(file, 4) !== this.#ports.codecs.crc32c(file.subarray(8))) return undefined;\n",
     replace: "",
     scenario: "corrupted-snapshot",
@@ -228,7 +228,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "metadata-not-checked",
-    file: "src/storage/raft/codec.ts",
+    file: "src/server/storage/raft/codec.ts",
     find: "return readUint32(value, 0) === crc32c(value.subarray(4), crc32c(key));",
     replace: "return readUint32(value, 0) !== crc32c(value, 1) || key.length > 0;",
     scenario: "bit-flip",
@@ -236,7 +236,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "metadata-mark-ignored",
-    file: "src/storage/raft/raft-log.ts",
+    file: "src/server/storage/raft/raft-log.ts",
     find: "reason = missingFromLog(mark, found.hardState, new LogView(found.base, found.entries));",
     replace: "reason = undefined;",
     scenario: "lost-metadata-tail",
@@ -244,7 +244,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "ticks-of-the-wall-clock",
-    file: "src/quorum/raft-driver.ts",
+    file: "src/server/quorum/raft-driver.ts",
     find: "    const nowMs = this.#ports.clock.monotonicMs();\n    const elapsedMs",
     replace: "    const nowMs = this.#ports.clock.wallMs();\n    const elapsedMs",
     scenario: "clock-jump",
@@ -252,7 +252,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hung-metadata-disk-keeps-leading",
-    file: "src/quorum/raft-driver.ts",
+    file: "src/server/quorum/raft-driver.ts",
     find: "pendingMs > STUCK_MS",
     replace: "pendingMs > 100 * STUCK_MS",
     scenario: "hung-controller",
@@ -260,7 +260,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "any-stall-resigns",
-    file: "src/raft/raft.ts",
+    file: "src/core/raft/raft.ts",
     find: "      if (ticks >= state.electionTicks) becomeFollower(state, state.term, undefined);\n      return;",
     replace: "      if (ticks >= 0) becomeFollower(state, state.term, undefined);\n      return;",
     scenario: "stalls",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "restart-truncates-to-high-watermark",
-    file: "src/replication/replica-host.ts",
+    file: "src/server/replication/replica-host.ts",
     find: "this.#adopt(log);",
     replace: "await log.truncateTo(log.savedHighWatermark); this.#adopt(log);",
     scenario: "high-watermark-truncation",
@@ -12,7 +12,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "divergence-not-noticed",
-    file: "src/replication/follower-stream.ts",
+    file: "src/server/replication/follower-stream.ts",
     find: "if (end.epoch < lastFetchedEpoch || end.endOffset < fetchOffset) {",
     replace: "if (end.endOffset < 0) {",
     scenario: "divergent-after-power-loss",
@@ -20,7 +20,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "only-exact-epochs-known",
-    file: "src/replica/leader-epochs.ts",
+    file: "src/core/replica/leader-epochs.ts",
     find: "if (start.epoch <= epoch) {",
     replace: "if (start.epoch === epoch) {",
     scenario: "fast-failover",
@@ -28,7 +28,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-epochs-served",
-    file: "src/broker/partitions.ts",
+    file: "src/server/broker/partitions.ts",
     find: "known === NONE || known === leader.leaderEpoch",
     replace: "known === NONE || known <= leader.leaderEpoch",
     scenario: "zombie-leader",
@@ -36,7 +36,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "broken-followers-not-waited-for",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "      const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;",
     replace:
       "      if (this.#followers.get(id)?.brokenSinceMs !== undefined) continue;\n      const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;",
@@ -45,7 +45,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "proposed-isr-counts-alone",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "...new Set([...this.#state.isr, ...(this.#inFlight ?? []), ...this.#uncertain]),",
     replace: "...new Set(this.#inFlight ?? this.#state.isr),",
     scenario: "isr-change-under-way",
@@ -53,7 +53,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "proposed-isr-not-counted",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "...new Set([...this.#state.isr, ...(this.#inFlight ?? []), ...this.#uncertain]),",
     replace: "...new Set(this.#state.isr),",
     scenario: "isr-change-under-way",
@@ -61,7 +61,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "too-few-replicas-not-refused",
-    file: "src/broker/produce/produce.ts",
+    file: "src/server/broker/produce/produce.ts",
     find: "if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);",
     replace: "",
     scenario: "leader-without-followers",
@@ -69,7 +69,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "member-epoch-not-checked",
-    file: "src/metadata/decide/alter-partition.ts",
+    file: "src/core/metadata/decide/partitions/alter-partition.ts",
     find: "broker.fenced || broker.epoch !== brokerEpoch || !mayJoin",
     replace: "broker.fenced || !mayJoin",
     scenario: "stale-isr-proposal",
@@ -77,7 +77,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "anybody-may-lead",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "pick(ranked.filter((id) => eligible.includes(id)))",
     replace: "pick(state.replicas)",
     scenario: "last-replica-standing",
@@ -85,7 +85,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "elr-not-cleared",
-    file: "src/metadata/partition-change.ts",
+    file: "src/core/metadata/partition-change.ts",
     find: "isr.length >= options.minIsr ? [] : inOrder(",
     replace: "inOrder(",
     scenario: "last-replica-standing",
@@ -93,7 +93,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "high-watermark-below-min-isr",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "if (this.underMinIsr) return false;",
     replace: "",
     scenario: "high-watermark-below-min-isr",
@@ -101,7 +101,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "clean-stop-not-asked-for",
-    file: "src/metadata/decide/register-broker.ts",
+    file: "src/core/metadata/decide/brokers/register-broker.ts",
     find: "request.cleanShutdownEpoch === old.epoch",
     replace: "request.cleanShutdownEpoch <= old.epoch",
     scenario: "unclean-restart",
@@ -109,7 +109,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "future-epoch-fenced",
-    file: "src/metadata/decide/alter-partition.ts",
+    file: "src/core/metadata/decide/partitions/alter-partition.ts",
     find: `"FENCED_LEADER_EPOCH" : "NOT_CONTROLLER"`,
     replace: `"FENCED_LEADER_EPOCH" : "FENCED_LEADER_EPOCH"`,
     scenario: "isr-proposal-refusals",
@@ -117,7 +117,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "partition-epoch-not-checked",
-    file: "src/metadata/decide/alter-partition.ts",
+    file: "src/core/metadata/decide/partitions/alter-partition.ts",
     find: "if (item.partitionEpoch !== state.partitionEpoch) {",
     replace: "if (item.partitionEpoch > state.partitionEpoch) {",
     scenario: "isr-proposal-refusals",
@@ -125,7 +125,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "read-above-high-watermark",
-    file: "src/broker/fetch/streaming-fetch.ts",
+    file: "src/server/broker/fetch/streaming-fetch.ts",
     find: "maxBytes: Math.max(1, maxBytes), upTo: endOffset",
     replace: "maxBytes: Math.max(1, maxBytes), upTo: log.logEndOffset",
     scenario: "read-bound",
@@ -133,7 +133,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "durable-is-what-arrived",
-    file: "src/replication/fetcher.ts",
+    file: "src/server/replication/fetcher.ts",
     find: "durableEnd: durableEndOffset,",
     replace: "durableEnd: logEndOffset,",
     scenario: "slow-disks",
@@ -141,7 +141,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "leader-counts-before-fsync",
-    file: "src/replication/leader-replica.ts",
+    file: "src/server/replication/leader-replica.ts",
     find: "if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();",
     replace: "if (this.#core.onOwnDurable(this.log.logEndOffset)) this.#onHighWatermark();",
     scenario: "slow-disks",
@@ -149,7 +149,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "followers-not-waited-for",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;",
     replace: "const durableEnd = Number.MAX_SAFE_INTEGER;",
     scenario: "hung-follower-disks",
@@ -157,7 +157,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "failed-replica-not-reported",
-    file: "src/replication/replica-manager.ts",
+    file: "src/server/replication/replica-manager.ts",
     find: "      cause: error.message,\n    });\n    this.#reports.failed(host.name);",
     replace: "      cause: error.message,\n    });",
     scenario: "full-disk",
@@ -165,7 +165,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "joins-below-high-watermark",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "      follower.durableEnd >= this.#highWatermark &&\n",
     replace: "",
     scenario: "join-while-behind",
@@ -173,7 +173,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "joins-below-epoch-start",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "      follower.durableEnd >= this.#highWatermark &&\n      follower.durableEnd >= this.#epochStartOffset",
     replace: "      follower.durableEnd >= this.#highWatermark",
     scenario: "join-before-epoch-start",
@@ -181,7 +181,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "latest-offset-before-it-is-known",
-    file: "src/broker/fetch/offset-lookup.ts",
+    file: "src/server/broker/fetch/offset-lookup.ts",
     find: "if (leader.settled) return;",
     replace: "if (leader.settled || leader.leaderEpoch > 0) return;",
     scenario: "high-watermark-truncation",
@@ -189,7 +189,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "truncates-to-own-high-watermark",
-    file: "src/replication/follower-replica.ts",
+    file: "src/server/replication/follower-replica.ts",
     find: "const target = Math.min(own.endOffset, endOffset);",
     replace: "const target = Math.min(own.endOffset, endOffset, this.#highWatermark);",
     scenario: "divergent-after-power-loss",
@@ -197,7 +197,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stray-replica-kept",
-    file: "src/replication/replica-manager.ts",
+    file: "src/server/replication/replica-manager.ts",
     find: "if (this.get(topicId, partition) !== undefined) continue;",
     replace: "if (this.get(topicId, partition) !== null) continue;",
     scenario: "recreated-topic",
@@ -205,7 +205,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "deleted-topic-kept",
-    file: "src/replication/replica-manager.ts",
+    file: "src/server/replication/replica-manager.ts",
     find: "if (topic !== before.topics.get(topicId)) this.#removeUnassigned(topicId, topic);",
     replace: "if (topic !== undefined) this.#removeUnassigned(topicId, topic);",
     scenario: "recreated-topic",
@@ -213,7 +213,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hung-disk-keeps-leading",
-    file: "src/broker/lifecycle.ts",
+    file: "src/server/broker/lifecycle.ts",
     find: "logs.oldestPendingMs(),",
     replace: "logs.oldestPendingMs() / 100,",
     scenario: "hung-disk",
@@ -221,7 +221,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hung-metadata-disk-looks-alive",
-    file: "src/broker/lifecycle.ts",
+    file: "src/server/broker/lifecycle.ts",
     find: "this.metadataLog.pendingWriteMs(),",
     replace: "this.metadataLog.pendingWriteMs() / 100,",
     scenario: "hung-idle-disk",
@@ -229,7 +229,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unfenced-before-it-votes",
-    file: "src/broker/lifecycle.ts",
+    file: "src/server/broker/lifecycle.ts",
     find: " this.#waitsForItsVote() ||",
     replace: "",
     scenario: "wiped-voter",
@@ -237,7 +237,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "former-life-may-follow",
-    file: "src/replication/server.ts",
+    file: "src/server/replication/server.ts",
     find: "    if (brokerEpoch < registered) return false;\n",
     replace: "",
     scenario: "impersonation",
@@ -245,7 +245,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "other-cluster-may-follow",
-    file: "src/replication/server.ts",
+    file: "src/server/replication/server.ts",
     find: "if (clusterId !== image.clusterId) {",
     replace: 'if (clusterId === "") {',
     scenario: "impersonation",
@@ -253,7 +253,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "sequence-not-checked",
-    file: "src/broker/produce/produce.ts",
+    file: "src/server/broker/produce/produce.ts",
     find: ": log.producers.check(batch.header, one.refuseForgotten);",
     replace: ": undefined;",
     scenario: "idempotence",
@@ -261,7 +261,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "one-batch-remembered",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "return [...kept.slice(-keptCount), batch];",
     replace: "return [...kept.slice(kept.length + keptCount), batch];",
     scenario: "idempotence",
@@ -269,7 +269,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unknown-producer-taken",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "if (header.baseSequence === 0) return undefined;",
     replace: "if (header.baseSequence >= 0) return undefined;",
     scenario: "idle-producer",
@@ -277,7 +277,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgotten-producer-refused",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "withRange(this.#lostIds, [id, id])",
     replace: "withRange(this.#lostIds, [id, id - 1])",
     scenario: "idle-producer",
@@ -285,7 +285,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "overtaken-batch-acknowledged",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "behind <= seen",
     replace: "seen >= 0",
     scenario: "producer-of-deleted-topic",
@@ -293,7 +293,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "producers-of-deleted-topic-refused",
-    file: "src/replica/producer-history.ts",
+    file: "src/core/replica/producer-history.ts",
     find: "this.#deleted.set(name, image.nextProducerId);",
     replace: "this.#deleted.set(name, 0);",
     scenario: "producer-of-deleted-topic",
@@ -301,7 +301,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "producers-of-deleted-records-untold",
-    file: "src/replication/replica-host.ts",
+    file: "src/server/replication/replica-host.ts",
     find: "log.resetTo(change.offset, change.producers)",
     replace: "log.resetTo(change.offset)",
     scenario: "producer-of-deleted-records",
@@ -309,7 +309,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "idle-producer-kept",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "?? 0) >= beforeMs) continue;",
     replace: "?? 0) >= 0) continue;",
     scenario: "idle-producer",
@@ -317,7 +317,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-producers-forgotten",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "this.#states.size > LIMITS.producersKeptCount",
     replace: "this.#states.size > 0",
     scenario: "idle-producer",
@@ -325,7 +325,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "busy-producer-forgotten",
-    file: "src/replication/replica-manager.ts",
+    file: "src/server/replication/replica-manager.ts",
     find: "nowMs - this.#options.producerIdExpirationMs",
     replace: "nowMs - this.#options.producerIdExpirationMs / 10",
     scenario: "idle-producer",
@@ -333,7 +333,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stalled-leader-accuses",
-    file: "src/controller/controller.ts",
+    file: "src/server/controller/controller.ts",
     find: "if (lateMs <= STALL_MS) return;",
     replace: "if (lateMs <= 100 * STALL_MS) return;",
     scenario: "stalled-controller",
@@ -341,7 +341,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unanswered-proposal-left-open",
-    file: "src/replica/partition-leader.ts",
+    file: "src/core/replica/partition-leader.ts",
     find: "if (this.#maximalIsr.length > this.#state.isr.length) return true;",
     replace: "",
     scenario: "isr-change-without-answer",
@@ -349,7 +349,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unfenced-before-failures-are-told",
-    file: "src/broker/lifecycle.ts",
+    file: "src/server/broker/lifecycle.ts",
     find: "return own?.fenced === true && this.replicas.hasUnreportedFailures;",
     replace: "return false;",
     scenario: "broken-disk-at-start",
@@ -357,7 +357,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "fallen-leader-sure-of-its-end",
-    file: "src/broker/partitions.ts",
+    file: "src/server/broker/partitions.ts",
     find: "await barrier.pass();",
     replace: "true;",
     scenario: "fallen-leader",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "acknowledged-before-fsync",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: "store.write(operations, { sync }),",
     replace: "store.write(operations, { sync: false }),",
     scenario: "power-loss-everywhere",
@@ -12,7 +12,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "failed-write-swallowed",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: "        if (error instanceof AssertionError) throw error;\n        this.#health.fail(error);",
     replace: "        if (error instanceof AssertionError) throw error;",
     scenario: "failed-sync",
@@ -20,7 +20,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "clean-flag-outlives-writes",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: "    if (this.#state.head.cleanEnd !== null) await this.#becomeDirty();\n",
     replace: "",
     scenario: "clean-flag",
@@ -28,7 +28,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retention-above-high-watermark",
-    file: "src/storage/log/log-retention.ts",
+    file: "src/server/storage/log/log-retention.ts",
     find: "(segment) => segment.sealed && segment.endOffset <= highWatermark,",
     replace: "(segment) => segment.sealed,",
     scenario: "retention-below-high-watermark",
@@ -36,7 +36,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "producers-outlive-truncation",
-    file: "src/storage/log/log-state.ts",
+    file: "src/server/storage/log/log-state.ts",
     find: "    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage());\n",
     replace: "",
     scenario: "retry-after-truncation",
@@ -44,7 +44,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "producers-not-restored",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "    this.producers.restore(from.producers, from.producerCoverage);\n",
     replace: "",
     scenario: "idempotence",
@@ -52,7 +52,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hole-in-the-log-accepted",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "if (header.baseOffset !== this.end) {",
     replace: "if (header.baseOffset < this.end) {",
     scenario: "torn-log",
@@ -60,7 +60,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lost-tail-not-noticed",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "return end < this.#mark || (this",
     replace: "return (this",
     scenario: "lost-tail",
@@ -68,7 +68,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "mark-above-a-cut",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "    this.#mark = Math.min(this.#mark, cut.offset);\n",
     replace: "",
     scenario: "crash-loop",
@@ -76,7 +76,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "mark-stays-above-a-cut",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "const end = Math.min(marks.get(key).end, fold.end);",
     replace: "const { end } = marks.get(key);",
     scenario: "crash-loop",
@@ -84,7 +84,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "records-not-checked",
-    file: "src/storage/segments/segment.ts",
+    file: "src/server/storage/segments/segment.ts",
     find: "if (hasValidCrc(batch, crc32c)) return batch;",
     replace: "if (hasValidCrc(batch, crc32c) || batch.bytes.length > 0) return batch;",
     scenario: "bit-flip",
@@ -92,7 +92,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retention-time-ignored",
-    file: "src/storage/log/retention-policy.ts",
+    file: "src/server/storage/log/retention-policy.ts",
     find: "maxTimestamp >= nowMs - retentionMs",
     replace: "maxTimestamp >= nowMs",
     scenario: "clock-jump",
@@ -100,7 +100,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "acknowledged-before-the-journal-write",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: "await directory.journal.append(key, journalId, run);",
     replace: "directory.journal.append(key, journalId, run).catch(() => undefined);",
     scenario: "journal-power-loss",
@@ -108,7 +108,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-id-not-stored",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: '      await directory.states.commit([{ type: "head", replica: key, head: state.head }]);\n      if (',
     replace: "      if (",
     scenario: "journal-power-loss",
@@ -116,7 +116,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-not-replayed",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "    for (const entry of journaled.entries) entry.timeIndex = fold.add(entry.batch);\n",
     replace: "",
     scenario: "journal-power-loss",
@@ -124,7 +124,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-id-outlives-truncation",
-    file: "src/storage/log/log-loading.ts",
+    file: "src/server/storage/log/log-loading.ts",
     find: "      journalId: undefined,\n",
     replace: "",
     scenario: "journal-truncation",
@@ -132,7 +132,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "truncation-voids-kept-batches",
-    file: "src/storage/log/log-truncation.ts",
+    file: "src/server/storage/log/log-truncation.ts",
     find: "          await this.#writer.storeJournaled();\n",
     replace: "",
     scenario: "journal-truncation",
@@ -140,7 +140,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-not-compared-with-the-mark",
-    file: "src/storage/log/replica-loader.ts",
+    file: "src/server/storage/manager/replica-loader.ts",
     find: "return !hasGap && end >= directory.marks.get(key).end;",
     replace: "return !hasGap && end >= 0;",
     scenario: "journal-damage",
@@ -148,7 +148,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-appends-after-a-torn-frame",
-    file: "src/storage/journal/journal.ts",
+    file: "src/server/storage/journal/journal.ts",
     find: "      this.#endFile();\n      throw error;",
     replace: "      throw error;",
     scenario: "journal-failed-write",
@@ -156,7 +156,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-file-removed-early",
-    file: "src/storage/journal/journal.ts",
+    file: "src/server/storage/journal/journal.ts",
     find: "if (use.counts.size > 0 || use === this.#current?.use) return;",
     replace: "if (use === this.#current?.use) return;",
     scenario: "journal-fills-up",
@@ -164,7 +164,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "journal-released-before-fsync",
-    file: "src/storage/log/log-writer.ts",
+    file: "src/server/storage/log/write/log-writer.ts",
     find: "store.write(operations, { sync }),",
     replace: "store.write(operations, { sync: sync && run.length > 0 }),",
     scenario: "journal-fills-up",
@@ -172,7 +172,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "scrubber-never-starts",
-    file: "src/broker/lifecycle.ts",
+    file: "src/server/broker/lifecycle.ts",
     find: "this.#scrubber.start();",
     replace: "",
     scenario: "scrubbed-damage",

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "marker-restarts-the-sequences",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "const batches = old?.epoch === epoch ? old.batches : [];",
     replace: "const batches: ProducerBatch[] = [];",
     scenario: "sequences-across-transactions",
@@ -12,7 +12,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-transactional-sequence-is-acknowledged",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "if (version === 2 || !mayContinue) throw this.#outOfOrder(header, next);",
     replace: "if (!skips) return { baseOffset: -1, lastOffset: 0 };",
     scenario: "sequences-across-transactions",
@@ -20,7 +20,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "open-transaction-expires",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "      if (state.transactionStart !== undefined) continue;\n",
     replace: "",
     scenario: "open-transaction-outlives-expiry",
@@ -28,7 +28,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-coordinator-writes-a-marker",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "    this.checkCoordinatorEpoch(producerId, coordinatorEpoch);\n",
     replace: "",
     scenario: "marker-of-old-coordinator",
@@ -36,7 +36,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "any-partition-is-verified",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "if (entry.partitions.has(keyOf(partition))) this.#log.answer",
     replace: 'if (keyOf(partition) !== "") this.#log.answer',
     scenario: "produce-after-abort",
@@ -44,7 +44,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-leaves-the-permit-valid",
-    file: "src/broker/transactions/append-permits.ts",
+    file: "src/server/broker/transactions/append-permits.ts",
     find: "if (permit.producerEpoch > endedEpoch) continue;",
     replace: "if (permit.producerEpoch >= endedEpoch) continue;",
     scenario: "marker-overtakes-permission",
@@ -52,7 +52,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-coordinator-permits-a-batch",
-    file: "src/broker/transactions/append-permits.ts",
+    file: "src/server/broker/transactions/append-permits.ts",
     find: "if (granted.coordinatorEpoch < lastEpoch) {",
     replace: "if (granted.coordinatorEpoch < Math.min(0, lastEpoch)) {",
     scenario: "permission-of-old-coordinator",
@@ -60,7 +60,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "permit-is-not-checked-at-the-append",
-    file: "src/broker/produce/produce.ts",
+    file: "src/server/broker/produce/produce.ts",
     find: "    if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);\n",
     replace: "",
     scenario: "permission-of-old-coordinator",
@@ -68,7 +68,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "coordinator-error-reaches-the-producer",
-    file: "src/broker/transactions/append-permits.ts",
+    file: "src/server/broker/transactions/append-permits.ts",
     find: "return isRetriable ? unverified(message) : new OttlaError(code, message);",
     replace: "return new OttlaError(code, message);",
     scenario: "unreachable-coordinator",
@@ -76,7 +76,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-counts-before-it-is-replicated",
-    file: "src/broker/transactions/marker-writer.ts",
+    file: "src/server/broker/transactions/marker-writer.ts",
     find: "leader.wait(-1, {",
     replace: "leader.wait(1, {",
     scenario: "marker-dies-with-its-leader",
@@ -84,7 +84,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unreplicated-marker-moves-the-stable-offset",
-    file: "src/replica/transaction-index.ts",
+    file: "src/core/replica/transaction-index.ts",
     find: "next?.[1] ?? firstOpenOffset ?? highWatermark",
     replace: "firstOpenOffset ?? highWatermark",
     scenario: "marker-dies-with-its-leader",
@@ -92,7 +92,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "failed-marker-is-skipped",
-    file: "src/coordinator/transactions/marker-sender.ts",
+    file: "src/server/coordinator/transactions/marker-sender.ts",
     find: 'else if (error.code === "INVALID_PRODUCER_EPOCH") {',
     replace: 'else if (error.code !== "TRANSACTION_COORDINATOR_FENCED") {',
     scenario: "marker-dies-with-its-leader",
@@ -100,7 +100,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "aborts-are-not-looked-for-beyond-the-read",
-    file: "src/replica/transaction-index.ts",
+    file: "src/core/replica/transaction-index.ts",
     find: "if (entry.stableOffset >= upTo) break;",
     replace: "if (entry.markerOffset >= upTo) break;",
     scenario: "aborted-index-survives-restarts",
@@ -108,7 +108,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "checkpoint-forgets-its-aborts",
-    file: "src/storage/log/stored-aborts.ts",
+    file: "src/server/storage/log/stored-aborts.ts",
     find: "const lastAbortOffset = index.aborted.entries.at(-1)?.markerOffset ?? NONE;",
     replace: "const lastAbortOffset = NONE;",
     scenario: "aborted-index-survives-restarts",
@@ -116,7 +116,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "aborted-list-is-out-of-order",
-    file: "src/broker/fetch/read-committed.ts",
+    file: "src/server/broker/fetch/read-committed.ts",
     find: "return [...this.#listed.values()];",
     replace: "return [...this.#listed.values()].reverse();",
     scenario: "aborted-index-survives-restarts",
@@ -124,7 +124,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "grpc-serves-aborted-batches",
-    file: "src/broker/fetch/read-committed.ts",
+    file: "src/server/broker/fetch/read-committed.ts",
     find: "if (index === undefined) return batches;",
     replace: "if (index === undefined || batches.length > 0) return batches;",
     scenario: "aborted-index-survives-restarts",
@@ -132,7 +132,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "list-offsets-ignores-isolation",
-    file: "src/broker/fetch/offset-lookup.ts",
+    file: "src/server/broker/fetch/offset-lookup.ts",
     find: 'const isCommitted = item.isolationLevel === "read_committed";',
     replace: "const isCommitted = false;",
     scenario: "offsets-of-an-open-transaction",
@@ -140,7 +140,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lag-counts-markers",
-    file: "src/broker/fetch/offset-lookup.ts",
+    file: "src/server/broker/fetch/offset-lookup.ts",
     find: "if (fromOffset !== undefined) {",
     replace: "if (fromOffset !== undefined && fromOffset < 0) {",
     scenario: "offsets-of-an-open-transaction",
@@ -148,7 +148,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "markers-leave-before-the-decision-is-committed",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "this.#log.write(entry, () => this.#decisions.push(decision));",
     replace: "this.#log.write(entry);\n    this.#decisions.push(decision);",
     scenario: "decision-dies-with-its-coordinator",
@@ -156,7 +156,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "successor-sends-no-markers",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: '        this.#decisions.push(decisionOf(entry, "failover"));\n',
     replace: "",
     scenario: "successor-writes-the-markers",
@@ -164,7 +164,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "previous-epoch-is-not-loaded",
-    file: "src/transaction/records.ts",
+    file: "src/core/transaction/records.ts",
     find: "if (previousEpoch !== NONE) {",
     replace: "if (previousEpoch < NONE) {",
     scenario: "successor-writes-the-markers",
@@ -172,7 +172,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "inherited-transaction-never-times-out",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs - ageMs);",
     replace: "this.#timeouts.set(entry, NEVER - ageMs);",
     scenario: "timeout-after-failover",
@@ -180,7 +180,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "next-transaction-is-not-held",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "export const HOLD_MS = 1_000;",
     replace: "export const HOLD_MS = 0;",
     scenario: "next-transaction-waits",
@@ -188,7 +188,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "coordinator-ignores-the-epoch",
-    file: "src/transaction/rules.ts",
+    file: "src/core/transaction/rules.ts",
     find: "if (isSameProducer(request, producer)) return undefined;",
     replace: "if (request.producerId === producer.producerId) return undefined;",
     scenario: "late-end-txn",
@@ -204,7 +204,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "abort-of-nothing-keeps-the-epoch",
-    file: "src/transaction/rules.ts",
+    file: "src/core/transaction/rules.ts",
     find: 'return request.commit ? nothingOpen(request) : "decide";',
     replace: 'return request.commit ? nothingOpen(request) : "repeat";',
     scenario: "abort-of-nothing",
@@ -212,7 +212,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "fenced-producer-recovers",
-    file: "src/transaction/rules.ts",
+    file: "src/core/transaction/rules.ts",
     find: "if (!isNew && !isRepeat && !isSameProducer(request, transaction.producer)) {",
     replace: "if (!isNew && request.producerId !== transaction.producer.producerId) {",
     scenario: "zombie-producer",
@@ -220,7 +220,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "last-epoch-leaves-none-for-the-marker",
-    file: "src/transaction/transaction.ts",
+    file: "src/core/transaction/transaction.ts",
     find: "LAST_PRODUCER_EPOCH: ProducerEpoch = 0x7ffe;",
     replace: "LAST_PRODUCER_EPOCH: ProducerEpoch = 0x7fff;",
     scenario: "epochs-run-out",
@@ -228,7 +228,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-waits-for-a-deleted-topic",
-    file: "src/coordinator/transactions/marker-sender.ts",
+    file: "src/server/coordinator/transactions/marker-sender.ts",
     find: "      this.#finish(pending);\n      return;",
     replace: "      return;",
     scenario: "transaction-of-a-deleted-topic",
@@ -236,7 +236,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "pending-offset-is-stable",
-    file: "src/group/offsets/fetch.ts",
+    file: "src/core/group/offsets/fetch.ts",
     find: "transactional.length > 0 ||",
     replace: "transactional.length < 0 ||",
     scenario: "pending-offsets",
@@ -244,7 +244,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "loaded-offsets-are-taken-as-committed",
-    file: "src/coordinator/log-reader.ts",
+    file: "src/server/coordinator/log-reader.ts",
     find: "isTransactional(header) ? { producerId, producerEpoch } : undefined;",
     replace: "producerId < -1 ? { producerId, producerEpoch } : undefined;",
     scenario: "pending-offsets",
@@ -252,7 +252,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "later-marker-wins",
-    file: "src/group/offsets/offset-table.ts",
+    file: "src/core/group/offsets/offset-table.ts",
     find: "      entry.transactional = superseded(entry.transactional);\n",
     replace: "",
     scenario: "later-offset-record-wins",
@@ -260,7 +260,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "offsets-ignore-a-refusal",
-    file: "src/coordinator/groups/offsets-permission.ts",
+    file: "src/server/coordinator/groups/offsets-permission.ts",
     find: "    if (error !== undefined) return forGroupClient(error);\n",
     replace: "    if (error !== undefined) return { coordinatorEpoch: 2 ** 30, markerSequence };\n",
     scenario: "offsets-after-abort",
@@ -268,7 +268,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgotten-classic-producer-must-begin-at-0",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "if (version === 2 || !mayContinue) throw",
     replace: "if (version > 0 || !mayContinue) throw",
     scenario: "forgotten-classic-producer",
@@ -276,7 +276,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-ignores-the-leader-epoch",
-    file: "src/broker/transactions/marker-writer.ts",
+    file: "src/server/broker/transactions/marker-writer.ts",
     find: " ?? epochRefusal(marker.leaderEpoch, leader);",
     replace: ";",
     scenario: "marker-of-an-earlier-leader-epoch",
@@ -284,7 +284,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "repeat-is-answered-unconfirmed",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "this.#log.answerConfirmed(call, producerOf(entry));",
     replace: "this.#log.answer(call, 0, producerOf(entry));",
     scenario: "old-coordinator-sees-a-repeat",
@@ -292,7 +292,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stable-offset-is-not-confirmed",
-    file: "src/group/shard.ts",
+    file: "src/core/group/shard.ts",
     find: "    if (this.proposals.waitingBytes === 0) this.proposals.propose([BARRIER]);\n",
     replace: "",
     scenario: "offsets-of-an-old-coordinator",
@@ -300,7 +300,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "rebuilt-replica-drops-open-transactions",
-    file: "src/replica/producer-states.ts",
+    file: "src/core/replica/producer-states.ts",
     find: "at >= firstKept || state.transactionStart !== undefined",
     replace: "at >= firstKept && state.transactionStart === undefined",
     scenario: "rebuilt-replica-inherits-a-transaction",
@@ -308,7 +308,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recovery-forgets-the-previous-epoch",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: "    entry.previous = previous;\n",
     replace: "    entry.previous = undefined;\n",
     scenario: "repeated-recovery-after-failover",
@@ -316,7 +316,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "operator-abort-keeps-the-epoch",
-    file: "src/transaction/shard.ts",
+    file: "src/core/transaction/shard.ts",
     find: '{ commit: false, cause: "operator" }',
     replace: '{ commit: false, cause: "operator", transactionVersion: 1 }',
     scenario: "operator-aborts",

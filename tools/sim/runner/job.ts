@@ -1,11 +1,11 @@
 /** One run as plain data, so that it can be handed to another process; and how it is played. */
 import type { FaultPlan } from "../faults/plan.ts";
-import { runLogSimulation } from "../log-simulation.ts";
-import { runQuorumSimulation } from "../quorum-simulation.ts";
-import { runRaftSimulation } from "../raft-simulation.ts";
-import type { SimulationResult } from "../run-world.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
-import { runSimulation } from "../simulation.ts";
+import { runSimulation } from "../simulations/cluster-simulation.ts";
+import { runLogSimulation } from "../simulations/log-simulation.ts";
+import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
+import { runRaftSimulation } from "../simulations/raft-simulation.ts";
+import type { SimulationResult } from "../simulations/run-world.ts";
 import type { TimelineLine } from "../world/world.ts";
 
 export const KINDS = ["cluster", "quorum", "raft", "log"] as const;

@@ -1,7 +1,7 @@
 /** Child processes that play runs, each one at a time; a child that hangs or dies is replaced. */
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import type { SimulationResult } from "../run-world.ts";
+import type { SimulationResult } from "../simulations/run-world.ts";
 import type { Job } from "./job.ts";
 import { playFlags } from "./node-flags.ts";
 import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "./run-limit.ts";

@@ -2,11 +2,11 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
 import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
-import { FIRST_JOB_SEED } from "../clients/job-workload.ts";
-import { FIRST_TRANSACTION_SEED } from "../clients/transaction-plan.ts";
+import { FIRST_JOB_SEED } from "../clients/programs/job-workload.ts";
+import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
-import { FEATURES, type Feature, hasFeatures } from "../simulation.ts";
+import { FEATURES, type Feature, hasFeatures } from "../simulations/cluster-simulation.ts";
 import { playAll, shrinkFailure, TRACES_DIFFER } from "./campaign.ts";
 import { currentCommit } from "./commit.ts";
 import type { Job, Kind } from "./job.ts";

@@ -1,5 +1,5 @@
 /** What a campaign prints, as lines. */
-import type { SimulationResult } from "../run-world.ts";
+import type { SimulationResult } from "../simulations/run-world.ts";
 import { commandOf, type Job } from "./job.ts";
 import type { Tally } from "./tally.ts";
 import { timelineOf } from "./timeline.ts";

@@ -1,5 +1,5 @@
 /** What a campaign adds up over its runs. */
-import type { SimulationResult } from "../run-world.ts";
+import type { SimulationResult } from "../simulations/run-world.ts";
 import type { Played } from "./pool.ts";
 
 export interface Failed {

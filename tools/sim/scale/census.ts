@@ -1,7 +1,7 @@
 /** Counts over all partitions of one metadata image. */
-import type { MetadataImage } from "../../../src/metadata/image.ts";
-import type { PartitionState } from "../../../src/metadata/records.ts";
-import { type BrokerId, NONE, type TopicPartition } from "../../../src/model/ids.ts";
+import type { MetadataImage } from "../../../src/core/metadata/image.ts";
+import type { PartitionState } from "../../../src/core/metadata/records.ts";
+import { type BrokerId, NONE, type TopicPartition } from "../../../src/core/model/ids.ts";
 
 export interface UnderReplicated extends TopicPartition {
   readonly state: PartitionState;

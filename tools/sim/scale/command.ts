@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { totalmem } from "node:os";
 import { Command } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
 import { runScale, type StepReport } from "./scale-run.ts";
 
 const MEGABYTE = 1_000_000;

@@ -7,25 +7,28 @@
  * one byte of each entry and decodes none.
  */
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
-import { Controller } from "../../../src/controller/controller.ts";
-import type { AlterPartitionItem, NewTopic } from "../../../src/metadata/commands.ts";
-import type { MetadataImage } from "../../../src/metadata/image.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
+import type { AlterPartitionItem, NewTopic } from "../../../src/core/metadata/commands.ts";
+import type { MetadataImage } from "../../../src/core/metadata/image.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import {
   type BrokerEpoch,
   type DirectoryId,
   type LogIndex,
   NONE,
   uuidFrom,
-} from "../../../src/model/ids.ts";
-import { LIMITS } from "../../../src/model/limits.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../../../src/model/metadata-version.ts";
+} from "../../../src/core/model/ids.ts";
+import { LIMITS } from "../../../src/core/model/limits.ts";
+import { SUPPORTED_METADATA_VERSIONS } from "../../../src/core/model/metadata-version.ts";
+import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import { ControllerSession } from "../../../src/quorum/controller-session.ts";
-import { MetadataLoader } from "../../../src/quorum/metadata-loader.ts";
-import type { CommittedEntry, MetadataStateMachine } from "../../../src/quorum/metadata-log.ts";
-import { RaftDriver } from "../../../src/quorum/raft-driver.ts";
-import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
+import { Controller } from "../../../src/server/controller/controller.ts";
+import { ControllerSession } from "../../../src/server/quorum/controller-session.ts";
+import { MetadataLoader } from "../../../src/server/quorum/metadata-loader.ts";
+import type {
+  CommittedEntry,
+  MetadataStateMachine,
+} from "../../../src/server/quorum/metadata-log.ts";
+import { RaftDriver } from "../../../src/server/quorum/raft-driver.ts";
 import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
 import type { Census } from "./census.ts";
 import { CREATE_TIMEOUT_MS, type ScaleNode } from "./scale-node.ts";

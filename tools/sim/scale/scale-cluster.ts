@@ -1,11 +1,11 @@
 /** The machines of a scale run, and what they cost. No invariant watches them. */
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
-import { EMPTY_IMAGE } from "../../../src/metadata/image.ts";
-import { type BrokerEpoch, NONE } from "../../../src/model/ids.ts";
-import type { RaftStreamMessage } from "../../../src/raft/messages.ts";
+import { EMPTY_IMAGE } from "../../../src/core/metadata/image.ts";
+import { type BrokerEpoch, NONE } from "../../../src/core/model/ids.ts";
+import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import { brokerName, INTERNAL_PORT, LOG_DIR } from "../cluster/cluster-config.ts";
-import { SimNetwork } from "../world/sim-network.ts";
+import { SimNetwork } from "../world/network/sim-network.ts";
 import { SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type SimEvent, type World } from "../world/world.ts";

@@ -1,10 +1,11 @@
 /** What a scale run needs of a started broker, and the whole production broker in that form. */
-import { Broker } from "../../../src/broker/broker.ts";
+
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
-import type { CreateTopicResult, NewTopic } from "../../../src/metadata/commands.ts";
-import type { MetadataImage } from "../../../src/metadata/image.ts";
-import type { BrokerEpoch, LogIndex } from "../../../src/model/ids.ts";
+import type { CreateTopicResult, NewTopic } from "../../../src/core/metadata/commands.ts";
+import type { MetadataImage } from "../../../src/core/metadata/image.ts";
+import type { BrokerEpoch, LogIndex } from "../../../src/core/model/ids.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
+import { Broker } from "../../../src/server/broker/broker.ts";
 import type { Census } from "./census.ts";
 
 export const CREATE_TIMEOUT_MS = 60_000;

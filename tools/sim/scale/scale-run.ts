@@ -1,5 +1,5 @@
 /** One large cluster goes through the failures that an operator expects, one after another. */
-import type { NewTopic } from "../../../src/metadata/commands.ts";
+import type { NewTopic } from "../../../src/core/metadata/commands.ts";
 import { World } from "../world/world.ts";
 import type { Spent } from "./costs.ts";
 import { type Machine, RACKS_COUNT, ScaleCluster, type ScaleShape } from "./scale-cluster.ts";

@@ -2,7 +2,7 @@
  * A scenario reproduces, step by step on a cluster, one known failure of replicated logs.
  * `scenarios/all.ts` lists them, and `npm run sim -- --scenario NAME` runs one.
  */
-import type { SimulationResult } from "../simulation.ts";
+import type { SimulationResult } from "../simulations/cluster-simulation.ts";
 
 export interface Scenario {
   /** Of the command line, in kebab-case; unique. */

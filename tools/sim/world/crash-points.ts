@@ -6,7 +6,7 @@
  * `issued`: handed over, so that a crash now leaves it done or not. `completed`: done, but the
  * process has not been told: it cannot have acted upon it.
  */
-import type { ProcessEnd } from "./end-of-life.ts";
+import type { ProcessEnd } from "./process-end.ts";
 
 export type PointKind =
   | "write"

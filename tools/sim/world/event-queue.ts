@@ -1,7 +1,7 @@
 /**
  * The world's events, earliest first, and of one instant in the order in which they came.
  *
- * Not `base/heap.ts`, which would follow a pointer into each event that it compares: a run spent a
+ * Not `core/base/heap.ts`, which would follow a pointer into each event that it compares: a run spent a
  * twentieth of its time so. Times and turns lie in arrays of numbers here, and what is due at once,
  * as every yield is, never enters the heap.
  */

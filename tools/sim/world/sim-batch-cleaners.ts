@@ -1,8 +1,8 @@
 /** The log cleaner's work on records, done at once: on virtual time a thread takes none. */
-import { OttlaError } from "../../../src/model/errors.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
+import { BatchCleaner } from "../../../src/core/record/batch-cleaner.ts";
+import type { OffsetMapOptions } from "../../../src/core/record/offset-map.ts";
 import type { BackgroundCleaner, BatchCleaners } from "../../../src/ports/batch-cleaners.ts";
-import { BatchCleaner } from "../../../src/record/batch-cleaner.ts";
-import type { OffsetMapOptions } from "../../../src/record/offset-map.ts";
 import type { Incarnation } from "./sim-node.ts";
 
 export class SimBatchCleaners implements BatchCleaners {

@@ -5,9 +5,9 @@
  * zlib costs more than all else that an event does, and its versions give the same bytes other sizes.
  */
 import { crc32c as nativeCrc32c } from "@node-rs/crc32";
-import { concatBytes, readInt32, readUint32, writeInt32 } from "../../../src/base/bytes.ts";
-import { type Compression, compressionId } from "../../../src/model/compression.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
+import { concatBytes, readInt32, readUint32, writeInt32 } from "../../../src/core/base/bytes.ts";
+import { type Compression, compressionId } from "../../../src/core/model/compression.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import type { Codecs, Crc32c } from "../../../src/ports/codecs.ts";
 import type { Incarnation } from "./sim-node.ts";
 

@@ -17,12 +17,12 @@
  *
  * `heal` ends what lasts.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { LogFields } from "../../../src/ports/logger.ts";
 import { type CrashAt, CrashPoints, type PointKind } from "./crash-points.ts";
-import type { ProcessEnd } from "./end-of-life.ts";
+import { SimDisk } from "./disk/sim-disk.ts";
 import { MachineClock } from "./machine-clock.ts";
-import { SimDisk } from "./sim-disk.ts";
+import type { ProcessEnd } from "./process-end.ts";
 import { type EventOwner, type Scheduled, type SimEvent, textHash, type World } from "./world.ts";
 
 export type EventKind = "timer" | "disk" | "network" | "compute";

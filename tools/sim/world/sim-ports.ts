@@ -1,17 +1,17 @@
 /** All ports of one life of a process on a simulated machine. */
-import { NODE_HASHES } from "../../../src/adapters/node-hashes.ts";
-import { re2Patterns } from "../../../src/adapters/re2-patterns.ts";
+import { NODE_HASHES } from "../../../src/adapters/login/node-hashes.ts";
+import { re2Patterns } from "../../../src/adapters/patterns/re2-patterns.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import { MemoryBudget } from "../../../src/scheduling/memory-budget.ts";
+import { MemoryBudget } from "../../../src/server/scheduling/memory-budget.ts";
+import { SimFiles } from "./disk/sim-files.ts";
+import { SimStores } from "./disk/sim-stores.ts";
+import type { SimNetwork } from "./network/sim-network.ts";
 import { SimBatchCleaners } from "./sim-batch-cleaners.ts";
 import { SimCodecs } from "./sim-codecs.ts";
-import { SimFiles } from "./sim-files.ts";
 import { SimLogger } from "./sim-logger.ts";
 import { SimMeter } from "./sim-meter.ts";
-import type { SimNetwork } from "./sim-network.ts";
 import type { Incarnation, SimNode } from "./sim-node.ts";
 import { SimRandom } from "./sim-random.ts";
-import { SimStores } from "./sim-stores.ts";
 import { SimClock, SimTimers } from "./sim-timers.ts";
 
 export interface SimProcess {

@@ -1,5 +1,5 @@
 /** Chance of one incarnation, from the seed. */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../src/core/base/prng.ts";
 import type { Random } from "../../../src/ports/random.ts";
 
 export class SimRandom implements Random {

@@ -1,6 +1,6 @@
 /** Clock and timers of one incarnation, on the world's virtual time. */
-import { assert } from "../../../src/base/assert.ts";
-import { OttlaError } from "../../../src/model/errors.ts";
+import { assert } from "../../../src/core/base/assert.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import type { Clock, Timer, Timers } from "../../../src/ports/clock.ts";
 import type { Incarnation, PacedTimer } from "./sim-node.ts";
 import type { Scheduled } from "./world.ts";

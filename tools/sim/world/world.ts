@@ -9,7 +9,7 @@
  * A run that costs more than its budget ends: `exhausted` then says of what, and the run proves
  * nothing either way. `budget` may be replaced before the run begins.
  */
-import { Prng } from "../../../src/base/prng.ts";
+import { Prng } from "../../../src/core/base/prng.ts";
 import { EventQueue } from "./event-queue.ts";
 import { drainMicrotasks, microtasks } from "./microtasks.ts";
 

@@ -1,8 +1,9 @@
 /** What the methods of the service Records share. */
-import type { Caller } from "../../../broker/caller.ts";
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import type { BidiHandlers, BidiStream } from "../bidi-stream.ts";
+
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Caller } from "../../../server/broker/caller.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import type { BidiHandlers, BidiStream } from "../calls/bidi-stream.ts";
 
 export interface RecordsCall {
   readonly gateway: Gateway;

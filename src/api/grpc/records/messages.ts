@@ -1,14 +1,14 @@
 /** Decodes the requests of the service Records within its limits, and sizes its responses. */
 import $protobuf from "protobufjs/minimal.js";
+import type { MessageType } from "../../../adapters/grpc/messages.ts";
 import type { RawRecord } from "../../../client/index.ts";
-import type { PlainRecord, ProduceRequest } from "../../../gateway/produce.ts";
-import { bytesOf } from "../../../gateway/record-bytes.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { MessageType } from "../../../grpc/messages.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { type DecodeLimits, decodeWithin, malformed } from "../decoder.ts";
+import type { PlainRecord, ProduceRequest } from "../../services/gateway/produce.ts";
+import { bytesOf } from "../../services/gateway/record-bytes.ts";
+import { type DecodeLimits, decodeWithin, malformed } from "../calls/decoder.ts";
+import { invalid } from "../calls/status.ts";
 import { GRPC_LIMITS } from "../limits.ts";
-import { invalid } from "../status.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 
 const LENGTH_DELIMITED = 2;

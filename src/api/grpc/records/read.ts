@@ -1,14 +1,15 @@
 /** The method Read. */
-import { type Cursor, decodeCursor, encodeCursor } from "../../../gateway/cursor.ts";
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { type Page, readPage } from "../../../gateway/read.ts";
-import type { ReadRequest, ReadStart } from "../../../gateway/read-start.ts";
-import { readerOf } from "../../../gateway/reader.ts";
-import { tailRecords } from "../../../gateway/tail.ts";
+
+import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { encodeMessage } from "../../../grpc/messages.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { invalid } from "../status.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import { type Cursor, decodeCursor, encodeCursor } from "../../services/gateway/read/cursor.ts";
+import { type Page, readPage } from "../../services/gateway/read/read.ts";
+import type { ReadRequest, ReadStart } from "../../services/gateway/read/read-start.ts";
+import { tailRecords } from "../../services/gateway/read/tail.ts";
+import { readerOf } from "../../services/gateway/reader.ts";
+import { invalid } from "../calls/status.ts";
 import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { decoded, responseLists, storedRecords, within } from "./messages.ts";

@@ -1,9 +1,10 @@
 /** The methods Send and SendStream. */
-import { produceRecords } from "../../../gateway/produce.ts";
+
+import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { encodeMessage } from "../../../grpc/messages.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { errorMessage } from "../status.ts";
+import { produceRecords } from "../../services/gateway/produce.ts";
+import { errorMessage } from "../calls/status.ts";
 import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { sendRequestOf, sendWeight } from "./messages.ts";

@@ -1,8 +1,9 @@
 /** The service Records on one listener: admits each call and hands it to its method. */
-import type { Caller } from "../../../broker/caller.ts";
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import type { BidiHandlers, BidiStream } from "../bidi-stream.ts";
+
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Caller } from "../../../server/broker/caller.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import type { BidiHandlers, BidiStream } from "../calls/bidi-stream.ts";
 import type { CallHandlers, RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { serveRead } from "./read.ts";

@@ -1,10 +1,14 @@
 /** The method Subscribe. */
-import { readerOf } from "../../../gateway/reader.ts";
-import { Subscription, type SubscriptionOptions } from "../../../gateway/subscription.ts";
+
+import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { encodeMessage } from "../../../grpc/messages.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { invalid } from "../status.ts";
+import {
+  Subscription,
+  type SubscriptionOptions,
+} from "../../services/gateway/read/subscription.ts";
+import { readerOf } from "../../services/gateway/reader.ts";
+import { invalid } from "../calls/status.ts";
 import type { CallHandlers, RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { decoded, responseLists, storedRecords, within } from "./messages.ts";

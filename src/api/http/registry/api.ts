@@ -1,6 +1,6 @@
 /** Confluent's Schema Registry API, at the root of the listener. */
-import { DEFAULT_CONTEXT, qualify } from "../../../registry/subjects.ts";
-import { asRegistryError } from "../../../registry-host/schema-checks.ts";
+import { DEFAULT_CONTEXT, qualify } from "../../../core/registry/subjects.ts";
+import { asRegistryError } from "../../services/registry/schema-checks.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { JSON_TYPE, listPieces } from "../json-body.ts";

@@ -1,6 +1,6 @@
 /** Errors in the form of Confluent's Schema Registry. Clients need this form for every error. */
-import type { OttlaError } from "../../../model/errors.ts";
-import { RegistryError } from "../../../registry/errors.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import { RegistryError } from "../../../core/registry/errors.ts";
 import { errorBody, type Refusal, statusOf } from "../errors.ts";
 
 export const REGISTRY_TYPE = "application/vnd.schemaregistry.v1+json";

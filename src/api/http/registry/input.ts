@@ -1,9 +1,11 @@
 /** Reads the registry's parameters and bodies. Unknown fields are ignored. */
 import { z } from "zod";
-import { toOttlaError } from "../../../model/errors.ts";
-import { RegistryError, type RegistryProblem } from "../../../registry/errors.ts";
-import { REGISTRY_LIMITS } from "../../../registry/limits.ts";
-import { checkSubject } from "../../../registry/subjects.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
+import { SCHEMA_LIMITS } from "../../../core/model/schema-limits.ts";
+import { SCHEMA_TYPES } from "../../../core/model/schema-types.ts";
+import { RegistryError, type RegistryProblem } from "../../../core/registry/errors.ts";
+import { REGISTRY_LIMITS } from "../../../core/registry/limits.ts";
+import { checkSubject } from "../../../core/registry/subjects.ts";
 import {
   type ConfigChange,
   LEVELS,
@@ -11,9 +13,7 @@ import {
   type Mode,
   type Submission,
   type VersionName,
-} from "../../../registry/types.ts";
-import { SCHEMA_LIMITS } from "../../../schema/limits.ts";
-import { SCHEMA_TYPES } from "../../../schema/types.ts";
+} from "../../../core/registry/types.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, JSON_TYPE, parseBody, validated } from "../json-body.ts";

@@ -1,7 +1,8 @@
 /** The routes of Confluent's Schema Registry API. */
-import { compareText } from "../../../base/text.ts";
-import { RegistryError } from "../../../registry/errors.ts";
-import { propertyOf } from "../../../registry/identity.ts";
+import { compareText } from "../../../core/base/text.ts";
+import { SCHEMA_TYPES } from "../../../core/model/schema-types.ts";
+import { RegistryError } from "../../../core/registry/errors.ts";
+import { propertyOf } from "../../../core/registry/identity.ts";
 import {
   aliasesBySubject,
   effectiveConfig,
@@ -13,11 +14,10 @@ import {
   subjectsWith,
   usesOfId,
   versionsToCheck,
-} from "../../../registry/queries.ts";
-import { contextOf, DEFAULT_CONTEXT, qualify } from "../../../registry/subjects.ts";
-import type { Scope, Version } from "../../../registry/types.ts";
-import type { Operation, Registry, RegistrySession } from "../../../registry-host/registry.ts";
-import { SCHEMA_TYPES } from "../../../schema/types.ts";
+} from "../../../core/registry/queries.ts";
+import { contextOf, DEFAULT_CONTEXT, qualify } from "../../../core/registry/subjects.ts";
+import type { Scope, Version } from "../../../core/registry/types.ts";
+import type { Operation, Registry, RegistrySession } from "../../services/registry/registry.ts";
 import type { Exchange } from "../exchange.ts";
 import { flag, paged, readConfig, readMode, readSubmission, versionName } from "./input.ts";
 

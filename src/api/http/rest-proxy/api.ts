@@ -1,8 +1,9 @@
 /** The stateless part of Confluent's REST Proxy v2, at the root of the listener. */
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { noSuchPartition } from "../../../gateway/no-such-partition.ts";
-import type { TopicImage } from "../../../metadata/image.ts";
-import { isInternalTopic } from "../../../model/internal-topics.ts";
+
+import type { TopicImage } from "../../../core/metadata/image.ts";
+import { isInternalTopic } from "../../../core/model/internal-topics.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import { noSuchPartition } from "../../services/gateway/no-such-partition.ts";
 import { HttpError, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { V2_TYPE } from "./errors.ts";

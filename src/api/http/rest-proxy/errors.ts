@@ -1,5 +1,5 @@
 /** Errors in the form of Confluent's REST Proxy. The status is the first three digits of the code. */
-import { OttlaError } from "../../../model/errors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { errorBody, HttpError, type Refusal, statusOf } from "../errors.ts";
 
 export const V2_TYPE = "application/vnd.kafka.v2+json";

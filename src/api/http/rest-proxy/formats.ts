@@ -1,7 +1,7 @@
 /** The embedded formats of REST Proxy v2: how keys and values appear in JSON. */
 import { isUtf8 } from "node:buffer";
 import { compact } from "../v1/json-compact.ts";
-import { base64Pieces, isJson, textPieces, withoutText } from "../v1/record-output.ts";
+import { base64Pieces, isJson, textPieces, withoutText } from "../v1/records/record-output.ts";
 
 export const JSON_FORMAT = "application/vnd.kafka.json.v2+json";
 export const BINARY_FORMAT = "application/vnd.kafka.binary.v2+json";

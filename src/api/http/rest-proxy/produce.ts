@@ -1,18 +1,18 @@
 /** `POST /topics/{topic}` and `POST /topics/{topic}/partitions/{partition}`. */
 
 import { z } from "zod";
-import { partsOf } from "../../../base/json-spans.ts";
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { type PlainRecord, produceRecords } from "../../../gateway/produce.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { runInTurns } from "../../../scheduling/in-turns.ts";
+import { partsOf } from "../../../core/base/json-spans.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { runInTurns } from "../../../server/scheduling/in-turns.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import { type PlainRecord, produceRecords } from "../../services/gateway/produce.ts";
 import { errorBody } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, checkJson, validated } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
 import { compact } from "../v1/json-compact.ts";
-import { parseEnvelope } from "../v1/record-envelope.ts";
-import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/record-input.ts";
+import { parseEnvelope } from "../v1/records/record-envelope.ts";
+import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/records/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";
 import { BINARY_FORMAT, JSON_FORMAT } from "./formats.ts";
 

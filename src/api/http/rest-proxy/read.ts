@@ -1,10 +1,10 @@
 /** Redpanda's stateless read: `GET /topics/{topic}/partitions/{partition}/records`. */
 import type { RawRecord, TopicPartition } from "../../../client/index.ts";
-import type { Gateway } from "../../../gateway/gateway.ts";
-import { readPage } from "../../../gateway/read.ts";
-import type { ReadRequest } from "../../../gateway/read-start.ts";
-import { tailRecords } from "../../../gateway/tail.ts";
-import { OttlaError } from "../../../model/errors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Gateway } from "../../services/gateway/gateway.ts";
+import { readPage } from "../../services/gateway/read/read.ts";
+import type { ReadRequest } from "../../services/gateway/read/read-start.ts";
+import { tailRecords } from "../../services/gateway/read/tail.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { REST_CODES, RestError } from "./errors.ts";

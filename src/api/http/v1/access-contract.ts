@@ -5,8 +5,8 @@ import {
   ACL_PERMISSIONS,
   PATTERN_TYPES,
   RESOURCE_TYPES,
-} from "../../../security/acl/binding.ts";
-import { CLIENT_QUOTA_KEYS, IP_QUOTA_KEYS } from "../../../security/quota/entity.ts";
+} from "../../../core/security/acl/binding.ts";
+import { CLIENT_QUOTA_KEYS, IP_QUOTA_KEYS } from "../../../core/security/quota/entity.ts";
 import { PageQuery } from "./contract.ts";
 
 const name = z.string().min(1);

@@ -1,6 +1,6 @@
 /** The requests and responses of the routes that change the cluster. The console imports their types. */
 import { z } from "zod";
-import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 
 const int = z.int();
 const id = int.min(0).max(0x7fff_ffff);

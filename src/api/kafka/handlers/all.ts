@@ -1,57 +1,64 @@
 /** The APIs that the broker serves, ordered by key. ApiVersions advertises those of the cluster's level. */
 
 import type { Handlers } from "../handler.ts";
-import { createAcls, deleteAcls, describeAcls } from "./acls.ts";
-import { addOffsetsToTxn, addPartitionsToTxn } from "./add-to-txn.ts";
-import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.ts";
-import { alterReplicaLogDirs } from "./alter-replica-log-dirs.ts";
 import { apiVersions } from "./api-versions.ts";
-import { alterClientQuotas, describeClientQuotas } from "./client-quotas.ts";
-import { consumerGroupDescribe, consumerGroupHeartbeat } from "./consumer-groups.ts";
-import { createPartitions } from "./create-partitions.ts";
-import { createTopics } from "./create-topics.ts";
-import { deleteGroups } from "./delete-groups.ts";
-import { deleteRecords } from "./delete-records.ts";
-import { deleteTopics } from "./delete-topics.ts";
-import { describeCluster } from "./describe-cluster.ts";
-import { describeConfigs } from "./describe-configs.ts";
-import { describeGroups } from "./describe-groups.ts";
-import { describeLogDirs } from "./describe-log-dirs.ts";
-import { describeProducers } from "./describe-producers.ts";
-import { describeQuorum } from "./describe-quorum.ts";
-import { describeTopicPartitions } from "./describe-topic-partitions.ts";
-import { electLeaders } from "./elect-leaders.ts";
-import { endTxn } from "./end-txn.ts";
-import { fetch } from "./fetch.ts";
+import { alterConfigs, incrementalAlterConfigs } from "./cluster/alter-configs.ts";
+import { alterReplicaLogDirs } from "./cluster/alter-replica-log-dirs.ts";
+import { describeCluster } from "./cluster/describe-cluster.ts";
+import { describeConfigs } from "./cluster/describe-configs.ts";
+import { describeLogDirs } from "./cluster/describe-log-dirs.ts";
+import { describeQuorum } from "./cluster/describe-quorum.ts";
+import { listConfigResources } from "./cluster/list-config-resources.ts";
+import { unregisterBroker } from "./cluster/unregister-broker.ts";
+import { updateFeatures } from "./cluster/update-features.ts";
 import { findCoordinator } from "./find-coordinator.ts";
-import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./group-membership.ts";
-import { initProducerId } from "./init-producer-id.ts";
-import { listConfigResources } from "./list-config-resources.ts";
-import { listGroups } from "./list-groups.ts";
-import { listOffsets } from "./list-offsets.ts";
-import { metadata } from "./metadata.ts";
-import { offsetCommit } from "./offset-commit.ts";
-import { offsetDelete } from "./offset-delete.ts";
-import { offsetFetch } from "./offset-fetch.ts";
-import { offsetForLeaderEpoch } from "./offset-for-leader-epoch.ts";
-import {
-  alterPartitionReassignments,
-  listPartitionReassignments,
-} from "./partition-reassignments.ts";
-import { produce } from "./produce.ts";
-import { saslAuthenticate, saslHandshake } from "./sasl.ts";
-import { alterUserScramCredentials, describeUserScramCredentials } from "./scram-credentials.ts";
-import { shareAcknowledge, shareFetch } from "./share-fetch.ts";
+import { consumerGroupDescribe, consumerGroupHeartbeat } from "./groups/consumer-groups.ts";
+import { deleteGroups } from "./groups/delete-groups.ts";
+import { describeGroups } from "./groups/describe-groups.ts";
+import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./groups/group-membership.ts";
+import { listGroups } from "./groups/list-groups.ts";
+import { offsetCommit } from "./groups/offset-commit.ts";
+import { offsetDelete } from "./groups/offset-delete.ts";
+import { offsetFetch } from "./groups/offset-fetch.ts";
+import { shareAcknowledge, shareFetch } from "./groups/share-fetch.ts";
 import {
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
   describeShareGroupOffsets,
-} from "./share-group-offsets.ts";
-import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups.ts";
-import { describeTransactions, listTransactions, writeTxnMarkers } from "./transaction-admin.ts";
-import { txnOffsetCommit } from "./txn-offset-commit.ts";
-import { unregisterBroker } from "./unregister-broker.ts";
-import { updateFeatures } from "./update-features.ts";
+} from "./groups/share-group-offsets.ts";
+import { shareGroupDescribe, shareGroupHeartbeat } from "./groups/share-groups.ts";
+import { metadata } from "./metadata.ts";
+import { deleteRecords } from "./records/delete-records.ts";
+import { fetch } from "./records/fetch.ts";
+import { listOffsets } from "./records/list-offsets.ts";
+import { offsetForLeaderEpoch } from "./records/offset-for-leader-epoch.ts";
+import { produce } from "./records/produce.ts";
+import { createAcls, deleteAcls, describeAcls } from "./security/acls.ts";
+import { alterClientQuotas, describeClientQuotas } from "./security/client-quotas.ts";
+import { saslAuthenticate, saslHandshake } from "./security/sasl.ts";
+import {
+  alterUserScramCredentials,
+  describeUserScramCredentials,
+} from "./security/scram-credentials.ts";
+import { createPartitions } from "./topics/create-partitions.ts";
+import { createTopics } from "./topics/create-topics.ts";
+import { deleteTopics } from "./topics/delete-topics.ts";
+import { describeTopicPartitions } from "./topics/describe-topic-partitions.ts";
+import { electLeaders } from "./topics/elect-leaders.ts";
+import {
+  alterPartitionReassignments,
+  listPartitionReassignments,
+} from "./topics/partition-reassignments.ts";
+import { addOffsetsToTxn, addPartitionsToTxn } from "./transactions/add-to-txn.ts";
+import { describeProducers } from "./transactions/describe-producers.ts";
+import { endTxn } from "./transactions/end-txn.ts";
+import { initProducerId } from "./transactions/init-producer-id.ts";
+import {
+  describeTransactions,
+  listTransactions,
+  writeTxnMarkers,
+} from "./transactions/transaction-admin.ts";
+import { txnOffsetCommit } from "./transactions/txn-offset-commit.ts";
 
 export const HANDLERS: Handlers = {
   Produce: produce,

@@ -1,6 +1,6 @@
 /** ApiVersions: the supported APIs and their versions. */
-import { APIS, advertisedRange } from "../../../kafka-wire/api-keys.ts";
-import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
+import { APIS, advertisedRange } from "../../../core/kafka-wire/api-keys.ts";
+import type { ResponseInputs } from "../../../core/kafka-wire/messages.ts";
 import type { Handler } from "../handler.ts";
 import { featuresAt, isAdvertised } from "../levels.ts";
 import { errorNumber } from "../wire-errors.ts";

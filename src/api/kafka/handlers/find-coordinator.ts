@@ -1,8 +1,8 @@
 /** FindCoordinator. */
-import type { GroupError } from "../../../group/calls.ts";
-import type { Requests, ResponseInputs } from "../../../kafka-wire/messages.ts";
-import { NONE } from "../../../model/ids.ts";
-import { inTurns } from "../../../scheduling/in-turns.ts";
+import type { GroupError } from "../../../core/group/calls.ts";
+import type { Requests, ResponseInputs } from "../../../core/kafka-wire/messages.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { inTurns } from "../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 

@@ -1,11 +1,12 @@
 /** Metadata: the brokers, and the partitions of the requested topics. */
-import type { CallerApi } from "../../../broker/caller-api.ts";
-import type { ResponseInputs } from "../../../kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../kafka-wire/reader.ts";
-import type { MetadataImage } from "../../../metadata/image.ts";
-import type { ErrorCode } from "../../../model/errors.ts";
-import { ERRORS } from "../../../model/errors.ts";
-import { inTurns } from "../../../scheduling/in-turns.ts";
+
+import type { ResponseInputs } from "../../../core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../core/kafka-wire/reader.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import type { ErrorCode } from "../../../core/model/errors.ts";
+import { ERRORS } from "../../../core/model/errors.ts";
+import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import { inTurns } from "../../../server/scheduling/in-turns.ts";
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
 import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { HttpError } from "../../../api/http/errors.ts";
 import { Admin, Consumer, type PartitionDescription, Producer } from "../../../client/index.ts";
-import type { BrokerId, Offset } from "../../../model/ids.ts";
+import type { BrokerId, Offset } from "../../../core/model/ids.ts";
 import type { Failover } from "./contract.ts";
 
 export interface FailoverOptions {

@@ -6,8 +6,8 @@ import {
   type ServerResponse,
 } from "node:http";
 import { connect, type Socket } from "node:net";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { LOOPBACK } from "../../../main/local-cluster.ts";
-import { OttlaError } from "../../../model/errors.ts";
 
 /**
  * Tries the ports in order and returns the first response. A write moves on to the next broker only

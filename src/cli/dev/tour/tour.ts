@@ -1,8 +1,8 @@
 /** The parts of the guided tour that a browser cannot do: running consumers and killing a broker. */
 import { HttpError } from "../../../api/http/errors.ts";
 import { Consumer } from "../../../client/index.ts";
-import { toOttlaError } from "../../../model/errors.ts";
-import type { BrokerId } from "../../../model/ids.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 import { note } from "../../output.ts";
 import type { Failover, TourState } from "./contract.ts";
 import { runFailover } from "./failover.ts";

@@ -1,7 +1,7 @@
 /** Reads everything that a registry holds, through its API. */
-import { contextPrefix } from "../../../schema-client/contexts.ts";
-import { unlessMissing } from "../../../schema-client/errors.ts";
-import type { SchemaRegistry, SchemaVersion } from "../../../schema-client/index.ts";
+import { contextPrefix } from "../../../client/schema/contexts.ts";
+import { unlessMissing } from "../../../client/schema/errors.ts";
+import type { SchemaRegistry, SchemaVersion } from "../../../client/schema/index.ts";
 import { readSettings, type SettingsByScope } from "./settings.ts";
 import type { Steps } from "./steps.ts";
 

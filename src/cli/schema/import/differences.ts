@@ -1,8 +1,8 @@
 /** Compares the contents of two registries. */
 import { isDeepStrictEqual } from "node:util";
-import { toOttlaError } from "../../../model/errors.ts";
-import { unlessMissing } from "../../../schema-client/errors.ts";
-import type { SchemaRegistry } from "../../../schema-client/index.ts";
+import { unlessMissing } from "../../../client/schema/errors.ts";
+import type { SchemaRegistry } from "../../../client/schema/index.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Contents, Version } from "./contents.ts";
 import { REGISTRY, type Settings, scopeName } from "./settings.ts";
 

@@ -3,9 +3,9 @@
  * target lacks, so running it again resumes an interrupted import.
  */
 import { isDeepStrictEqual } from "node:util";
-import { contextPrefix, inContextOf } from "../../../schema-client/contexts.ts";
-import { unlessMissing } from "../../../schema-client/errors.ts";
-import type { RegistryMode, SchemaRegistry } from "../../../schema-client/index.ts";
+import { contextPrefix, inContextOf } from "../../../client/schema/contexts.ts";
+import { unlessMissing } from "../../../client/schema/errors.ts";
+import type { RegistryMode, SchemaRegistry } from "../../../client/schema/index.ts";
 import { type Contents, nameOf, readContents, type Version } from "./contents.ts";
 import { conflictOf, type Difference, differencesOf, finalMode } from "./differences.ts";
 import { type Config, REGISTRY, scopeName, settingPath } from "./settings.ts";

@@ -1,7 +1,7 @@
 /** Reads the configs and modes of a registry, in the form in which Ottla stores them. */
 import { isDeepStrictEqual } from "node:util";
-import { contextPrefix } from "../../../schema-client/contexts.ts";
-import { unlessMissing } from "../../../schema-client/errors.ts";
+import { contextPrefix } from "../../../client/schema/contexts.ts";
+import { unlessMissing } from "../../../client/schema/errors.ts";
 import type { Steps } from "./steps.ts";
 
 export type Config = Readonly<Record<string, unknown>>;

@@ -1,6 +1,7 @@
 /** Runs the many requests of an import: it reports progress, and lets one of them fail alone. */
-import { toOttlaError } from "../../../model/errors.ts";
-import type { SchemaRegistry } from "../../../schema-client/index.ts";
+
+import type { SchemaRegistry } from "../../../client/schema/index.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
 
 export interface Reporter {
   progress(phase: string, done: number, total: number): void;

@@ -2,7 +2,7 @@
  * Evens out the number of preferred leaders by reordering replicas, which copies no data. If a busy
  * broker shares no partition with an idle one, leaderships shift along a chain of brokers.
  */
-import type { BrokerId } from "../../../model/ids.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 import type { Draft, DraftPartition } from "./layout.ts";
 
 interface Leader {

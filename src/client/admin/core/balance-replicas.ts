@@ -3,7 +3,7 @@
  * chosen by size to even out the bytes too. More data moves only for brokers whose bytes are still
  * far from the mean.
  */
-import type { BrokerId } from "../../../model/ids.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 import type { Draft, DraftBroker, DraftPartition } from "./layout.ts";
 import { SizeIndex } from "./size-index.ts";
 

@@ -1,7 +1,7 @@
 /** Turns target assignments into a plan, with its effect on each broker and its refusals. */
-import type { BrokerId } from "../../../model/ids.ts";
-import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
-import { redundancyRefusal } from "../../../model/replica-rules.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
+import { redundancyRefusal } from "../../../core/model/replica-rules.ts";
 import type {
   PartitionAssignment,
   PartitionMove,

@@ -1,5 +1,5 @@
 /** A cluster's replicas as the planner sees them, and a draft of where they will be. */
-import type { BrokerId } from "../../../model/ids.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 
 export interface LayoutBroker {
   readonly id: BrokerId;

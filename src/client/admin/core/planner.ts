@@ -1,6 +1,6 @@
 /** Makes reassignment plans. Every plan, computed or hand-written, passes the same checks. */
-import type { BrokerId } from "../../../model/ids.ts";
-import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 import type { PartitionAssignment, ReassignmentPlan } from "../reassignment-types.ts";
 import { balanceLeaders } from "./balance-leaders.ts";
 import { balanceReplicas, evacuate, spreadRacks } from "./balance-replicas.ts";

@@ -2,8 +2,8 @@
  * The client's cache of brokers, topics and leaders. Metadata responses and leader hints fill it.
  * Brokers can have stale metadata, so an older leader epoch never overwrites a newer one.
  */
-import type { BrokerId, LeaderEpoch, PartitionIndex } from "../../../model/ids.ts";
-import { NONE } from "../../../model/ids.ts";
+import type { BrokerId, LeaderEpoch, PartitionIndex } from "../../../core/model/ids.ts";
+import { NONE } from "../../../core/model/ids.ts";
 
 export interface BrokerAddress {
   readonly host: string;

@@ -1,5 +1,5 @@
 /** Decides when to believe that a topic does not exist. */
-import type { OttlaError } from "../../../model/errors.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
 
 /** A topic does not exist once brokers have reported it as unknown for this long. */
 export const UNKNOWN_TOPIC_MS = 3_000;

@@ -1,5 +1,5 @@
 /** The fetches that are open at brokers, by handle, and the stops that still have to be sent. */
-import { type BrokerId, NONE } from "../../../model/ids.ts";
+import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { PartitionState } from "./partition-state.ts";
 
 export class ActiveFetches {

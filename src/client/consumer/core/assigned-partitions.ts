@@ -1,5 +1,5 @@
 /** The partitions that a consumer reads, by topic and in assignment order. */
-import { assert } from "../../../base/assert.ts";
+import { assert } from "../../../core/base/assert.ts";
 import { PartitionState } from "./partition-state.ts";
 
 export class AssignedPartitions {

@@ -1,6 +1,6 @@
 /** Batches that have been fetched and not delivered yet, oldest first. */
-import type { BrokerId } from "../../../model/ids.ts";
-import type { Batch } from "../../../record/batch.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import type { Batch } from "../../../core/record/batch.ts";
 import type { PartitionState } from "./partition-state.ts";
 
 /** A batch to deliver. It is stale once its partition's `version` has changed. */

@@ -7,10 +7,10 @@
  * where the last received batch ended. Data from an earlier fetch of a partition (before a seek, a
  * pause or a leader change) is recognised by its handle and dropped.
  */
-import { assert } from "../../../base/assert.ts";
-import { type ErrorCode, OttlaError } from "../../../model/errors.ts";
-import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../model/ids.ts";
-import { type Batch, lastOffset, splitBatches } from "../../../record/batch.ts";
+import { assert } from "../../../core/base/assert.ts";
+import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
+import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import { type Batch, lastOffset, splitBatches } from "../../../core/record/batch.ts";
 import { type RetryLimits, retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import { ActiveFetches } from "./active-fetches.ts";
 import { AssignedPartitions } from "./assigned-partitions.ts";

@@ -1,6 +1,6 @@
 /** The values that pass between the fetch core and its driver. */
-import type { ErrorCode } from "../../../model/errors.ts";
-import type { BrokerId, LeaderEpoch, Offset } from "../../../model/ids.ts";
+import type { ErrorCode } from "../../../core/model/errors.ts";
+import type { BrokerId, LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 
 export interface FetchStartEffect {
   readonly handle: number;

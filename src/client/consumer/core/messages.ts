@@ -1,7 +1,7 @@
 /** The messages that the application sees, and the records that they come from. */
-import { OttlaError } from "../../../model/errors.ts";
-import type { Offset, PartitionIndex } from "../../../model/ids.ts";
-import type { BatchHeader } from "../../../record/batch.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Offset, PartitionIndex } from "../../../core/model/ids.ts";
+import type { BatchHeader } from "../../../core/record/batch.ts";
 import { describeValue } from "../../arguments.ts";
 
 /** A record header. `value` shares the receive buffer's memory; copy it to keep it. */

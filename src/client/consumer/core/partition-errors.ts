@@ -2,7 +2,7 @@
  * Partition errors that have not been thrown to the application yet. The error of a partition that
  * the group is still assigning is withheld, because a rebalance callback may seek and so clear it.
  */
-import type { OttlaError } from "../../../model/errors.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
 import type { PartitionState } from "./partition-state.ts";
 
 export class PartitionErrors {

@@ -1,6 +1,6 @@
 /** The consumer's state for one assigned partition. */
-import type { OttlaError } from "../../../model/errors.ts";
-import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../model/ids.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
 import { ReadReplica } from "./read-replica.ts";
 
 /** Where to start reading: an offset, either end of the log, or the first record at or after a timestamp. */

@@ -1,5 +1,5 @@
 /** Follower fetching (KIP-392): chooses the replica that one partition is fetched from. */
-import { type BrokerId, NONE } from "../../../model/ids.ts";
+import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 
 /**
  * How long the consumer fetches from a follower before it asks the leader again, and how long it

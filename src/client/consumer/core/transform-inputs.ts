@@ -1,6 +1,6 @@
 /** The input of one transaction of `transform`, and what to do about it if the transaction fails. */
-import { type ErrorCode, OttlaError } from "../../../model/errors.ts";
-import type { Offset } from "../../../model/ids.ts";
+import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
+import type { Offset } from "../../../core/model/ids.ts";
 import type { CommitOffsetMessage } from "../../cluster/messages.ts";
 import type { PartitionState } from "./partition-state.ts";
 

@@ -3,8 +3,8 @@
  * as processed when the next one is requested. A partition's commit offset therefore stops at its
  * oldest unacknowledged delivery.
  */
-import type { LeaderEpoch, Offset } from "../../../model/ids.ts";
-import { NONE } from "../../../model/ids.ts";
+import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
+import { NONE } from "../../../core/model/ids.ts";
 import type { RecordSource } from "./messages.ts";
 import type { PartitionState } from "./partition-state.ts";
 

@@ -1,7 +1,7 @@
 /** Finds a group's coordinator, and keeps one Session stream to it. */
 
-import { OttlaError, toOttlaError } from "../../../model/errors.ts";
-import type { BrokerId } from "../../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { errorFrom } from "../../errors.ts";
 import type { GroupCore } from "./core/group-core.ts";

@@ -3,8 +3,8 @@
  * to the coordinator session, the rebalance steps, the topic watch and a timer.
  */
 
-import type { OttlaError } from "../../../model/errors.ts";
-import { NONE, uuidFrom } from "../../../model/ids.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import { NONE, uuidFrom } from "../../../core/model/ids.ts";
 import { abortable, onAbort } from "../../abort.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { closedError } from "../../errors.ts";

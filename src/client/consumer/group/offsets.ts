@@ -1,6 +1,6 @@
 /** Commits a group's offsets, on request and on a timer, and fetches the committed ones. */
 
-import { LIMITS } from "../../../model/limits.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import type { FetchedOffsetMessage, TopicPartitionMessage } from "../../cluster/messages.ts";

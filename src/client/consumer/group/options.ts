@@ -1,8 +1,8 @@
 /** A group consumer's options: Kafka's, in camel case. */
-import { ASSIGNORS } from "../../../group/assignors/all.ts";
-import type { Assignor } from "../../../group/assignors/assignor.ts";
-import { OttlaError } from "../../../model/errors.ts";
-import { LIMITS } from "../../../model/limits.ts";
+import { ASSIGNORS } from "../../../core/group/assignors/all.ts";
+import type { Assignor } from "../../../core/group/assignors/assignor.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import { checkString, describeValue } from "../../arguments.ts";
 import { RETRY_LIMITS } from "../../cluster/cluster-client.ts";
 import { integerOption } from "../../options.ts";

@@ -3,8 +3,8 @@
  * callbacks, and stop or start fetching.
  */
 
-import { OttlaError, toOttlaError } from "../../../model/errors.ts";
-import { NONE } from "../../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import type { FetchedOffsetMessage, TopicPartitionMessage } from "../../cluster/messages.ts";
 import type { PartitionState } from "../core/partition-state.ts";

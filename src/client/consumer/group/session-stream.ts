@@ -1,5 +1,5 @@
 /** One coordinator's Session stream, which carries a group's calls and their answers. */
-import type { OttlaError } from "../../../model/errors.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
 import type { GroupCallsMessage, GroupResponse } from "../../cluster/messages.ts";
 import type { ClientStream, Connection } from "../../cluster/transport.ts";
 import type { SendCallsEffect } from "./core/session-calls.ts";

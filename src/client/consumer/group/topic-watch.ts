@@ -3,9 +3,9 @@
  * request and after `maxAgeMs`.
  */
 
-import { type OttlaError, toOttlaError } from "../../../model/errors.ts";
-import { OFFSETS_TOPIC } from "../../../model/internal-topics.ts";
-import { LIMITS } from "../../../model/limits.ts";
+import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../../cluster/cluster-client.ts";
 import { retryDelayMs } from "../../cluster/core/retry-delay.ts";

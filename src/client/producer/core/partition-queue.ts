@@ -6,9 +6,9 @@
  * What keeps the order under retry: while a batch waits to be sent again, nothing that comes
  * after it is sent; and it is sent only when everything still in flight comes before it.
  */
-import type { OttlaError } from "../../../model/errors.ts";
-import type { BrokerId, LeaderEpoch, PartitionIndex } from "../../../model/ids.ts";
-import { NONE } from "../../../model/ids.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId, LeaderEpoch, PartitionIndex } from "../../../core/model/ids.ts";
+import { NONE } from "../../../core/model/ids.ts";
 import type { ProducerIdentity } from "./producer-identity.ts";
 
 /** The part of a batch that the queue uses. */

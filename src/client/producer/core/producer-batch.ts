@@ -6,17 +6,17 @@
  * A sealed batch takes no more records; it gets its sequence when it is sent for the first time
  * and keeps bytes and sequence through every retry, so that a broker recognises a repetition.
  */
-import { assert } from "../../../base/assert.ts";
-import type { Compression } from "../../../model/compression.ts";
-import type { OttlaError } from "../../../model/errors.ts";
-import type { BrokerId, Offset } from "../../../model/ids.ts";
+import { assert } from "../../../core/base/assert.ts";
+import type { Compression } from "../../../core/model/compression.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId, Offset } from "../../../core/model/ids.ts";
 import {
   BATCH_HEADER_BYTES,
   MAGIC_V2,
   readBatchHeader,
   writeBatchHeader,
-} from "../../../record/batch.ts";
-import { BatchBuilder, visitRecords } from "../../../record/records.ts";
+} from "../../../core/record/batch.ts";
+import { BatchBuilder, visitRecords } from "../../../core/record/records.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import type { ProducerIdentity } from "./producer-identity.ts";
 

@@ -6,13 +6,13 @@
  * With idempotence, a partition's acknowledged records are in its log exactly once and in `append`
  * order, whatever fails or is retried.
  */
-import { assert } from "../../../base/assert.ts";
-import { Prng } from "../../../base/prng.ts";
-import type { Compression } from "../../../model/compression.ts";
-import { type ErrorCode, OttlaError } from "../../../model/errors.ts";
-import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../model/ids.ts";
-import { LIMITS } from "../../../model/limits.ts";
-import { BatchBuilder, type FieldValue, type RecordHeader } from "../../../record/records.ts";
+import { assert } from "../../../core/base/assert.ts";
+import { Prng } from "../../../core/base/prng.ts";
+import type { Compression } from "../../../core/model/compression.ts";
+import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
+import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { BatchBuilder, type FieldValue, type RecordHeader } from "../../../core/record/records.ts";
 import { type RetryLimits, retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { PartitionQueue } from "./partition-queue.ts";

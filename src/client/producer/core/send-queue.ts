@@ -2,8 +2,8 @@
  * Sends that cannot join a batch yet: their topic is not known, or memory is short. First come,
  * first served, so that records of one partition keep the order of their sends.
  */
-import { OttlaError } from "../../../model/errors.ts";
-import type { PartitionIndex } from "../../../model/ids.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { PartitionIndex } from "../../../core/model/ids.ts";
 
 export interface SendJob {
   readonly topic: string;

@@ -5,8 +5,8 @@
  * A commit that was sent is only ever repeated. It turns into an abort only if the coordinator
  * answers that the transaction cannot commit.
  */
-import { assert } from "../../../base/assert.ts";
-import { type ErrorCode, OttlaError } from "../../../model/errors.ts";
+import { assert } from "../../../core/base/assert.ts";
+import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type { ProducerIdentity } from "./producer-identity.ts";
 
 export type CoordinatorStep =

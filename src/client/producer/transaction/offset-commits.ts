@@ -1,7 +1,7 @@
 /** Sends a transaction's offsets to the coordinators of their groups (KIP-447). */
-import type { OttlaError } from "../../../model/errors.ts";
-import { NONE } from "../../../model/ids.ts";
-import { LIMITS } from "../../../model/limits.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../../cluster/coordinator-link.ts";
 import { UNKNOWN_TOPIC_MS } from "../../cluster/leader-calls.ts";

@@ -1,6 +1,6 @@
 /** Collects the sends and offsets of one transaction, and its first failure. */
-import { OttlaError, toOttlaError } from "../../../model/errors.ts";
-import { NONE } from "../../../model/ids.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
 import type { CommitOffsetMessage } from "../../cluster/messages.ts";
 import { arrayOf, int32, integer, object, optional, string } from "../../shapes.ts";
 import type { ProducerRecord, RecordInput, SendOptions } from "../records.ts";

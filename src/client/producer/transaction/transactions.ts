@@ -3,7 +3,7 @@
  * `core/transaction-core.ts`. A transaction costs its Produce requests, one request for each group
  * with offsets, in parallel with them, and one request to the coordinator.
  */
-import { OttlaError, toOttlaError } from "../../../model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../../cluster/coordinator-link.ts";
 import type { CallOptions, Connection } from "../../cluster/transport.ts";

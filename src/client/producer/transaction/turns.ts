@@ -1,5 +1,5 @@
 /** Runs a producer's transactions one at a time, in the order of their calls. */
-import { OttlaError } from "../../../model/errors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import type { Timers } from "../../../ports/clock.ts";
 
 export class Turns {

@@ -1,6 +1,6 @@
 /** A record that this member has acquired, and the acknowledgements that are sent for it. */
-import type { OttlaError } from "../../../model/errors.ts";
-import type { BrokerId, Offset, PartitionIndex, TopicId } from "../../../model/ids.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId, Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import type { SharePartitionAcknowledgementsMessage } from "../../cluster/messages.ts";
 import { groupBy } from "./group-by.ts";
 

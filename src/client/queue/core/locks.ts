@@ -1,6 +1,6 @@
 /** The records that a member holds: their deadlines, and which acknowledgements are due. */
-import { OttlaError } from "../../../model/errors.ts";
-import type { Offset } from "../../../model/ids.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Offset } from "../../../core/model/ids.ts";
 import { type HeldRecord, type Outcome, type QueuePartition, recordName } from "./held-record.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;

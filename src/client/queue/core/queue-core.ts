@@ -5,8 +5,8 @@
  * share the credit, and answer at once. A leader without a backlog gets a fetch that waits for one
  * record, and that is stopped when the application wants no more.
  */
-import { OttlaError } from "../../../model/errors.ts";
-import { type BrokerId, NONE, partitionKey } from "../../../model/ids.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
 import { type RetryLimits, retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import type {
   ShareCallMessage,

@@ -4,8 +4,8 @@ import {
   isControl,
   isTransactional,
   lastOffset,
-} from "../../../../src/record/batch.ts";
-import { readMarker } from "../../../../src/record/markers.ts";
+} from "../../../../src/core/record/batch.ts";
+import { readMarker } from "../../../../src/core/record/markers.ts";
 
 /** Call the result with each batch of the response, in order. It is true for those to skip. */
 export function hiddenBatches(

@@ -1,8 +1,8 @@
 /** An administrator of Kafka's protocol, in the shape of the SDK's as far as runs use it. */
 import type { ConfigAlteration, ConfigResource, NewTopic } from "../../../../src/client/index.ts";
-import type { ApiName } from "../../../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../../../src/kafka-wire/messages.ts";
-import { OttlaError, toOttlaError } from "../../../../src/model/errors.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { OttlaError, toOttlaError } from "../../../../src/core/model/errors.ts";
 import type { AdminClient, OffsetOf } from "../client-types.ts";
 import { type KafkaClientOptions, KafkaLink, RETRY_MS, throwIfError } from "./kafka-link.ts";
 import { EARLIEST, LATEST, listOffsets } from "./kafka-offsets.ts";

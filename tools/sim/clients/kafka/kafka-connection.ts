@@ -1,12 +1,12 @@
 /** A client's connection of Kafka's protocol: requests go out at once, answers come in the order asked. */
 import { FrameSplitter } from "../../../../src/api/kafka/frames.ts";
-import type { ApiName } from "../../../../src/kafka-wire/api-keys.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
 import {
   decodeResponse,
   encodeRequest,
   type RequestInputs,
   type Responses,
-} from "../../../../src/kafka-wire/messages.ts";
+} from "../../../../src/core/kafka-wire/messages.ts";
 import type { ByteStream } from "../../../../src/ports/byte-streams.ts";
 import type { Timers } from "../../../../src/ports/clock.ts";
 

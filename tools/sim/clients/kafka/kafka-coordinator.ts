@@ -3,9 +3,9 @@
  * Kafka's clients have it: a broker serves one request of a connection at a time, so a fetch would
  * wait behind a join, which waits for others.
  */
-import type { ApiName } from "../../../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../../../src/kafka-wire/messages.ts";
-import { OttlaError } from "../../../../src/model/errors.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { OttlaError } from "../../../../src/core/model/errors.ts";
 import { type KafkaClientOptions, KafkaLink, throwIfError } from "./kafka-link.ts";
 
 /** What a member says of itself in every call. */

@@ -3,8 +3,8 @@
  * changed since the one before it, an answer what there is to say. A session that the broker has
  * forgotten, or of which an answer was lost, is begun anew.
  */
-import type { Responses } from "../../../../src/kafka-wire/messages.ts";
-import { OttlaError } from "../../../../src/model/errors.ts";
+import type { Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { OttlaError } from "../../../../src/core/model/errors.ts";
 import { codeOf, type KafkaLink, kafkaError } from "./kafka-link.ts";
 
 export interface FetchPosition {

@@ -4,10 +4,10 @@
  * code under test: it knows the protocol from Kafka's message definitions, and nothing of brokers.
  */
 import type { ClientEnvironment } from "../../../../src/client/environment.ts";
-import type { ApiName } from "../../../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../../../src/kafka-wire/messages.ts";
-import { ZERO_UUID } from "../../../../src/kafka-wire/reader.ts";
-import { ERRORS, type ErrorCode, OttlaError } from "../../../../src/model/errors.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
+import { ERRORS, type ErrorCode, OttlaError } from "../../../../src/core/model/errors.ts";
 import type { ByteStream } from "../../../../src/ports/byte-streams.ts";
 import type { PeerAddress } from "../../../../src/ports/peer-network.ts";
 import { KafkaConnection } from "./kafka-connection.ts";

@@ -9,17 +9,17 @@ import type {
   Subscription,
   TopicPartition,
 } from "../../../../src/client/index.ts";
-import { ASSIGNORS } from "../../../../src/group/assignors/all.ts";
-import type { Assignor } from "../../../../src/group/assignors/assignor.ts";
+import { ASSIGNORS } from "../../../../src/core/group/assignors/all.ts";
+import type { Assignor } from "../../../../src/core/group/assignors/assignor.ts";
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
   type TopicPartitions,
-} from "../../../../src/group/classic/consumer-protocol.ts";
-import type { Responses } from "../../../../src/kafka-wire/messages.ts";
-import { OttlaError, toOttlaError } from "../../../../src/model/errors.ts";
+} from "../../../../src/core/group/classic/consumer-protocol.ts";
+import type { Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { OttlaError, toOttlaError } from "../../../../src/core/model/errors.ts";
 import { KafkaCoordinator, type MemberIdentity } from "./kafka-coordinator.ts";
 import { codeOf, RETRY_MS, throwIfError } from "./kafka-link.ts";
 import {

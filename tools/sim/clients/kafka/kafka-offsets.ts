@@ -1,5 +1,5 @@
 /** Where logs begin and end, asked of their leaders in Kafka's protocol. */
-import { OttlaError, toOttlaError } from "../../../../src/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../../src/core/model/errors.ts";
 import { codeOf, type KafkaLink, kafkaError, RETRY_MS } from "./kafka-link.ts";
 
 export const EARLIEST = -2;

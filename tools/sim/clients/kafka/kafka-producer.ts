@@ -6,11 +6,12 @@
  * track, the producer begins anew under another producer id, and of everything that was open nobody
  * knows (KIP-360).
  */
-import { utf8 } from "../../../../src/base/bytes.ts";
+
 import type { ProducerRecord, RecordMetadata } from "../../../../src/client/index.ts";
-import type { Compression } from "../../../../src/model/compression.ts";
-import { OttlaError, toOttlaError } from "../../../../src/model/errors.ts";
-import { BatchBuilder } from "../../../../src/record/records.ts";
+import { utf8 } from "../../../../src/core/base/bytes.ts";
+import type { Compression } from "../../../../src/core/model/compression.ts";
+import { OttlaError, toOttlaError } from "../../../../src/core/model/errors.ts";
+import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import { type KafkaClientOptions, KafkaLink, kafkaError, RETRY_MS } from "./kafka-link.ts";
 
 export interface KafkaProducerOptions extends KafkaClientOptions {

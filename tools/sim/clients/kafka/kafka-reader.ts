@@ -4,13 +4,13 @@
  */
 import { decodeMessages } from "../../../../src/client/consumer/decoding.ts";
 import type { MessageBatch, StartOffset, TopicPartition } from "../../../../src/client/index.ts";
-import { ERRORS, OttlaError, toOttlaError } from "../../../../src/model/errors.ts";
+import { ERRORS, OttlaError, toOttlaError } from "../../../../src/core/model/errors.ts";
 import {
   compressionOf,
   lastOffset,
   recordsSection,
   splitBatches,
-} from "../../../../src/record/batch.ts";
+} from "../../../../src/core/record/batch.ts";
 import { hiddenBatches } from "./aborted-batches.ts";
 import { type Fetched, KafkaFetcher } from "./kafka-fetcher.ts";
 import { codeOf, type KafkaClientOptions, KafkaLink, RETRY_MS } from "./kafka-link.ts";

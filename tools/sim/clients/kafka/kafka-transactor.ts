@@ -3,14 +3,15 @@
  * Each method is one protocol step, retried until it has a final answer or its time is up. The caller
  * decides what comes next, so scenarios can also take steps that a correct client would not.
  */
-import { utf8 } from "../../../../src/base/bytes.ts";
+
 import type { TopicPartition } from "../../../../src/client/index.ts";
-import type { ApiName } from "../../../../src/kafka-wire/api-keys.ts";
-import type { RequestInputs, Responses } from "../../../../src/kafka-wire/messages.ts";
-import type { Compression } from "../../../../src/model/compression.ts";
-import { ERRORS, type ErrorCode, toOttlaError } from "../../../../src/model/errors.ts";
-import { readBatchHeader, writeBatchHeader } from "../../../../src/record/batch.ts";
-import { BatchBuilder } from "../../../../src/record/records.ts";
+import { utf8 } from "../../../../src/core/base/bytes.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
+import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import type { Compression } from "../../../../src/core/model/compression.ts";
+import { ERRORS, type ErrorCode, toOttlaError } from "../../../../src/core/model/errors.ts";
+import { readBatchHeader, writeBatchHeader } from "../../../../src/core/record/batch.ts";
+import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import type { OffsetOfPartition } from "./kafka-coordinator.ts";
 import {
   codeOf,

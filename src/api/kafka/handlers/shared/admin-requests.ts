@@ -1,7 +1,7 @@
 /** Helpers that the administrative handlers share. */
-import type { ItemError } from "../../../../metadata/commands.ts";
-import { OttlaError, toOttlaError } from "../../../../model/errors.ts";
-import { LIMITS } from "../../../../model/limits.ts";
+import type { ItemError } from "../../../../core/metadata/commands.ts";
+import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
+import { LIMITS } from "../../../../core/model/limits.ts";
 import type { Clock } from "../../../../ports/clock.ts";
 import { errorNumber } from "../../wire-errors.ts";
 

@@ -1,11 +1,11 @@
 /** The controller, topics and partitions as the clients of one listener see them. */
-import type { ResponseInputs } from "../../../../kafka-wire/messages.ts";
-import { checkTopicName } from "../../../../metadata/decide/topic-names.ts";
-import type { MetadataImage, PartitionImage, TopicImage } from "../../../../metadata/image.ts";
-import type { ErrorCode } from "../../../../model/errors.ts";
-import { toOttlaError } from "../../../../model/errors.ts";
-import { NONE } from "../../../../model/ids.ts";
-import { isInternalTopic } from "../../../../model/internal-topics.ts";
+import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import { checkTopicName } from "../../../../core/metadata/decide/topics/topic-names.ts";
+import type { MetadataImage, PartitionImage, TopicImage } from "../../../../core/metadata/image.ts";
+import type { ErrorCode } from "../../../../core/model/errors.ts";
+import { toOttlaError } from "../../../../core/model/errors.ts";
+import { NONE } from "../../../../core/model/ids.ts";
+import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
 import type { NodeEndpoint } from "../../endpoints.ts";
 import { errorNumber } from "../../wire-errors.ts";
 

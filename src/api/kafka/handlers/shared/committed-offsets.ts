@@ -1,5 +1,5 @@
 /** Shared by the offset APIs. Recent versions name topics by id, while the coordinator uses names. */
-import { LIMITS } from "../../../../model/limits.ts";
+import { LIMITS } from "../../../../core/model/limits.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 

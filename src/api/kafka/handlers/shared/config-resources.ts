@@ -1,5 +1,5 @@
 /** The resources that configuration requests name. */
-import type { ConfigResourceType } from "../../../../metadata/records.ts";
+import type { ConfigResourceType } from "../../../../core/metadata/records.ts";
 import { invalidRequest } from "./admin-requests.ts";
 import { RESOURCE_TYPES } from "./config-numbers.ts";
 

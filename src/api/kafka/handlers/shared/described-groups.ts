@@ -1,8 +1,8 @@
 /** What ConsumerGroupDescribe and ShareGroupDescribe have in common. */
-import type { GroupError } from "../../../../group/calls.ts";
-import type { NamedTopicPartitions } from "../../../../group/consumer/calls.ts";
-import { LIMITS } from "../../../../model/limits.ts";
-import { inTurns } from "../../../../scheduling/in-turns.ts";
+import type { GroupError } from "../../../../core/group/calls.ts";
+import type { NamedTopicPartitions } from "../../../../core/group/consumer/calls.ts";
+import { LIMITS } from "../../../../core/model/limits.ts";
+import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { withFewRepeats } from "./admin-requests.ts";

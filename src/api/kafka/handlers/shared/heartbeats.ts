@@ -1,8 +1,9 @@
 /** What ConsumerGroupHeartbeat and ShareGroupHeartbeat have in common. */
-import type { Caller } from "../../../../broker/caller.ts";
-import type { ConsumerGroupHeartbeatResult } from "../../../../group/consumer/calls.ts";
-import type { ShareGroupHeartbeatResult } from "../../../../group/share/calls.ts";
-import type { ResponseInputs } from "../../../../kafka-wire/messages.ts";
+
+import type { ConsumerGroupHeartbeatResult } from "../../../../core/group/consumer/calls.ts";
+import type { ShareGroupHeartbeatResult } from "../../../../core/group/share/calls.ts";
+import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import type { Caller } from "../../../../server/broker/caller.ts";
 import { errorNumber } from "../../wire-errors.ts";
 
 /** The host has the format of Java's InetAddress, which Kafka's tools show. */

@@ -1,6 +1,6 @@
 /** The errors of transactions as each request version knows them. */
-import type { ItemError } from "../../../../metadata/commands.ts";
-import type { ErrorCode } from "../../../../model/errors.ts";
+import type { ItemError } from "../../../../core/metadata/commands.ts";
+import type { ErrorCode } from "../../../../core/model/errors.ts";
 import { errorNumber } from "../../wire-errors.ts";
 
 /** The first versions that know PRODUCER_FENCED (KIP-588) and TRANSACTION_ABORTABLE (KIP-890). */

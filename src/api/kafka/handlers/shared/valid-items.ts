@@ -1,6 +1,6 @@
 /** Per-item results for the requests that change ACLs, SCRAM credentials and client quotas. */
-import type { ItemError } from "../../../../metadata/commands.ts";
-import { SECURITY_LIMITS } from "../../../../security/limits.ts";
+import type { ItemError } from "../../../../core/metadata/commands.ts";
+import { SECURITY_LIMITS } from "../../../../core/security/limits.ts";
 import { refusalOf, settled } from "./admin-requests.ts";
 
 /**

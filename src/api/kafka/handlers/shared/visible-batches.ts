@@ -1,5 +1,5 @@
 /** Hides the placeholders of a compacted log (record/dense-batches.ts) from Kafka clients. */
-import type { Batch } from "../../../../record/batch.ts";
+import type { Batch } from "../../../../core/record/batch.ts";
 
 /**
  * Drops every batch without records, except the last batch of the response.

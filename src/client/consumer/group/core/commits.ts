@@ -2,9 +2,14 @@
  * A consumer's commits. One request is in flight at a time, and commits made meanwhile share the
  * next. A retry of an older commit can therefore never overtake a newer one.
  */
-import { type ErrorCode, OttlaError } from "../../../../model/errors.ts";
-import { type LeaderEpoch, NONE, type Offset, type PartitionIndex } from "../../../../model/ids.ts";
-import { LIMITS } from "../../../../model/limits.ts";
+import { type ErrorCode, OttlaError } from "../../../../core/model/errors.ts";
+import {
+  type LeaderEpoch,
+  NONE,
+  type Offset,
+  type PartitionIndex,
+} from "../../../../core/model/ids.ts";
+import { LIMITS } from "../../../../core/model/limits.ts";
 import { type RetryLimits, retryDelayMs } from "../../../cluster/core/retry-delay.ts";
 import { errorFrom } from "../../../errors.ts";
 import type { CommitIdentity } from "./member.ts";

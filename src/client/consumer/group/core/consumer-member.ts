@@ -6,9 +6,13 @@
  * Every heartbeat is a full one. A lost response therefore needs no special care, and each
  * response carries the whole assignment.
  */
-import { JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from "../../../../group/consumer/calls.ts";
-import { type ErrorCode, OttlaError } from "../../../../model/errors.ts";
-import { NONE, type PartitionIndex } from "../../../../model/ids.ts";
+import {
+  JOIN_EPOCH,
+  LEAVE_EPOCH,
+  STATIC_LEAVE_EPOCH,
+} from "../../../../core/group/consumer/calls.ts";
+import { type ErrorCode, OttlaError } from "../../../../core/model/errors.ts";
+import { NONE, type PartitionIndex } from "../../../../core/model/ids.ts";
 import type {
   AssignedTopicMessage,
   ConsumerHeartbeatRequest,

@@ -2,9 +2,9 @@
  * The pure core of a group client: membership, commits and offset fetches over one coordinator
  * stream. The driver executes the effects of `drain` and reports their results.
  */
-import type { PartitionCounts } from "../../../../group/assignors/assignor.ts";
-import type { OttlaError } from "../../../../model/errors.ts";
-import { type BrokerId, NONE } from "../../../../model/ids.ts";
+import type { PartitionCounts } from "../../../../core/group/assignors/assignor.ts";
+import type { OttlaError } from "../../../../core/model/errors.ts";
+import { type BrokerId, NONE } from "../../../../core/model/ids.ts";
 import type {
   FetchedOffsetMessage,
   GroupResponse,

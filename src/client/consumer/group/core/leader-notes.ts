@@ -4,9 +4,9 @@
  * leader would not know the partition counts that it assigned, and the group would not learn that a
  * restart released partitions that were being revoked.
  */
-import { LEADER_NOTES_MARK } from "../../../../group/classic/consumer-protocol.ts";
-import { MalformedFrame, WireReader } from "../../../../kafka-wire/reader.ts";
-import { WireWriter } from "../../../../kafka-wire/writer.ts";
+import { LEADER_NOTES_MARK } from "../../../../core/group/classic/consumer-protocol.ts";
+import { MalformedFrame, WireReader } from "../../../../core/kafka-wire/reader.ts";
+import { WireWriter } from "../../../../core/kafka-wire/writer.ts";
 
 export interface LeaderNotes {
   /** True if partitions were withheld until their owners revoke them and rejoin. */

@@ -12,7 +12,7 @@ import type {
   Assignor,
   AssignorMember,
   PartitionCounts,
-} from "../../../../group/assignors/assignor.ts";
+} from "../../../../core/group/assignors/assignor.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
   type ConsumerAssignment,
@@ -21,9 +21,9 @@ import {
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from "../../../../group/classic/consumer-protocol.ts";
-import { type ErrorCode, OttlaError, toOttlaError } from "../../../../model/errors.ts";
-import { NONE, type PartitionIndex } from "../../../../model/ids.ts";
+} from "../../../../core/group/classic/consumer-protocol.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
+import { NONE, type PartitionIndex } from "../../../../core/model/ids.ts";
 import type { JoinGroupResponse } from "../../../cluster/messages.ts";
 import { decodeNotes, encodeNotes } from "./leader-notes.ts";
 import {

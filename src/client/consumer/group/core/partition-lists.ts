@@ -1,6 +1,6 @@
 /** Set operations on lists of partitions by topic. */
-import type { TopicPartitions } from "../../../../group/classic/consumer-protocol.ts";
-import type { PartitionIndex } from "../../../../model/ids.ts";
+import type { TopicPartitions } from "../../../../core/group/classic/consumer-protocol.ts";
+import type { PartitionIndex } from "../../../../core/model/ids.ts";
 
 export type PartitionLists = readonly TopicPartitions[];
 

@@ -5,8 +5,8 @@
  *
  * The class is pure. Time comes in as the monotonic `nowMs`, and actions go out through `drain`.
  */
-import { type ErrorCode, OttlaError } from "../../../../model/errors.ts";
-import type { BrokerId, LeaderEpoch } from "../../../../model/ids.ts";
+import { type ErrorCode, OttlaError } from "../../../../core/model/errors.ts";
+import type { BrokerId, LeaderEpoch } from "../../../../core/model/ids.ts";
 import { type RetryLimits, retryDelayMs } from "../../../cluster/core/retry-delay.ts";
 import type { GroupRequestCall, GroupResponse } from "../../../cluster/messages.ts";
 import { errorFrom } from "../../../errors.ts";

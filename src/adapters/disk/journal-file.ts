@@ -1,0 +1,67 @@
+/**
+ * A journal file on the operating system's disk. It is filled with zeros first, so that an append
+ * changes no metadata, and it is opened with O_DSYNC, so that an append is one system call.
+ */
+import { constants, write } from "node:fs";
+import { type FileHandle, open, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { JournalFile } from "../../ports/files.ts";
+import { storageError, syncDirectory } from "./durable-directory.ts";
+
+/** On macOS O_DSYNC leaves the data in the drive's cache, and Windows has no such flag. */
+const WRITES_SYNC = process.platform === "linux";
+
+export async function createJournalFile(path: string, sizeBytes: number): Promise<JournalFile> {
+  const { O_CREAT, O_DSYNC, O_TRUNC, O_WRONLY } = constants;
+  let handle: FileHandle | undefined;
+  try {
+    handle = await open(path, O_WRONLY | O_CREAT | O_TRUNC | (WRITES_SYNC ? O_DSYNC : 0));
+    await writeAll(handle, new Uint8Array(sizeBytes), 0);
+    await handle.sync();
+    await syncDirectory(dirname(path));
+    return new NodeJournalFile(path, handle);
+  } catch (thrown) {
+    await handle?.close().catch(() => undefined);
+    // The partial file may be using the last free space of a full disk.
+    await rm(path, { force: true }).catch(() => undefined);
+    throw storageError(thrown, `cannot create ${path}`);
+  }
+}
+
+class NodeJournalFile implements JournalFile {
+  readonly #path: string;
+  readonly #handle: FileHandle;
+  #position = 0;
+
+  constructor(path: string, handle: FileHandle) {
+    this.#path = path;
+    this.#handle = handle;
+  }
+
+  async append(bytes: Uint8Array): Promise<void> {
+    try {
+      await writeAll(this.#handle, bytes, this.#position);
+      if (!WRITES_SYNC) await this.#handle.datasync();
+      this.#position += bytes.length;
+    } catch (thrown) {
+      throw storageError(thrown, `cannot write ${this.#path}`);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#handle.close();
+  }
+}
+
+/** Uses the callback API, which costs less CPU per call than `FileHandle.write`. */
+function writeAll({ fd }: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const writeFrom = (at: number): void =>
+      write(fd, bytes, at, bytes.length - at, position + at, (error, writtenBytes) => {
+        if (error !== null) reject(error);
+        else if (at + writtenBytes < bytes.length) writeFrom(at + writtenBytes);
+        else resolve();
+      });
+    writeFrom(0);
+  });
+}

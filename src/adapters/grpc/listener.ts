@@ -1,0 +1,123 @@
+/** Binds and closes a gRPC server. Used for both the client listener and the internal listener. */
+import { lookup } from "node:dns/promises";
+import type { Socket } from "node:net";
+import { type Server, ServerCredentials } from "@grpc/grpc-js";
+import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { findStream } from "./cut-off.ts";
+
+export interface HostPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Opens a port and hands over each connection after its TLS handshake. */
+export interface Acceptor {
+  listen(
+    address: HostPort,
+    onAccepted: (socket: Socket) => void,
+  ): Promise<{ readonly port: number; close(): void }>;
+}
+
+/** The ports that grpc-js does not own. */
+const acceptorPorts = new WeakMap<Server, { close(): void }>();
+
+/** How long streams may take to end before their connections are destroyed. */
+const CLOSE_GRACE_MS = 1_000;
+
+/**
+ * Binds `server`; returns the port, which is the one chosen if 0 was asked for. "" listens on every
+ * interface. Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's.
+ */
+export async function listenOn(
+  server: Server,
+  { host, port }: HostPort,
+  tls?: Acceptor,
+): Promise<number> {
+  if (tls !== undefined) {
+    // The TLS of grpc-js cannot reload its files without refusing connections.
+    const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+    const listener = await tls.listen({ host, port }, (socket) =>
+      injector.injectConnection(socket),
+    );
+    acceptorPorts.set(server, listener);
+    return listener.port;
+  }
+  if (host !== "") return bind(server, { host: await resolved(host), port });
+  try {
+    return await bind(server, { host: "::", port });
+  } catch (thrown) {
+    // A machine without IPv6.
+    if (thrown instanceof OttlaError && thrown.code === "PORT_IN_USE") throw thrown;
+    return bind(server, { host: "0.0.0.0", port });
+  }
+}
+
+/** Resolves to one address. Given a name with several, grpc-js succeeds if any of them is free. */
+async function resolved(host: string): Promise<string> {
+  try {
+    return (await lookup(host)).address;
+  } catch (thrown) {
+    throw new OttlaError("INVALID_CONFIG", `listeners: the host "${host}" cannot be resolved`, {
+      cause: thrown,
+      field: "listeners",
+    });
+  }
+}
+
+function bind(server: Server, address: HostPort): Promise<number> {
+  const target = formatAddress(address);
+  return new Promise((resolve, reject) => {
+    server.bindAsync(target, ServerCredentials.createInsecure(), (error, port) => {
+      if (error === null) {
+        resolve(port);
+        return;
+      }
+      const inUse = error.message.includes("EADDRINUSE");
+      reject(
+        new OttlaError(
+          inUse ? "PORT_IN_USE" : "INVALID_CONFIG",
+          inUse
+            ? `listeners: ${target} is in use by another process`
+            : `listeners: cannot listen on ${target}: ${error.message}`,
+          { cause: error, field: "listeners" },
+        ),
+      );
+    });
+  });
+}
+
+/** The internals of grpc-js that list a server's connections. */
+interface Below {
+  readonly http2Servers: ReadonlyMap<object, { readonly sessions: Iterable<{ destroy(): void }> }>;
+}
+
+/** Settles when the port is free and no connection is left; what still runs is cut off. */
+export function closeServer(server: Server): Promise<void> {
+  acceptorPorts.get(server)?.close();
+  return new Promise((resolve) => {
+    const cut = setTimeout(() => {
+      // Without channelz, `forceShutdown` finds no connections, and a health watcher would block
+      // the shutdown.
+      for (const { sessions } of (server as unknown as Below).http2Servers.values()) {
+        for (const session of [...sessions]) session.destroy();
+      }
+    }, CLOSE_GRACE_MS);
+    server.tryShutdown(() => {
+      clearTimeout(cut);
+      resolve();
+    });
+  });
+}
+
+/**
+ * What the client proved in its TLS handshake. `call` is the call of a handler or of an interceptor.
+ * Ask when the call begins: a closed connection has no certificate.
+ */
+export function certificateOfCall(call: object): VerifiedCertificate | undefined {
+  return certificateOf(findStream(call)?.session?.socket);
+}
+
+export function formatAddress({ host, port }: HostPort): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}

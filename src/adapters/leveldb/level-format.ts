@@ -1,0 +1,160 @@
+/**
+ * The formats of LevelDB's write-ahead log and manifest (`doc/log_format.md` and `db/version_edit.cc`
+ * in its source). Both are a sequence of records, split into fragments at each 32 KiB block.
+ *
+ *   fragment:  masked CRC-32C u32 · length u16 · type u8 · data        (little-endian)
+ */
+import { concatBytes } from "../../core/base/bytes.ts";
+import { crc32c } from "../codecs/codec-packages.ts";
+
+const BLOCK_BYTES = 32 * 1024;
+const HEADER_BYTES = 7;
+const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4];
+/** A record of a write-ahead log begins with its sequence number u64 and its count of changes u32. */
+const WRITE_HEADER_BYTES = 12;
+/** Far above any real sequence number, and far below almost any eight other bytes. */
+const SEQUENCE_MAX = 2 ** 40;
+
+/** The fields of a manifest's record. */
+export const TAGS = {
+  comparator: 1,
+  logNumber: 2,
+  nextFileNumber: 3,
+  lastSequence: 4,
+  compactPointer: 5,
+  deletedFile: 6,
+  newFile: 7,
+  previousLogNumber: 9,
+} as const;
+
+/** The values of each field: `n` is a number, and `b` is bytes with their length. */
+const SHAPES: Readonly<Record<number, string>> = {
+  [TAGS.comparator]: "b",
+  [TAGS.logNumber]: "n",
+  [TAGS.nextFileNumber]: "n",
+  [TAGS.lastSequence]: "n",
+  [TAGS.compactPointer]: "nb",
+  [TAGS.deletedFile]: "nn",
+  [TAGS.newFile]: "nnnbb",
+  [TAGS.previousLogNumber]: "n",
+};
+
+export interface WriteAheadLog {
+  /** The sequence number of the last change before the first bad byte, or 0. */
+  readonly lastSequence: number;
+  /** `torn`: it ends in bad bytes. `damaged`: a later write follows them. */
+  readonly state: "whole" | "torn" | "damaged";
+}
+
+export interface Manifest {
+  /** The logs with lower numbers are in tables. 0 until the database was first opened. */
+  readonly logNumber: number;
+  readonly lastSequence: number;
+}
+
+export function decodeWriteAheadLog(bytes: Uint8Array): WriteAheadLog {
+  const file = bufferOf(bytes);
+  const { records, intactBytes } = recordsOf(file);
+  const last = bufferOf(concatBytes(records.at(-1)?.slice(0, 3) ?? []));
+  const lastSequence =
+    last.length < WRITE_HEADER_BYTES ? 0 : sequenceAt(last, 0) + last.readUInt32LE(8) - 1;
+  if (intactBytes === file.length) return { lastSequence, state: "whole" };
+  // The pages of one torn write reach the disk in any order, so only the start of another counts.
+  for (let at = intactBytes + 1; at + HEADER_BYTES + WRITE_HEADER_BYTES <= file.length; at++) {
+    if (file[at + 6] !== FULL && file[at + 6] !== FIRST) continue;
+    const sequence = sequenceAt(file, at + HEADER_BYTES);
+    if (sequence <= lastSequence || sequence > SEQUENCE_MAX) continue;
+    if (fragmentAt(file, at) !== undefined) return { lastSequence, state: "damaged" };
+  }
+  return { lastSequence, state: "torn" };
+}
+
+/** The state after the manifest's intact records. */
+export function decodeManifest(bytes: Uint8Array): Manifest {
+  const latest = new Map<number, number>();
+  for (const fragments of recordsOf(bufferOf(bytes)).records) {
+    const record = concatBytes(fragments);
+    let at = 0;
+    const next = (): number => {
+      for (let value = 0, weight = 1; ; weight *= 128) {
+        const byte = record[at++] ?? 0;
+        value += (byte & 127) * weight;
+        if (byte < 128) return value;
+      }
+    };
+    while (at < record.length) {
+      const tag = next();
+      for (const kind of SHAPES[tag] ?? "") {
+        const value = next();
+        if (kind === "b") at += value;
+        else latest.set(tag, value);
+      }
+    }
+  }
+  return {
+    logNumber: latest.get(TAGS.logNumber) ?? 0,
+    lastSequence: latest.get(TAGS.lastSequence) ?? 0,
+  };
+}
+
+/** A file of one record, which must fit one block. */
+export function encodeRecord(data: Uint8Array): Uint8Array {
+  const file = Buffer.alloc(HEADER_BYTES + data.length);
+  file.writeUInt16LE(data.length, 4);
+  file[6] = FULL;
+  file.set(data, HEADER_BYTES);
+  file.writeUInt32LE(maskedCrc(file.subarray(6)), 0);
+  return file;
+}
+
+/** The fragments of each record before the first bad byte. */
+function recordsOf(file: Buffer): { records: Uint8Array[][]; intactBytes: number } {
+  const records: Uint8Array[][] = [];
+  let fragments: Uint8Array[] = [];
+  let intactBytes = 0;
+  for (let at = 0; ; ) {
+    // Zeros fill the end of a block that has no space for a header.
+    if (leftInBlock(at) < HEADER_BYTES) at += leftInBlock(at);
+    const data = fragmentAt(file, at);
+    const type = file[at + 6];
+    const continues = type === MIDDLE || type === LAST;
+    if (data === undefined || continues !== fragments.length > 0) return { records, intactBytes };
+    fragments.push(data);
+    at += HEADER_BYTES + data.length;
+    if (type === FIRST || type === MIDDLE) continue;
+    records.push(fragments);
+    fragments = [];
+    intactBytes = at;
+  }
+}
+
+/** The fragment's data. Undefined unless an intact fragment begins at `at`. */
+function fragmentAt(file: Buffer, at: number): Uint8Array | undefined {
+  if (at + HEADER_BYTES > file.length) return undefined;
+  const end = at + HEADER_BYTES + file.readUInt16LE(at + 4);
+  if (end > Math.min(file.length, at + leftInBlock(at))) return undefined;
+  if (maskedCrc(file.subarray(at + 6, end)) !== file.readUInt32LE(at)) return undefined;
+  return file.subarray(at + HEADER_BYTES, end);
+}
+
+function leftInBlock(at: number): number {
+  return BLOCK_BYTES - (at % BLOCK_BYTES);
+}
+
+function sequenceAt(bytes: Buffer, at: number): number {
+  return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
+}
+
+function maskedCrc(bytes: Uint8Array): number {
+  const crc = crc32c(bytes);
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** The name of a numbered file, such as `000012.log`. */
+export function fileName(number: number, extension: string): string {
+  return `${String(number).padStart(6, "0")}.${extension}`;
+}

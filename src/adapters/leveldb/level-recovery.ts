@@ -1,0 +1,220 @@
+/**
+ * Keeps LevelDB's recovery from destroying data. Without `paranoid_checks`, which Node cannot set, it
+ * ignores an error on a write-ahead log and then deletes that log. It also deletes every table that
+ * the manifest does not name, even if the manifest is incomplete or was just created in place of a
+ * missing one.
+ *
+ * Before the database opens, each log with writes gets a second name, which LevelDB leaves alone:
+ *
+ *   <n>.log.saved     until LevelDB's info log shows that the log was read. If it was not, or the
+ *                     process died first, the next opening hands the log to LevelDB again
+ *   <n>.log.damaged   the log has lost writes. Every opening reports that, until the next write
+ *   <n>.log.kept      the same log after that write, for inspection
+ */
+import { readFile as readFileWithCallback } from "node:fs";
+import { link, readdir, rename, unlink, writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
+import { OttlaError } from "../../core/model/errors.ts";
+import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import {
+  decodeManifest,
+  decodeWriteAheadLog,
+  fileName,
+  type Manifest,
+  type WriteAheadLog,
+} from "./level-format.ts";
+
+/** It costs less CPU per call than the one in `fs/promises`. */
+const readFile = promisify(readFileWithCallback);
+
+const [LOG, SAVED, DAMAGED, KEPT] = ["log", "log.saved", "log.damaged", "log.kept"];
+/** A new database creates none of these before `CURRENT`. */
+const DATA_NAME = /^(\d+\.(log|ldb|sst).*|values)$/;
+
+interface FoundLog extends WriteAheadLog {
+  readonly number: number;
+  readonly bytes: Uint8Array;
+}
+
+export class LevelRecovery {
+  /** The directory holds no database. */
+  readonly isNew: boolean;
+  readonly #path: string;
+  /** The logs with writes that LevelDB is to read, oldest first. */
+  #logs: readonly FoundLog[] = [];
+  /** The numbers of the `.damaged` files. */
+  readonly #damaged: Set<number>;
+
+  private constructor(path: string, names: readonly string[]) {
+    this.#path = path;
+    this.isNew = !names.includes("CURRENT");
+    this.#damaged = new Set(numbersOf(names, DAMAGED));
+  }
+
+  /** Call it before LevelDB opens `path`. Rejects with DIRECTORY_DAMAGED or the system's error. */
+  static async prepare(path: string): Promise<LevelRecovery> {
+    const names = await namesIn(path);
+    const recovery = new LevelRecovery(path, names);
+    if (!recovery.isNew) await recovery.#prepare(names);
+    else if (names.some((name) => DATA_NAME.test(name))) throw damaged(path, "CURRENT is missing");
+    return recovery;
+  }
+
+  /** For a database without data. */
+  static async skip(path: string): Promise<LevelRecovery> {
+    return new LevelRecovery(path, await namesIn(path));
+  }
+
+  /** See `KeyValueStore.hasLostWrites`. */
+  get hasLostWrites(): boolean {
+    return this.#damaged.size > 0;
+  }
+
+  /**
+   * Call it once LevelDB is open. Returns the error that LevelDB ignored, if any. The database must
+   * then be closed without a write.
+   */
+  async confirm(): Promise<string | undefined> {
+    if (this.#logs.length === 0) return undefined;
+    const lines = (await readFile(`${this.#path}/LOG`, "utf8")).split("\n");
+    for (const { number, state } of this.#logs) {
+      const name = fileName(number, LOG);
+      const ignored = lines.find(
+        (line) =>
+          /ignoring error/i.test(line) &&
+          line.includes(name) &&
+          (state === "whole" || line.includes("IO error")),
+      );
+      if (ignored !== undefined) return ignored.slice(ignored.search(/\(?ignoring error/i));
+      const wasRead = lines.some((line) => line.trimEnd().endsWith(`Recovering log #${number}`));
+      if (!wasRead) return `${name} was not read`;
+    }
+    await this.release();
+    return undefined;
+  }
+
+  /** Removes the second names, oldest first: an older log alone would undo the newer one's writes. */
+  async release(): Promise<void> {
+    for (const { number } of this.#logs) await unlink(this.#file(number, SAVED));
+    this.#logs = [];
+  }
+
+  /** Durably ends the report of lost writes. */
+  async acknowledge(): Promise<void> {
+    for (const number of this.#damaged) {
+      await rename(this.#file(number, DAMAGED), this.#file(number, KEPT));
+    }
+    await syncDirectory(this.#path);
+    this.#damaged.clear();
+  }
+
+  async #prepare(names: readonly string[]): Promise<void> {
+    const manifest = await this.#readManifest(names);
+    const { logNumber } = manifest;
+    const numbers = numbersOf(names, LOG);
+    // A log is created before the manifest names it, and deleted only after it names a later one.
+    const isLogMissing = logNumber > 0 && !numbers.some((number) => number <= logNumber);
+    if (isLogMissing && numbers.length > 0) {
+      throw damaged(
+        this.#path,
+        `${fileName(logNumber, LOG)} or the end of the manifest is missing`,
+      );
+    }
+    if (isLogMissing) {
+      await writeFile(this.#file(logNumber, DAMAGED), "", { flag: "a" });
+      this.#damaged.add(logNumber);
+    }
+    const live = await this.#read(
+      numbers.filter((number) => number >= logNumber),
+      LOG,
+    );
+    this.#logs = [...live, ...(await this.#restore(names, manifest, live))];
+    for (const log of this.#logs) {
+      await this.#link(log, SAVED);
+      if (log.state === "whole" || (log.state === "torn" && log === this.#logs.at(-1))) continue;
+      await this.#link(log, DAMAGED);
+      this.#damaged.add(log.number);
+    }
+  }
+
+  async #readManifest(names: readonly string[]): Promise<Manifest> {
+    const name = (await readFile(`${this.#path}/CURRENT`, "utf8")).trimEnd();
+    if (!names.includes(name)) throw damaged(this.#path, "CURRENT names no manifest");
+    return decodeManifest(await readFile(`${this.#path}/${name}`));
+  }
+
+  /**
+   * Turns the saved logs that LevelDB has deleted into its newest logs. A write that it reads twice
+   * keeps its sequence number, so it does no harm as long as nothing was written since.
+   */
+  async #restore(
+    names: readonly string[],
+    manifest: Manifest,
+    live: readonly FoundLog[],
+  ): Promise<readonly FoundLog[]> {
+    const saved = await this.#read(
+      numbersOf(names, SAVED).filter((number) => !live.some((log) => log.number === number)),
+      SAVED,
+    );
+    const newest = (all: readonly { readonly lastSequence: number }[]): number =>
+      Math.max(...all.map(({ lastSequence }) => lastSequence));
+    // A power loss can bring back a name that was removed.
+    const isOutdated = newest([manifest, ...live]) > newest(saved);
+    const restored: FoundLog[] = [];
+    let number = Math.max(manifest.logNumber, ...numbersOf(names, LOG));
+    for (const log of saved) {
+      const from = this.#file(log.number, SAVED);
+      if (isOutdated) await unlink(from);
+      else {
+        await rename(from, this.#file(++number, LOG));
+        restored.push({ ...log, number });
+      }
+    }
+    return restored;
+  }
+
+  /** Leaves out the empty files. */
+  async #read(numbers: readonly number[], extension: string): Promise<readonly FoundLog[]> {
+    const logs: FoundLog[] = [];
+    for (const number of numbers) {
+      const bytes = await readFile(this.#file(number, extension));
+      if (bytes.length > 0) logs.push({ number, bytes, ...decodeWriteAheadLog(bytes) });
+    }
+    return logs;
+  }
+
+  /** LevelDB syncs the directory before it deletes a log, which makes the new name durable too. */
+  async #link({ number, bytes }: FoundLog, extension: string): Promise<void> {
+    const path = this.#file(number, extension);
+    // The name may be left from an earlier attempt, and some file systems have no hard links.
+    await link(this.#file(number, LOG), path).catch(async () => {
+      await writeFile(`${this.#path}/draft`, bytes, { flush: true });
+      await rename(`${this.#path}/draft`, path);
+    });
+  }
+
+  #file(number: number, extension: string): string {
+    return `${this.#path}/${fileName(number, extension)}`;
+  }
+}
+
+/** The numbers of the write-ahead logs among `names`, or of the files with another extension. */
+export function numbersOf(names: readonly string[], extension = LOG): readonly number[] {
+  return names
+    .map((name) => Number.parseInt(name, 10))
+    .filter((number, index) => names[index] === fileName(number, extension))
+    .sort((left, right) => left - right);
+}
+
+async function namesIn(path: string): Promise<readonly string[]> {
+  try {
+    return await readdir(path);
+  } catch (thrown) {
+    if (isMissing(thrown)) return [];
+    throw thrown;
+  }
+}
+
+function damaged(path: string, reason: string): OttlaError {
+  return new OttlaError("DIRECTORY_DAMAGED", `cannot open ${path}: ${reason}`);
+}

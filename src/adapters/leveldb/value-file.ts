@@ -1,0 +1,205 @@
+/**
+ * Keeps the large values of a LevelDB in one append-only file next to it (as in WiscKey, FAST '16).
+ * LevelDB writes every byte twice, to its log and to a table, and checksums it in software both
+ * times. Record batches have their own checksum and never change. Here they are written once, and
+ * LevelDB stores a 24-byte pointer to each.
+ *
+ * As in LevelDB, values are not checked when they are read. After a power loss an unsynced value
+ * may be damaged or truncated, whereas LevelDB would have lost it entirely.
+ */
+import { constants } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { dirname } from "node:path";
+import { readInt64, readUint32 } from "../../core/base/bytes.ts";
+import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+
+const NAME = "values";
+/** A pointer is these arbitrary bytes, followed by the value's position and length. */
+const MARK = Uint8Array.of(0x93, 0x1f, 0xc5, 0x7a, 0xe8, 0x0b, 0x5d, 0xb6);
+const OFFSET_AT = 8;
+const LENGTH_AT = 16;
+const POINTER_BYTES = 24;
+/** Neighboring values share a buffer of up to this size, so one value pins little memory. */
+const SHARED_BYTES = 256 * 1024;
+
+/**
+ * Whether `value` is a pointer. A value that happens to look like one must be stored in the file.
+ */
+export function isPointer(value: Uint8Array): boolean {
+  return value.length === POINTER_BYTES && MARK.every((byte, index) => byte === value[index]);
+}
+
+/** The size of the value that `pointer` refers to. */
+export function pointedBytes(pointer: Uint8Array): number {
+  return readUint32(pointer, LENGTH_AT);
+}
+
+interface Place {
+  readonly at: number;
+  readonly size: number;
+}
+
+export class ValueFile {
+  readonly #path: string;
+  /** Undefined until there is a first value. */
+  #file: FileHandle | undefined;
+  #endBytes: number;
+  #hasUnsynced = false;
+
+  private constructor(path: string, file: FileHandle | undefined, endBytes: number) {
+    this.#path = path;
+    this.#file = file;
+    this.#endBytes = endBytes;
+  }
+
+  /**
+   * Opens the value file of the database in `directory` and makes its content durable, as LevelDB
+   * does on opening. A crash may have left values in it that no pointer refers to.
+   */
+  static async open(directory: string): Promise<ValueFile> {
+    const path = `${directory}/${NAME}`;
+    const file = await openExisting(path);
+    if (file === undefined) return new ValueFile(path, undefined, 0);
+    try {
+      await file.datasync();
+      return new ValueFile(path, file, (await file.stat()).size);
+    } catch (thrown) {
+      await file.close();
+      throw thrown;
+    }
+  }
+
+  /** Appends values and returns their pointers. Calls must not overlap. */
+  async append(values: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    if (this.#file === undefined) {
+      this.#file = await open(this.#path, constants.O_RDWR | constants.O_CREAT);
+      await syncDirectory(dirname(this.#path));
+    }
+    const begin = this.#endBytes;
+    const pointers = values.map((value) => {
+      const pointer = pointerOf(this.#endBytes, value.length);
+      this.#endBytes += value.length;
+      return pointer;
+    });
+    this.#hasUnsynced = true;
+    await writeAll(this.#file, values, begin);
+    return pointers;
+  }
+
+  /** Resolves once all appended values would survive a power loss. */
+  async sync(): Promise<void> {
+    if (!this.#hasUnsynced) return;
+    await this.#file?.datasync();
+    this.#hasUnsynced = false;
+  }
+
+  /**
+   * Reads the value at each pointer, or as much of it as the file holds. Values that follow each
+   * other in the file are read in one call.
+   */
+  async read(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    const runs: Place[][] = [];
+    let end = -1;
+    for (const pointer of pointers) {
+      const place = this.#placeOf(pointer);
+      if (place.at === end) runs.at(-1)?.push(place);
+      else runs.push([place]);
+      end = place.at + place.size;
+    }
+    const values: Uint8Array[] = [];
+    for (const run of runs) values.push(...(await this.#readRun(run)));
+    return values;
+  }
+
+  /** The pointer may be damaged too, so the place is limited to the file's real size. */
+  #placeOf(pointer: Uint8Array): Place {
+    const stated = readInt64(pointer, OFFSET_AT);
+    const at = stated < 0 ? this.#endBytes : Math.min(stated, this.#endBytes);
+    return { at, size: Math.min(pointedBytes(pointer), this.#endBytes - at) };
+  }
+
+  async #readRun(run: readonly Place[]): Promise<readonly Uint8Array[]> {
+    const { buffers, values } = allocate(run);
+    const begin = (run[0] as Place).at;
+    let end = begin;
+    for (let left = after(buffers, 0); left.length > 0; ) {
+      const read = await this.#file?.readv(left, end);
+      if (!read?.bytesRead) {
+        // The rest of the buffers is uninitialized memory, which no caller may see.
+        return values.map((value, index) =>
+          value.slice(0, Math.max(0, end - (run[index] as Place).at)),
+        );
+      }
+      end += read.bytesRead;
+      left = after(left, read.bytesRead);
+    }
+    return values;
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close();
+  }
+}
+
+async function openExisting(path: string): Promise<FileHandle | undefined> {
+  try {
+    return await open(path, constants.O_RDWR);
+  } catch (thrown) {
+    if (isMissing(thrown)) return undefined;
+    throw thrown;
+  }
+}
+
+/** Buffers for the values of a run, and a view for each value. */
+function allocate(run: readonly Place[]): { buffers: Uint8Array[]; values: Uint8Array[] } {
+  const buffers: Uint8Array[] = [];
+  const values: Uint8Array[] = [];
+  let first = 0;
+  for (const [index, { at, size }] of run.entries()) {
+    const begin = (run[first] as Place).at;
+    const next = run[index + 1];
+    if (next !== undefined && next.at + next.size - begin <= SHARED_BYTES) continue;
+    // This skips the zero fill that a plain array would get.
+    const { buffer } = Buffer.allocUnsafeSlow(at + size - begin);
+    buffers.push(new Uint8Array(buffer));
+    for (const place of run.slice(first, index + 1)) {
+      values.push(new Uint8Array(buffer, place.at - begin, place.size));
+    }
+    first = index + 1;
+  }
+  return { buffers, values };
+}
+
+/** What remains of `parts` after their first `bytes`. Empty if no byte remains. */
+function after(parts: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
+  let skipped = bytes;
+  for (const [index, part] of parts.entries()) {
+    if (skipped < part.length) return [part.subarray(skipped), ...parts.slice(index + 1)];
+    skipped -= part.length;
+  }
+  return [];
+}
+
+function pointerOf(at: number, length: number): Uint8Array {
+  const pointer = new Uint8Array(POINTER_BYTES);
+  pointer.set(MARK);
+  const view = new DataView(pointer.buffer);
+  view.setBigUint64(OFFSET_AT, BigInt(at));
+  view.setUint32(LENGTH_AT, length);
+  return pointer;
+}
+
+/** The system may write fewer bytes than requested when the disk is nearly full. */
+async function writeAll(
+  file: FileHandle,
+  values: readonly Uint8Array[],
+  begin: number,
+): Promise<void> {
+  let at = begin;
+  let left = values;
+  while (left.length > 0) {
+    const { bytesWritten } = await file.writev(left, at);
+    at += bytesWritten;
+    left = after(left, bytesWritten);
+  }
+}

@@ -1,0 +1,161 @@
+/** Byte streams over TCP, with or without TLS. */
+import type { Socket } from "node:net";
+import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import type { ByteListener, ByteStream, ByteStreams } from "../../ports/byte-streams.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { PeerAddress } from "../../ports/peer-network.ts";
+import { useReadBuffers } from "../grpc/read-buffers.ts";
+import type { TlsAcceptor } from "../tls/acceptor.ts";
+import { listenTcp, plainAddress } from "./tcp-listener.ts";
+
+/** All sockets read into this buffer, unless the receiver has its own. Each read is copied out. */
+const SHARED_BUFFER = new Uint8Array(64 * 1024);
+
+export class NodeByteStreams implements ByteStreams {
+  readonly #logger: Logger;
+  readonly #backlogCount: number;
+  readonly #acceptors: ReadonlyMap<string, TlsAcceptor> | undefined;
+
+  /**
+   * `backlogCount` is how many connections the kernel queues until the event loop accepts them. The
+   * kernel may allow fewer (`net.core.somaxconn`). `acceptors` has the listeners with TLS, by name.
+   */
+  constructor(
+    logger: Logger,
+    options: {
+      readonly backlogCount: number;
+      readonly acceptors?: ReadonlyMap<string, TlsAcceptor>;
+    },
+  ) {
+    this.#logger = logger;
+    this.#backlogCount = options.backlogCount;
+    this.#acceptors = options.acceptors;
+  }
+
+  async listen(
+    { host, port, name = "" }: PeerAddress & { readonly name?: string },
+    onStream: (stream: ByteStream) => void,
+  ): Promise<ByteListener> {
+    const onSocket = (socket: Socket): void => onStream(new SocketStream(socket));
+    const backlogCount = this.#backlogCount;
+    const listener = await (this.#acceptors
+      ?.get(name)
+      ?.listen({ host, port }, onSocket, backlogCount) ??
+      listenTcp({ host, port }, onSocket, { logger: this.#logger, backlogCount }));
+    return { address: { host, port: listener.port }, close: async () => listener.close() };
+  }
+}
+
+export class SocketStream implements ByteStream {
+  readonly remoteHost: string;
+  readonly remotePort: number;
+  readonly certificate: VerifiedCertificate | undefined;
+  onData: (chunk: Uint8Array) => void = () => undefined;
+  nextBuffer: () => Uint8Array | undefined = () => undefined;
+  onDrain: () => void = () => undefined;
+  onEnd: (reason: string) => void = () => undefined;
+  readonly #socket: Socket;
+  /** False if the socket emits `data` events, in buffers that Node allocates. */
+  readonly #hasReadBuffers: boolean;
+  #corked = false;
+  #reason = "closed";
+  #paused = false;
+  /** A TLS socket can close while `#early` holds its last records. `onEnd` waits for them. */
+  #owesEnd = false;
+  /** A paused socket reads until data arrives, so that it notices a disconnect. This is that data. */
+  readonly #early: Uint8Array[] = [];
+
+  constructor(socket: Socket) {
+    this.remoteHost = plainAddress(socket.remoteAddress ?? "");
+    this.remotePort = socket.remotePort ?? 0;
+    this.certificate = certificateOf(socket);
+    this.#socket = socket;
+    this.#hasReadBuffers = useReadBuffers(socket, {
+      buffer: () => (this.#early.length === 0 && this.nextBuffer()) || SHARED_BUFFER,
+      callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
+    });
+    if (!this.#hasReadBuffers) {
+      // Receivers expect `slice` to copy, and that of a `Buffer` does not.
+      socket.on("data", ({ buffer, byteOffset, length }: Uint8Array) =>
+        this.onData(new Uint8Array(buffer, byteOffset, length)),
+      );
+    }
+    socket.resume();
+    socket.on("drain", () => this.onDrain());
+    socket.on("error", (error) => {
+      this.#reason = error.message;
+      this.#early.length = 0;
+    });
+    socket.on("close", () => {
+      this.#owesEnd = true;
+      this.#deliverEarly();
+    });
+  }
+
+  /** Returns whether to go on reading. */
+  #onRead(bytesCount: number, buffer: Uint8Array): boolean {
+    const isShared = buffer === SHARED_BUFFER;
+    const chunk = isShared ? buffer.slice(0, bytesCount) : buffer.subarray(0, bytesCount);
+    if (this.#paused || this.#early.length > 0) this.#early.push(chunk);
+    else this.onData(chunk);
+    return this.#early.length === 0;
+  }
+
+  get queuedBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  write(chunks: readonly Uint8Array[]): void {
+    const socket = this.#socket;
+    if (socket.destroyed || socket.writableEnded) return;
+    if (!this.#corked) {
+      this.#corked = true;
+      socket.cork();
+      // Uncork after this turn's callbacks and promises, so that their responses share one system
+      // call.
+      process.nextTick(this.#uncork);
+    }
+    // An empty write would make a TLS socket read, possibly into a buffer that it has just passed on.
+    for (const chunk of chunks) if (chunk.length > 0) socket.write(chunk);
+  }
+
+  readonly #uncork = (): void => {
+    this.#corked = false;
+    this.#socket.uncork();
+  };
+
+  pause(): void {
+    this.#paused = true;
+    if (!this.#hasReadBuffers) this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#paused = false;
+    if (!this.#hasReadBuffers) this.#socket.resume();
+    else if (this.#early.length > 0) process.nextTick(this.#deliverEarly);
+  }
+
+  readonly #deliverEarly = (): void => {
+    while (this.#early.length > 0) {
+      if (this.#paused) return;
+      this.onData(this.#early.shift() as Uint8Array);
+    }
+    if (!this.#socket.destroyed) this.#socket.resume();
+    else if (this.#owesEnd) {
+      this.#owesEnd = false;
+      this.onEnd(this.#reason);
+    }
+  };
+
+  end(): void {
+    this.#socket.end();
+    // Keep reading, so that data from the peer does not delay the end of its stream.
+    this.resume();
+  }
+
+  destroy(): void {
+    this.#early.length = 0;
+    this.#socket.destroy();
+    if (this.#owesEnd) process.nextTick(this.#deliverEarly);
+  }
+}

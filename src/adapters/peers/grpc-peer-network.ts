@@ -1,0 +1,369 @@
+/**
+ * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
+ * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
+ * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
+ * detected within three seconds.
+ */
+import {
+  type ChannelOptions,
+  Client,
+  credentials,
+  Server,
+  type ServerDuplexStream,
+  type ServiceError,
+  status,
+} from "@grpc/grpc-js";
+import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type {
+  PeerAddress,
+  PeerChannel,
+  PeerChannels,
+  PeerHandlers,
+  PeerListener,
+  PeerNetwork,
+  PeerStream,
+} from "../../ports/peer-network.ts";
+import { cutOff } from "../grpc/cut-off.ts";
+import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
+import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
+import { certificateOfCall, closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
+import type { PeerTls } from "../tls/peer-tls.ts";
+import { senderOf } from "./peer-identity.ts";
+import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
+
+/** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
+const WINDOW_BYTES = 4 * 1024 * 1024;
+/** The stream is ended above this many queued bytes. The protocols' own windows are far smaller. */
+const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
+/** How long a peer may take to end its side of a stream that was closed. */
+const CLOSE_GRACE_MS = 1_000;
+const MESSAGE_SLACK_BYTES = 64 * 1024;
+const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
+const PING_PERIOD_MS = 1_000;
+
+const COMMON_OPTIONS = {
+  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
+  "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
+  "grpc.keepalive_time_ms": PING_PERIOD_MS,
+  "grpc.keepalive_timeout_ms": 2_000,
+  "grpc.keepalive_permit_without_calls": 1,
+  "grpc-node.flow_control_window": WINDOW_BYTES,
+} as const satisfies ChannelOptions;
+
+const CLIENT_OPTIONS = {
+  ...COMMON_OPTIONS,
+  // gRPC's default backoff of one second is longer than a whole failover may take.
+  "grpc.initial_reconnect_backoff_ms": 50,
+  "grpc.min_reconnect_backoff_ms": 50,
+  "grpc.max_reconnect_backoff_ms": 200,
+  // A broker that moves to another machine keeps its name but not its address.
+  "grpc.dns_min_time_between_resolutions_ms": 1_000,
+  "grpc.use_local_subchannel_pool": 1,
+  // Transparent retries keep a copy of every message.
+  "grpc.enable_retries": 0,
+  "grpc.service_config_disable_resolution": 1,
+  "grpc.enable_http_proxy": 0,
+  "grpc.enable_channelz": 0,
+} as const satisfies ChannelOptions;
+
+const SERVER_OPTIONS = {
+  ...COMMON_OPTIONS,
+  "grpc.max_concurrent_streams": LIMITS.streamsPerConnectionCount,
+  "grpc.enable_channelz": 0,
+} as const satisfies ChannelOptions;
+
+interface Connection {
+  readonly client: Client;
+  streamsCount: number;
+  /** Of the client's latest connection. */
+  certificate?: VerifiedCertificate | undefined;
+}
+
+/** gRPC's types require a `Buffer`, but grpc-js uses only the members of `OutgoingMessage`. */
+const serialize = (message: OutgoingMessage): Buffer => message as Buffer;
+
+export class GrpcPeerNetwork implements PeerNetwork {
+  readonly #logger: Logger;
+  readonly #meter: Pick<Meter, "count">;
+  readonly #connections = new Map<string, Connection>();
+  readonly #replicationCalls = new Set<Call>();
+  #closed = false;
+  #tls: PeerTls | undefined;
+
+  constructor(logger: Logger, meter: Pick<Meter, "count">) {
+    this.#logger = logger;
+    this.#meter = meter;
+  }
+
+  /** Must be called before `open` and `listen`. */
+  secure(tls: PeerTls): void {
+    this.#tls = tls;
+  }
+
+  open<Channel extends PeerChannel>(
+    to: PeerAddress,
+    channel: Channel,
+  ): PeerStream<PeerChannels[Channel]["up"], PeerChannels[Channel]["down"]> {
+    const stream =
+      channel === "replication" && !this.#closed
+        ? this.#openReplication(to)
+        : this.#openShared(to, channel);
+    return stream as unknown as PeerStream<
+      PeerChannels[Channel]["up"],
+      PeerChannels[Channel]["down"]
+    >;
+  }
+
+  async listen(address: PeerAddress, handlers: PeerHandlers): Promise<PeerListener> {
+    const server = new Server(SERVER_OPTIONS);
+    const streams = new Set<GrpcPeerStream<unknown>>();
+    for (const channel of Object.keys(PEER_CODECS) as PeerChannel[]) {
+      const { path, up, down } = this.#codecOf(channel);
+      const handle = handlers[channel] as
+        | ((stream: PeerStream<unknown, unknown>) => void)
+        | undefined;
+      if (handle === undefined) continue;
+      const accept = (call: ServerDuplexStream<unknown, OutgoingMessage>): void => {
+        const writer = new DirectWriter(call);
+        const served: Call = {
+          write: (message, onWritten) => writer.write(message, onWritten),
+          end: () => call.end(),
+          cancel: () => cutOff(call),
+          closed: new Promise((resolve) => call.once("close", resolve)),
+        };
+        const stream = new GrpcPeerStream(served, down.encode as MessageCodec<unknown>["encode"]);
+        const receive = this.#receiver(stream, channel, certificateOfCall(call));
+        readServedCall<unknown>(call, {
+          maxMessageBytes: MESSAGE_BYTES_MAX,
+          decode: up.decode,
+          onMessage: receive,
+        });
+        streams.add(stream);
+        call.on("end", () => stream.ended("the peer ended the stream"));
+        call.on("cancelled", () => stream.ended("the connection broke"));
+        call.on("error", (error) => stream.ended(error.message));
+        call.on("close", () => {
+          stream.ended("the connection broke");
+          streams.delete(stream);
+        });
+        handle(stream);
+      };
+      server.register(path, accept, serialize, up.decode, "bidi");
+    }
+    const port = await listenOn(server, address, this.#tls?.acceptor);
+    this.#logger.debug("listening for peers", { host: address.host, port });
+    return {
+      address: { host: address.host, port },
+      close: async () => {
+        for (const stream of streams) stream.close();
+        await closeServer(server);
+      },
+    };
+  }
+
+  /** Ends all connections to peers; `open` fails from then on. */
+  close(): void {
+    this.#closed = true;
+    for (const { client } of this.#connections.values()) client.close();
+    for (const call of this.#replicationCalls) call.cancel();
+  }
+
+  #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
+    const { path, up, down } = this.#codecOf(channel);
+    const connection =
+      channel === "gateway" ? this.#gatewayConnection(to) : this.#connection(to, 0);
+    const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
+      path,
+      serialize,
+      down.decode,
+    );
+    connection.streamsCount++;
+    call.once("status", () => connection.streamsCount--);
+    const opened: Call = {
+      write: (message, onWritten) => call.write(message, onWritten),
+      end: () => call.end(),
+      cancel: () => call.cancel(),
+      closed: new Promise((resolve) => call.once("status", () => resolve())),
+    };
+    const stream = new GrpcPeerStream<never>(opened, up.encode);
+    let receive: ((message: unknown) => void) | undefined;
+    call.on("data", (message: unknown) => {
+      receive ??= this.#receiver(stream, channel, connection.certificate);
+      receive(message);
+    });
+    call.on("error", ({ code, details }: ServiceError) =>
+      stream.ended(`${status[code] ?? code}: ${details}`),
+    );
+    call.on("end", () => stream.ended("the peer ended the stream"));
+    return stream;
+  }
+
+  /** Ends the stream of a peer that claims an id other than the one in its certificate. */
+  #receiver(
+    stream: Pick<GrpcPeerStream<never>, "received" | "ended">,
+    channel: PeerChannel,
+    certificate: VerifiedCertificate | undefined,
+  ): (message: unknown) => void {
+    const proven = this.#tls?.brokerIdsOf(certificate) ?? [];
+    if (proven.length === 0) return (message) => stream.received(message);
+    return (message) => {
+      const claimed = senderOf(channel, message);
+      if (claimed === undefined || proven.includes(claimed)) return stream.received(message);
+      const reason = "a broker claims an id that is not in its certificate";
+      this.#logger.warn(reason, { channel, claimed, proven, subject: certificate?.subject });
+      stream.ended(reason);
+    };
+  }
+
+  /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
+  #openReplication(to: PeerAddress): GrpcPeerStream<never> {
+    const { path, up, down } = PEER_CODECS.replication;
+    const call = connectCall(to, {
+      socket: this.#tls?.sends ? this.#tls.connect(to) : undefined,
+      path,
+      windowBytes: WINDOW_BYTES,
+      pingPeriodMs: PING_PERIOD_MS,
+      maxMessageBytes: MESSAGE_BYTES_MAX,
+      decode: down.decode,
+      onMessage: (message) => stream.received(message),
+      onEnd: (reason) => stream.ended(reason),
+    });
+    const stream = new GrpcPeerStream<never>(call, up.encode);
+    this.#replicationCalls.add(call);
+    void call.closed.then(() => this.#replicationCalls.delete(call));
+    return stream;
+  }
+
+  /** Quorum traffic is counted here, per message. Replication counts its own batches. */
+  #codecOf<Channel extends PeerChannel>(channel: Channel): (typeof PEER_CODECS)[Channel] {
+    const codec = PEER_CODECS[channel];
+    if (channel !== "raft") return codec;
+    const { path, up, down } = PEER_CODECS.raft;
+    const counting = { path, up: this.#counting(up), down: this.#counting(down) };
+    return counting as unknown as typeof codec;
+  }
+
+  #counting<Message extends { readonly type: string }>({
+    decode,
+    encode,
+  }: MessageCodec<Message>): MessageCodec<Message> {
+    const meter = this.#meter;
+    return {
+      encode: (message) => {
+        const bytes = encode(message);
+        const name = "kafka_server_raftchannelmetrics_outgoing_byte_total";
+        meter.count(name, {}, bytes.length);
+        const isRequest = message.type.endsWith("-request");
+        if (isRequest) meter.count("kafka_server_raftchannelmetrics_request_total", {}, 1);
+        return bytes;
+      },
+      decode: (bytes) => {
+        const name = "kafka_server_raftchannelmetrics_incoming_byte_total";
+        meter.count(name, {}, bytes.length);
+        const message = decode(bytes);
+        const isResponse = message.type.endsWith("-response");
+        if (isResponse) meter.count("kafka_server_raftchannelmetrics_response_total", {}, 1);
+        return message;
+      },
+    };
+  }
+
+  /** A stream beyond a connection's limit would wait, so a full connection gets a successor. */
+  #gatewayConnection(to: PeerAddress): Connection {
+    for (let index = 1; ; index++) {
+      const connection = this.#connection(to, index);
+      if (connection.streamsCount < LIMITS.streamsPerConnectionCount) return connection;
+    }
+  }
+
+  #connection(to: PeerAddress, index: number): Connection {
+    const address = formatAddress(to);
+    const key = `${address}/${index}`;
+    let connection = this.#connections.get(key);
+    if (connection === undefined) {
+      const onConnected = (socket: object): void => {
+        created.certificate = certificateOf(socket);
+      };
+      const security = this.#tls?.sends
+        ? this.#tls.channelCredentials(to, onConnected)
+        : credentials.createInsecure();
+      const created: Connection = {
+        client: new Client(address, security, CLIENT_OPTIONS),
+        streamsCount: 0,
+      };
+      connection = created;
+      this.#connections.set(key, connection);
+    }
+    return connection;
+  }
+}
+
+class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
+  onMessage: (message: unknown) => void = () => {};
+  onDrain: () => void = () => {};
+  onEnd: (reason: string) => void = () => {};
+  readonly #call: Call;
+  readonly #encode: (message: Out) => OutgoingMessage;
+  #queuedBytes = 0;
+  #full: boolean = false;
+  #open: boolean = true;
+
+  constructor(call: Call, encode: (message: Out) => OutgoingMessage) {
+    this.#call = call;
+    this.#encode = encode;
+  }
+
+  received(message: unknown): void {
+    if (this.#open) this.onMessage(message);
+  }
+
+  send(message: Out): boolean {
+    if (!this.#open) return false;
+    const bytes = this.#encode(message);
+    if (bytes.length > LIMITS.grpcMessageBytes) {
+      // The peer would reject the message and end the stream.
+      this.ended(`a message has ${bytes.length} bytes, the limit is ${LIMITS.grpcMessageBytes}`);
+      return false;
+    }
+    this.#queuedBytes += bytes.length;
+    this.#call.write(bytes, () => this.#written(bytes.length));
+    if (this.#queuedBytes > QUEUE_BYTES_MAX) {
+      this.ended(`${this.#queuedBytes} bytes wait for a peer that is not reading`);
+      return false;
+    }
+    if (this.#queuedBytes > WINDOW_BYTES) this.#full = true;
+    return !this.#full;
+  }
+
+  close(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#finish();
+  }
+
+  /** The peer or the connection ended the stream. Only the first reason is reported. */
+  ended(reason: string): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#finish();
+    this.onEnd(reason);
+  }
+
+  #written(size: number): void {
+    this.#queuedBytes -= size;
+    if (!this.#full || this.#queuedBytes > WINDOW_BYTES / 2) return;
+    this.#full = false;
+    if (this.#open) this.onDrain();
+  }
+
+  /** Queued messages are still sent. A peer that does not end its side in time is disconnected. */
+  #finish(): void {
+    const call = this.#call;
+    call.end();
+    const cut = setTimeout(() => call.cancel(), CLOSE_GRACE_MS).unref();
+    void call.closed.then(() => clearTimeout(cut));
+  }
+}

@@ -1,0 +1,104 @@
+/** Converts the messages of the `shares` channel to and from protobuf. */
+import type { Buffer } from "node:buffer";
+import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
+import type { SharePartitionState, StoredDeliveryState } from "../../core/model/share-state.ts";
+import type { ShareCall, SharesDown, SharesUp } from "../../core/replica/share-messages.ts";
+import { ottla } from "../../gen/internal.js";
+import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
+
+const { internal } = ottla;
+const v1 = internal.v1;
+
+type WireState = ottla.internal.v1.ShareState.$Properties;
+
+/** The index is the value on the wire. */
+const STATES: readonly StoredDeliveryState[] = [
+  "available",
+  "acknowledged",
+  "archiving",
+  "archived",
+];
+
+export function encodeSharesUp(up: SharesUp): Buffer {
+  const calls = up.calls.map(({ call, id }) => {
+    if ("batch" in call) return { id, ...call };
+    return { ...call, id, state: "state" in call ? toWire(call.state) : null };
+  });
+  return encodeMessage(v1.SharesUp, new v1.SharesUp({ calls }));
+}
+
+export function decodeSharesUp(bytes: Buffer): SharesUp {
+  const { calls } = decodeMessage(v1.SharesUp, bytes);
+  return { calls: (calls ?? []).map((each) => ({ id: each.id ?? 0, call: callOf(each) })) };
+}
+
+export function encodeSharesDown(down: SharesDown): Buffer {
+  const answers = down.answers.map(({ id, result: { error, state, stateEpoch } }) => ({
+    id,
+    error: error ?? null,
+    stateEpoch,
+    state: toWire(state),
+  }));
+  return encodeMessage(v1.SharesDown, new v1.SharesDown({ answers }));
+}
+
+export function decodeSharesDown(bytes: Buffer): SharesDown {
+  const { answers } = decodeMessage(v1.SharesDown, bytes);
+  return {
+    answers: (answers ?? []).map(({ error, id, state, stateEpoch }) => {
+      const sent = error?.code ?? "";
+      // A newer broker may know more errors than this one.
+      const code = isErrorCode(sent) ? sent : "UNKNOWN_SERVER_ERROR";
+      const result = {
+        error: error ? { code, message: error.message ?? "" } : undefined,
+        stateEpoch: stateEpoch ?? 0,
+        state: fromWire(state ?? {}),
+      };
+      return { id: id ?? 0, result };
+    }),
+  };
+}
+
+function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
+  const partition = call.partition ?? 0;
+  if (call.topic) return { topic: call.topic, partition, batch: call.batch ?? new Uint8Array(0) };
+  const request = {
+    groupId: call.groupId ?? "",
+    topicId: call.topicId ?? "",
+    partition,
+    leaderEpoch: call.leaderEpoch ?? 0,
+    sequence: call.sequence ?? 0,
+  };
+  if (!call.state) return request;
+  return { ...request, stateEpoch: call.stateEpoch ?? 0, state: fromWire(call.state) };
+}
+
+function toWire({ ranges, startOffset }: SharePartitionState): WireState {
+  return {
+    startOffset,
+    ranges: ranges.map((range) => ({
+      ...range,
+      state: STATES.indexOf(range.state),
+      reason: range.reason ?? null,
+    })),
+  };
+}
+
+function fromWire({ ranges, startOffset }: WireState): SharePartitionState {
+  return {
+    startOffset: startOffset ?? 0,
+    ranges: (ranges ?? []).map((range) => {
+      const state = STATES[range.state ?? 0];
+      if (state === undefined) {
+        throw new OttlaError("INVALID_REQUEST", "a message between brokers has no valid state");
+      }
+      return {
+        firstOffset: range.firstOffset ?? 0,
+        lastOffset: range.lastOffset ?? 0,
+        state,
+        deliveryCount: range.deliveryCount ?? 0,
+        ...(typeof range.reason === "string" ? { reason: range.reason } : {}),
+      };
+    }),
+  };
+}

@@ -1,0 +1,271 @@
+/**
+ * A client's bidirectional stream, with backpressure on writes and a single end. grpc-js queues
+ * without a limit, and ends a stream only after the client has read the whole queue. So a client
+ * that stops reading is disconnected at the HTTP/2 level.
+ */
+import type { ServerDuplexStream } from "@grpc/grpc-js";
+import { cutOff } from "../../../adapters/grpc/cut-off.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import type { Timer } from "../../../ports/clock.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { AnswerReader } from "../../../server/broker/answer-memory.ts";
+import type { FetchMemory } from "../../../server/broker/fetch/fetch-api.ts";
+import type { Admitted } from "../../../server/scheduling/admission.ts";
+import { eachInTurns } from "../../../server/scheduling/in-turns.ts";
+import { admit, type Sender } from "./admit.ts";
+import type { Received } from "./decoder.ts";
+import { serviceError, statusOf } from "./status.ts";
+
+/** Backpressure starts when more than this is queued for a client. */
+const QUEUE_BYTES = 2 * 1024 * 1024;
+
+type Call = ServerDuplexStream<unknown, Buffer>;
+
+export interface BidiHandlers<Request> {
+  /** The next message waits for a promise that this returns. See `BidiStream.each`. */
+  onMessage(request: Request): void | Promise<void>;
+  /**
+   * Called when the client half-closes. The stream ends when the returned promise settles. Default:
+   * it ends at once.
+   */
+  answered?(): Promise<unknown>;
+  /** Called once, when the client has ended its side or the connection is lost. */
+  onEnd(): void;
+}
+
+/** How a stream's requests and responses count against the limits of its listener. */
+export interface StreamAccounts {
+  /** The oldest message that was received is no longer held. */
+  onTaken(): void;
+  onQueued(bytes: number): void;
+}
+
+export class BidiStream<Request> implements AnswerReader {
+  unreadSinceMs = 0;
+  readonly #call: Call;
+  readonly #ports: Ports;
+  readonly #waiting: {
+    readonly resolve: () => void;
+    readonly reject: (error: OttlaError) => void;
+  }[] = [];
+  readonly #accounts: StreamAccounts | undefined;
+  readonly #aborter = new AbortController();
+  readonly #sender: Sender;
+  #handlers: BidiHandlers<Request> | undefined;
+  /** Settles when the messages that wait for their turn have reached the handler. */
+  #admitting: Promise<void> | undefined;
+  #paused = false;
+  /** The handler paused the stream at its last message, and may still hold it. */
+  #untakenCount = 0;
+  #memory: FetchMemory | undefined;
+  #queuedBytes = 0;
+  #slow: Timer | undefined;
+  #ended: boolean = false;
+
+  constructor(call: ServerDuplexStream<unknown, Buffer>, ports: Ports, accounts?: StreamAccounts) {
+    this.#call = call;
+    this.#accounts = accounts;
+    this.#sender = { client: call.getPeer(), isUrgent: true, signal: this.#aborter.signal };
+    this.#ports = ports;
+  }
+
+  /**
+   * Must be called in the event loop turn in which the stream was opened. If `open` throws, the
+   * stream ends with that error. The queue limit shrinks when other streams use much of the shared
+   * `memory`.
+   */
+  handle(open: () => BidiHandlers<Request>, memory?: FetchMemory): void {
+    this.#memory = memory;
+    const call = this.#call;
+    call.on("data", (received: Received<Request>) => this.#onData(received));
+    call.on("end", () => this.#onClientEnd());
+    call.on("cancelled", () => this.#end(() => undefined));
+    call.on("close", () => {
+      this.#end(() => undefined);
+      this.#slow?.cancel();
+    });
+    try {
+      this.#handlers = open();
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+  }
+
+  /** Bytes that were written but that the client has not read. */
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  get unreadBytes(): number {
+    return this.#call.destroyed ? 0 : this.#queuedBytes;
+  }
+
+  evict(): void {
+    this.#ports.logger.warn("disconnected a client that does not read its responses", {
+      client: this.#sender.client,
+      queuedBytes: this.#queuedBytes,
+    });
+    if (this.#ended) cutOff(this.#call);
+    else this.#end(() => cutOff(this.#call));
+  }
+
+  /** True while more than the window is queued; never if nothing is. */
+  get full(): boolean {
+    const freeBytes = this.#memory?.freeBytes() ?? QUEUE_BYTES;
+    return this.#queuedBytes > Math.min(QUEUE_BYTES, freeBytes);
+  }
+
+  pause(): void {
+    this.#paused = true;
+    this.#call.pause();
+  }
+
+  resume(): void {
+    this.#paused = false;
+    this.#readOn();
+  }
+
+  #readOn(): void {
+    if (this.#ended || this.#paused) return;
+    for (; this.#untakenCount > 0; this.#untakenCount--) this.#accounts?.onTaken();
+    if (this.#admitting === undefined) this.#call.resume();
+  }
+
+  /** For `onMessage`: visits the items of a message, `size` in one turn of the event loop. */
+  each<Item>(
+    items: readonly Item[],
+    visit: (item: Item) => void,
+    size?: number,
+  ): Promise<void> | undefined {
+    return eachInTurns(this.#ports, items, (item) => (this.#ended ? undefined : visit(item)), size);
+  }
+
+  /** Queues a message; after the end it is dropped. */
+  write(message: Buffer): void {
+    if (this.#ended) return;
+    if (this.#queuedBytes === 0) this.unreadSinceMs = this.#ports.clock.monotonicMs();
+    this.#queuedBytes += message.length;
+    this.#call.write(message, () => this.#written(message.length));
+    this.checkBackpressure();
+    this.#accounts?.onQueued(message.length);
+  }
+
+  /** Re-evaluates backpressure, which also depends on the memory that other streams use. */
+  checkBackpressure(): void {
+    if (this.#ended) return;
+    if (this.full) {
+      this.#slow ??= this.#ports.timers.after(LIMITS.slowReaderMs, this.#tooSlow);
+      return;
+    }
+    this.#slow?.cancel();
+    this.#slow = undefined;
+    for (const { resolve } of this.#waiting.splice(0)) resolve();
+  }
+
+  /**
+   * Resolves when the queue has space; undefined if it has now. Rejects with CLOSED when the stream
+   * ends.
+   */
+  drained(): Promise<void> | undefined {
+    if (this.#ended) return Promise.reject(closed());
+    if (!this.full) return undefined;
+    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
+  }
+
+  /** Ends the stream with the status of an error. */
+  fail(thrown: unknown): void {
+    const status = statusOf(thrown, this.#ports.logger);
+    this.#end(() => this.#call.emit("error", serviceError(status)));
+  }
+
+  #onData(received: Received<Request>): void {
+    if (this.#ended) return;
+    const start = () => admit(this.#ports, received, this.#sender);
+    try {
+      const admitted = this.#admitting?.then(start) ?? start();
+      const delivered =
+        admitted instanceof Promise
+          ? admitted.then((ready) => this.#deliver(ready))
+          : this.#deliver(admitted);
+      if (delivered !== undefined) this.#waitFor(delivered);
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+  }
+
+  #waitFor(delivered: Promise<void>): void {
+    this.#call.pause();
+    const admitting = delivered
+      .catch((thrown: unknown) => this.fail(thrown))
+      .then(() => {
+        if (this.#admitting === admitting) this.#admitting = undefined;
+        this.#readOn();
+      });
+    this.#admitting = admitting;
+  }
+
+  #deliver({ release, request }: Admitted<Request>): Promise<void> | undefined {
+    const done = (): void => {
+      release();
+      if (this.#paused) this.#untakenCount++;
+      else this.#accounts?.onTaken();
+    };
+    try {
+      const handling = this.#ended ? undefined : this.#handlers?.onMessage(request);
+      if (handling instanceof Promise) return handling.finally(done);
+    } catch (thrown) {
+      release();
+      throw thrown;
+    }
+    done();
+    return undefined;
+  }
+
+  #onClientEnd(): void {
+    if (this.#admitting !== undefined) {
+      void this.#admitting.then(() => this.#onClientEnd());
+      return;
+    }
+    const end = (): void => this.#end(() => this.#call.end());
+    const answered = this.#handlers?.answered?.();
+    if (answered === undefined) end();
+    else answered.then(end, (thrown: unknown) => this.fail(thrown));
+  }
+
+  #written(size: number): void {
+    this.#queuedBytes -= size;
+    if (this.#ended) return;
+    // The client is reading, even if slowly, so the timeout restarts.
+    this.unreadSinceMs = this.#ports.clock.monotonicMs();
+    this.#slow?.cancel();
+    this.#slow = undefined;
+    this.checkBackpressure();
+  }
+
+  readonly #tooSlow = (): void => {
+    this.#slow = undefined;
+    // Other stalled clients were disconnected meanwhile, which freed memory.
+    if (!this.full) {
+      this.checkBackpressure();
+      return;
+    }
+    this.evict();
+  };
+
+  #end(how: () => void): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    if (this.#admitting !== undefined) this.#aborter.abort();
+    this.#slow?.cancel();
+    for (const { reject } of this.#waiting.splice(0)) reject(closed());
+    how();
+    // The stream only ends, and emits "close", once the client has read what is queued.
+    this.#slow = this.#ports.timers.after(LIMITS.slowReaderMs, () => cutOff(this.#call));
+    this.#handlers?.onEnd();
+  }
+}
+
+function closed(): OttlaError {
+  return new OttlaError("CLOSED", "the client's stream has ended");
+}

@@ -1,0 +1,126 @@
+/** Converts the calls of consumer groups (KIP-848) and the descriptions of share groups (KIP-932). */
+
+import {
+  encodeAssignment,
+  encodeSubscription,
+} from "../../../core/group/classic/consumer-protocol.ts";
+import type {
+  ConsumerGroupHeartbeat,
+  ConsumerGroupHeartbeatResult,
+  DescribedConsumerGroup,
+  NamedTopicPartitions,
+} from "../../../core/group/consumer/calls.ts";
+import type { DescribedShareGroup, DescribedShareMember } from "../../../core/group/share/calls.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import type { ottla } from "../../../gen/ottla.js";
+import { errorMessage } from "../calls/status.ts";
+
+/** Over gRPC every heartbeat is a full one: an empty field is empty, not unchanged. */
+export function consumerHeartbeatFrom(
+  message: ottla.v1.ConsumerHeartbeatRequest.$Properties,
+  clientHost: string,
+): ConsumerGroupHeartbeat {
+  return {
+    groupId: message.groupId ?? "",
+    memberId: message.memberId ?? "",
+    memberEpoch: message.memberEpoch ?? 0,
+    instanceId: message.groupInstanceId || null,
+    rackId: null,
+    clientId: message.clientId ?? "",
+    clientHost,
+    rebalanceTimeoutMs: message.rebalanceTimeoutMs ?? 0,
+    subscribedTopicNames: message.topics ?? [],
+    subscribedTopicRegex: message.topicRegex ?? "",
+    serverAssignor: message.assignor || null,
+    ownedPartitions: (message.owned ?? []).map(({ partitions, topicId }) => ({
+      topicId: topicId ?? "",
+      partitions: partitions ?? [],
+    })),
+  };
+}
+
+export function consumerHeartbeatMessage(
+  result: ConsumerGroupHeartbeatResult,
+): ottla.v1.ConsumerHeartbeatResponse.$Properties {
+  return {
+    memberId: result.memberId ?? "",
+    memberEpoch: result.memberEpoch,
+    heartbeatIntervalMs: result.heartbeatIntervalMs,
+    assignment: topicsMessage(result.assignment ?? []),
+    pending: result.isPending === true,
+  };
+}
+
+export function consumerGroupMessage(
+  group: DescribedConsumerGroup,
+): ottla.v1.DescribedGroup.$Properties {
+  return {
+    ...groupMessage(group, "consumer"),
+    members: group.members.map((member) => ({
+      ...memberMessage(member),
+      groupInstanceId: member.instanceId ?? "",
+      rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+      topicRegex: member.subscribedTopicRegex ?? "",
+      target: topicsMessage(member.targetAssignment),
+      revoking: topicsMessage(member.revoking),
+      protocol: member.memberType,
+    })),
+  };
+}
+
+export function shareGroupMessage(group: DescribedShareGroup): ottla.v1.DescribedGroup.$Properties {
+  return {
+    ...groupMessage(group, "share"),
+    members: group.members.map((member) => ({
+      ...memberMessage(member),
+      target: topicsMessage(member.assignment),
+      protocol: "share",
+    })),
+  };
+}
+
+function groupMessage(
+  group: DescribedConsumerGroup | DescribedShareGroup,
+  type: "consumer" | "share",
+): ottla.v1.DescribedGroup.$Properties {
+  return {
+    groupId: group.groupId,
+    error: errorMessage(group.error),
+    type,
+    state: group.state,
+    protocolType: type,
+    protocolName: group.assignorName,
+    generationId: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    stateTimestampMs: NONE,
+  };
+}
+
+/** Uses the classic protocol's formats, so that older clients can describe a migrated group. */
+function memberMessage(member: DescribedShareMember): ottla.v1.DescribedMember.$Properties {
+  const { assignment, clientHost, clientId, memberEpoch, memberId, rackId } = member;
+  return {
+    memberId,
+    memberEpoch,
+    clientId,
+    clientHost,
+    metadata: encodeSubscription({
+      topics: member.subscribedTopicNames,
+      userData: null,
+      ownedPartitions: [],
+      generationId: memberEpoch,
+      rackId,
+    }),
+    assignment: encodeAssignment({ partitions: assignment, userData: null }),
+  };
+}
+
+function topicsMessage(
+  topics: readonly NamedTopicPartitions[],
+): ottla.v1.AssignedTopic.$Properties[] {
+  return topics.map(({ partitions, topic, topicId }) => ({
+    topic,
+    topicId,
+    partitions: [...partitions],
+  }));
+}

@@ -1,0 +1,421 @@
+/** The unary methods of the Admin service. */
+
+import type { ConfigOperation } from "../../../core/metadata/commands.ts";
+import type { ConfigResourceType } from "../../../core/metadata/records.ts";
+import { withoutSecrets } from "../../../core/metadata/secret-configs.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { ottla } from "../../../gen/ottla.js";
+import type { ConfigResourceName } from "../../../server/broker/admin/admin-api.ts";
+import type { IsolationLevel } from "../../../server/broker/fetch/fetch-api.ts";
+import { inTurns } from "../../../server/scheduling/in-turns.ts";
+import { checkCount, checkName, checkNumber, checkRepeats } from "../calls/checks.ts";
+import { type AdminCall, type AdminMethod, method } from "../calls/method.ts";
+import { errorMessage, invalid } from "../calls/status.ts";
+import {
+  brokerMessages,
+  clusterBrokerMessage,
+  hintMessage,
+  quorumMessage,
+  topicMessage,
+} from "../messages/image-messages.ts";
+import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
+import { SECURITY_METHODS } from "./security-admin.ts";
+
+const v1 = ottla.v1;
+const COORDINATOR_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC]);
+const DESCRIBED_AT_ONCE_COUNT = 50;
+/** Roughly the settings of a topic. */
+const CONFIG_ENTRIES_COUNT = 40;
+
+export { type AdminCall, type AdminMethod, method };
+
+/** Keyed by the method names of `ottla.v1.Admin`. */
+export const ADMIN_METHODS = {
+  Metadata: method(v1.MetadataRequest, v1.MetadataResponse, metadata),
+  DescribeCluster: method(v1.DescribeClusterRequest, v1.DescribeClusterResponse, describeCluster),
+  CreateTopics: method(v1.CreateTopicsRequest, v1.CreateTopicsResponse, createTopics),
+  DeleteTopics: method(v1.DeleteTopicsRequest, v1.DeleteTopicsResponse, deleteTopics),
+  CreatePartitions: method(
+    v1.CreatePartitionsRequest,
+    v1.CreatePartitionsResponse,
+    createPartitions,
+  ),
+  DescribeConfigs: method(v1.DescribeConfigsRequest, v1.DescribeConfigsResponse, describeConfigs),
+  IncrementalAlterConfigs: method(
+    v1.IncrementalAlterConfigsRequest,
+    v1.IncrementalAlterConfigsResponse,
+    alterConfigs,
+  ),
+  ListOffsets: method(v1.ListOffsetsRequest, v1.ListOffsetsResponse, listOffsets),
+  DeleteRecords: method(v1.DeleteRecordsRequest, v1.DeleteRecordsResponse, deleteRecords),
+  ElectLeaders: method(v1.ElectLeadersRequest, v1.ElectLeadersResponse, electLeaders),
+  UnregisterBroker: method(
+    v1.UnregisterBrokerRequest,
+    v1.UnregisterBrokerResponse,
+    unregisterBroker,
+  ),
+  UpgradeCluster: method(v1.UpgradeClusterRequest, v1.UpgradeClusterResponse, upgradeCluster),
+  AlterReplicaLogDirs: method(
+    v1.AlterReplicaLogDirsRequest,
+    v1.AlterReplicaLogDirsResponse,
+    alterReplicaLogDirs,
+  ),
+  DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
+  InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
+  ...REASSIGNMENT_METHODS,
+  ...SECURITY_METHODS,
+} as const;
+
+async function metadata(
+  request: ottla.v1.MetadataRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.MetadataResponse.$Properties> {
+  const names = checkCount("topics", request.topics);
+  for (const name of names) checkName("topics", name);
+  // A broker without metadata must not report an empty cluster: another broker may know better.
+  if (broker.image().clusterId === undefined) {
+    throw new OttlaError(
+      "BROKER_NOT_AVAILABLE",
+      `broker ${broker.brokerId} has no cluster metadata yet`,
+    );
+  }
+  const creates = request.allowAutoTopicCreation ?? false;
+  // To list groups or transactions, the SDK looks up their coordinators. If it may not, it asks all brokers.
+  const isListing = !creates && names.every((name) => COORDINATOR_TOPICS.has(name));
+  const source = isListing && names.length > 0 ? broker.forListing() : broker;
+  const found = names.length > 0 ? await source.topics(names, creates) : [];
+  checkRepeats("topics", found, (topic) => [
+    topic.name,
+    "code" in topic ? 1 : topic.partitions.length,
+  ]);
+  const live = broker.liveBrokers();
+  const liveIds = new Set(live.map(({ id }) => id));
+  const image = broker.image();
+  const all = names.length === 0 && !request.noTopics ? [...image.topics.values()] : [];
+  return {
+    clusterId: image.clusterId ?? "",
+    controllerId: broker.controllerId(),
+    brokers: brokerMessages(live, broker.caller.listenerName),
+    topics: [...found, ...all].map((topic) =>
+      "code" in topic
+        ? { name: topic.name, error: errorMessage(topic) }
+        : topicMessage(topic, liveIds),
+    ),
+  };
+}
+
+/** Lists the brokers even without a quorum, which is when an operator needs them most. */
+async function describeCluster(
+  _request: ottla.v1.DescribeClusterRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.DescribeClusterResponse.$Properties> {
+  const quorum = await broker
+    .forListing()
+    .describeQuorum()
+    .catch(() => undefined);
+  const image = broker.image();
+  return {
+    clusterId: image.clusterId ?? "",
+    controllerId: broker.controllerId(),
+    brokers: broker.describeBrokers().map(clusterBrokerMessage),
+    quorum: quorum === undefined ? null : quorumMessage(quorum),
+    metadataVersion: image.metadataVersion,
+  };
+}
+
+async function createTopics(
+  request: ottla.v1.CreateTopicsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.CreateTopicsResponse.$Properties> {
+  const topics = checkCount("topics", request.topics).map((topic) => ({
+    name: topic.name ?? "",
+    partitionsCount: topic.partitions ?? 0,
+    replicationFactor: topic.replicationFactor ?? 0,
+    assignment: assignment(topic.assignment),
+    configs: topic.configs ?? {},
+  }));
+  const reply = await broker.controller(
+    "create-topics",
+    { topics, validateOnly: request.validateOnly ?? false },
+    timeoutMs,
+  );
+  return {
+    topics: reply.topics.map((topic) => ({
+      name: topic.name,
+      id: topic.topicId,
+      error: errorMessage(topic.error),
+      partitions: Math.max(0, topic.partitionsCount),
+      replicationFactor: Math.max(0, topic.replicationFactor),
+    })),
+  };
+}
+
+function assignment(
+  partitions: ottla.v1.ReplicaAssignment.$Properties[] | null | undefined,
+): readonly (readonly number[])[] {
+  const list = checkCount("assignment", partitions, LIMITS.partitionsPerTopicCount);
+  return list.map(({ replicas }) => replicas ?? []);
+}
+
+async function deleteTopics(
+  request: ottla.v1.DeleteTopicsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.DeleteTopicsResponse.$Properties> {
+  const topics = checkCount("topics", request.topics).map((name) => ({
+    name: checkName("topics", name),
+  }));
+  const reply = await broker.controller("delete-topics", { topics }, timeoutMs);
+  return {
+    topics: reply.topics.map(({ name, error }) => ({ name, error: errorMessage(error) })),
+  };
+}
+
+async function createPartitions(
+  request: ottla.v1.CreatePartitionsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.CreatePartitionsResponse.$Properties> {
+  await broker.controller(
+    "create-partitions",
+    {
+      topic: checkName("topic", request.topic),
+      partitionsCount: request.partitions ?? 0,
+      assignment: assignment(request.assignment),
+      validateOnly: request.validateOnly ?? false,
+    },
+    timeoutMs,
+  );
+  return {};
+}
+
+const RESOURCE_TYPES: Readonly<Record<ConfigResourceType, ottla.v1.ConfigResourceType>> = {
+  topic: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_TOPIC,
+  broker: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_BROKER,
+  group: v1.ConfigResourceType.CONFIG_RESOURCE_TYPE_GROUP,
+};
+
+function resourceOf(
+  message: ottla.v1.ConfigResource.$Properties | null | undefined,
+): ConfigResourceName {
+  const name = message?.name ?? "";
+  const type = message?.type ?? 0;
+  if (type === RESOURCE_TYPES.topic) {
+    return { resource: "topic", name: checkName("resource.name", name) };
+  }
+  if (type === RESOURCE_TYPES.broker) {
+    if (/^\d{0,10}$/.test(name)) return { resource: "broker", name };
+    throw invalid("resource.name", name, 'it must be a broker\'s id, or "" for all brokers');
+  }
+  if (type === RESOURCE_TYPES.group) {
+    if (name !== "" && name.length <= LIMITS.groupIdCharacters) return { resource: "group", name };
+    throw invalid(
+      "resource.name",
+      name,
+      `it must be a group id of 1 to ${LIMITS.groupIdCharacters} characters`,
+    );
+  }
+  throw invalid("resource.type", type, "it must be 2 (topic), 4 (broker) or 32 (group)");
+}
+
+function resourceMessage({
+  resource,
+  name,
+}: ConfigResourceName): ottla.v1.ConfigResource.$Properties {
+  return { type: RESOURCE_TYPES[resource], name };
+}
+
+async function describeConfigs(
+  request: ottla.v1.DescribeConfigsRequest.$Properties,
+  { broker, ports }: AdminCall,
+): Promise<ottla.v1.DescribeConfigsResponse.$Properties> {
+  const resources = checkCount("resources", request.resources).map(resourceOf);
+  checkRepeats("resources", resources, ({ name, resource }) => [
+    `${resource} ${name}`,
+    CONFIG_ENTRIES_COUNT,
+  ]);
+  const describe = async (piece: readonly ConfigResourceName[]) =>
+    broker.describeConfigs(piece).map((described) => ({
+      resource: resourceMessage(described),
+      error: errorMessage(described.error),
+      entries: described.entries.map((entry) => ({ ...entry })),
+    }));
+  return { resources: [...(await inTurns(ports, resources, describe, DESCRIBED_AT_ONCE_COUNT))] };
+}
+
+const { Operation } = v1.ConfigOperation;
+const OPERATIONS = new Map<ottla.v1.ConfigOperation.Operation, ConfigOperation["operation"]>([
+  [Operation.SET, "set"],
+  [Operation.DELETE, "delete"],
+  [Operation.APPEND, "append"],
+  [Operation.SUBTRACT, "subtract"],
+]);
+
+function configOperation(message: ottla.v1.ConfigOperation.$Properties): ConfigOperation {
+  const operation = OPERATIONS.get(message.operation ?? Operation.SET);
+  if (operation === undefined) {
+    throw invalid(
+      "operations.operation",
+      message.operation,
+      "it must be 0 (set), 1 (delete), 2 (append) or 3 (subtract)",
+    );
+  }
+  const value = message.value ?? "";
+  const most = LIMITS.configValueCharacters;
+  if (value.length > most) {
+    // The value is not quoted: it may be a password.
+    const text = `operations.value has ${value.length} characters; it must have at most ${most} characters`;
+    throw new OttlaError("INVALID_REQUEST", text, { field: "operations.value" });
+  }
+  return { key: message.key ?? "", operation, value: operation === "delete" ? null : value };
+}
+
+async function alterConfigs(
+  request: ottla.v1.IncrementalAlterConfigsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.IncrementalAlterConfigsResponse.$Properties> {
+  const resources = checkCount("resources", request.resources).map((resource) => {
+    const named = resourceOf(resource.resource);
+    const operations = checkCount("operations", resource.operations).map(configOperation);
+    return { ...named, operations: withoutSecrets(named.resource, operations) };
+  });
+  const reply = await broker.controller(
+    "alter-configs",
+    { resources, validateOnly: request.validateOnly ?? false },
+    timeoutMs,
+  );
+  return {
+    resources: reply.resources.map((altered) => ({
+      resource: resourceMessage(altered),
+      error: errorMessage(altered.error),
+    })),
+  };
+}
+
+async function describeLogDirs(
+  _request: ottla.v1.DescribeLogDirsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.DescribeLogDirsResponse.$Properties> {
+  const directories = await broker.describeLogDirectories();
+  return { logDirs: directories.map((each) => ({ ...each, replicas: [...each.replicas] })) };
+}
+
+async function alterReplicaLogDirs(
+  request: ottla.v1.AlterReplicaLogDirsRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.AlterReplicaLogDirsResponse.$Properties> {
+  const items = checkCount("replicas", request.replicas).map((item) => ({
+    topic: checkName("replicas.topic", item.topic),
+    partition: item.partition ?? 0,
+    path: item.path ?? "",
+  }));
+  const error = (await broker.moveReplicas(items)).find((each) => each !== undefined);
+  if (error !== undefined) throw new OttlaError(error.code, error.message);
+  return {};
+}
+
+async function listOffsets(
+  request: ottla.v1.ListOffsetsRequest.$Properties,
+  { broker, ports }: AdminCall,
+): Promise<ottla.v1.ListOffsetsResponse.$Properties> {
+  const isolationLevel: IsolationLevel = request.readCommitted
+    ? "read_committed"
+    : "read_uncommitted";
+  const items = checkPartitions(request.partitions).map((item) => ({
+    topic: checkName("partitions.topic", item.topic),
+    partition: item.partition ?? 0,
+    timestamp: checkNumber("partitions.timestamp", item.timestamp, -3),
+    isolationLevel,
+    fromOffset:
+      typeof item.fromOffset === "number"
+        ? checkNumber("partitions.from_offset", item.fromOffset, 0)
+        : undefined,
+  }));
+  const results = await inTurns(ports, items, (piece) => broker.listOffsets(piece));
+  return {
+    partitions: results.map((result) => ({
+      ...result,
+      error: errorMessage(result.error),
+      leader: hintMessage(result.leader, broker),
+    })),
+  };
+}
+
+async function deleteRecords(
+  request: ottla.v1.DeleteRecordsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.DeleteRecordsResponse.$Properties> {
+  const items = checkPartitions(request.partitions).map((item) => ({
+    topic: checkName("partitions.topic", item.topic),
+    partition: item.partition ?? 0,
+    beforeOffset: checkNumber("partitions.before_offset", item.beforeOffset, NONE),
+  }));
+  const asked = request.timeoutMs ?? 0;
+  const results = await broker.deleteRecords(
+    items,
+    asked === 0 ? timeoutMs : Math.min(asked, timeoutMs),
+  );
+  return {
+    partitions: results.map((result) => ({
+      ...result,
+      error: errorMessage(result.error),
+      leader: hintMessage(result.leader, broker),
+    })),
+  };
+}
+
+async function electLeaders(
+  request: ottla.v1.ElectLeadersRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.ElectLeadersResponse.$Properties> {
+  const partitions = checkPartitions(request.partitions).map((item) => ({
+    topic: checkName("partitions.topic", item.topic),
+    partition: item.partition ?? 0,
+  }));
+  const { UNCLEAN } = v1.ElectLeadersRequest.ElectionType;
+  const reply = await broker.controller(
+    "elect-leaders",
+    {
+      type: request.type === UNCLEAN ? "unclean" : "preferred",
+      partitions: partitions.length === 0 ? null : partitions,
+    },
+    timeoutMs,
+  );
+  return {
+    partitions: reply.partitions.map((elected) => ({
+      ...elected,
+      error: errorMessage(elected.error),
+    })),
+  };
+}
+
+async function unregisterBroker(
+  request: ottla.v1.UnregisterBrokerRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.UnregisterBrokerResponse.$Properties> {
+  await broker.controller("unregister-broker", { brokerId: request.brokerId ?? 0 }, timeoutMs);
+  return {};
+}
+
+async function upgradeCluster(
+  { metadataVersion, validateOnly }: ottla.v1.UpgradeClusterRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.UpgradeClusterResponse.$Properties> {
+  const request = {
+    metadataVersion: metadataVersion || undefined,
+    validateOnly: validateOnly ?? false,
+  };
+  return await broker.upgradeCluster(request, timeoutMs);
+}
+
+async function initProducerId(
+  _request: ottla.v1.InitProducerIdRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.InitProducerIdResponse.$Properties> {
+  return await broker.initProducerId();
+}
+
+function checkPartitions<Item>(items: readonly Item[] | null | undefined): readonly Item[] {
+  return checkCount("partitions", items, LIMITS.partitionsPerTopicCount);
+}

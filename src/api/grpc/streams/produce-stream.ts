@@ -1,0 +1,174 @@
+/**
+ * The Produce stream. Batches reach the broker in order, in the event loop turn in which they
+ * arrived. Acknowledgements are sent as they complete, in any order.
+ */
+
+import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { ottla } from "../../../gen/ottla.js";
+import type { Timer } from "../../../ports/clock.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { ProduceResult } from "../../../server/broker/produce/produce-api.ts";
+import { THROTTLE_CHECK_MS } from "../../../server/broker/quota/quota-meter.ts";
+import type { BidiStream } from "../calls/bidi-stream.ts";
+import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
+import { errorMessage } from "../calls/status.ts";
+import { hintMessage } from "../messages/image-messages.ts";
+
+const v1 = ottla.v1;
+type Request = ottla.v1.ProduceRequest.$Properties;
+type Partition = ottla.v1.ProducePartition.$Properties;
+type Result = ottla.v1.ProducePartitionResult.$Properties;
+
+/** The limit of unacknowledged bytes per stream. Above it, the stream is not read. */
+const WAITING_BYTES = LIMITS.produceInFlightBytes / 8;
+
+export interface ProduceStreamOptions {
+  readonly broker: CallerApi;
+  readonly ports: Ports;
+  readonly stream: BidiStream<Request>;
+}
+
+export function serveProduce(options: ProduceStreamOptions): void {
+  options.stream.handle(() => new ProduceStream(options));
+}
+
+class ProduceStream {
+  readonly #broker: CallerApi;
+  readonly #ports: Ports;
+  readonly #stream: BidiStream<Request>;
+  readonly #inFlight = new Set<Promise<void>>();
+  #waitingBytes = 0;
+  #paused: boolean = false;
+  /** Set while the caller is above its quota. */
+  #throttle: Timer | undefined;
+
+  constructor({ broker, ports, stream }: ProduceStreamOptions) {
+    this.#broker = broker;
+    this.#ports = ports;
+    this.#stream = stream;
+  }
+
+  onMessage(request: Request): void {
+    const correlationId = checkNumber("correlation_id", request.correlationId, 0);
+    const partitions = checkCount("partitions", request.partitions);
+    let bytes = 0;
+    for (const { batch } of partitions) bytes += batch?.length ?? 0;
+    this.#waitingBytes += bytes;
+    // All are appended before anything is awaited: the next request must not overtake this one.
+    const results = partitions.map((partition) => this.#produce(request, partition));
+    const answer = Promise.all(results)
+      .then((settled) => this.#answer(request.acks === 0, correlationId, settled))
+      .finally(() => {
+        this.#inFlight.delete(answer);
+        this.#waitingBytes -= bytes;
+        this.#adjustReading();
+      })
+      .catch((thrown: unknown) => this.#stream.fail(thrown));
+    this.#inFlight.add(answer);
+    this.#checkQuota();
+  }
+
+  #checkQuota(): void {
+    this.#throttle?.cancel();
+    const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
+    this.#throttle =
+      waitMs === 0 ? undefined : this.#ports.timers.after(waitMs, () => this.#checkQuota());
+    this.#adjustReading();
+  }
+
+  answered(): Promise<unknown> {
+    return Promise.all(this.#inFlight);
+  }
+
+  onEnd(): void {
+    this.#throttle?.cancel();
+  }
+
+  #produce(request: Request, { topic, partition, batch }: Partition): Promise<Result> {
+    const about = { topic: topic ?? "", partition: partition ?? 0 };
+    const acks = request.acks ?? 0;
+    try {
+      if (acks !== -1 && acks !== 0 && acks !== 1) {
+        throw new OttlaError(
+          "INVALID_REQUIRED_ACKS",
+          `acks is ${acks}; it must be 0, 1 or -1 (all)`,
+          {
+            field: "acks",
+          },
+        );
+      }
+      checkName("partitions.topic", topic);
+      if (!batch || batch.length === 0) {
+        throw new OttlaError(
+          "INVALID_RECORD",
+          "partitions.batch is empty; it must be one RecordBatch",
+          {
+            field: "partitions.batch",
+          },
+        );
+      }
+      const { transactionalId } = request;
+      const produced = this.#broker.produce({
+        batch,
+        acks,
+        timeoutMs: request.timeoutMs ?? 0,
+        refuseForgotten: true,
+        ...about,
+        ...(transactionalId ? { transaction: { transactionalId, version: 2 } } : undefined),
+      });
+      return produced.then((result) => this.#result(about, result));
+    } catch (thrown) {
+      return Promise.resolve(refused(about, toOttlaError(thrown)));
+    }
+  }
+
+  #result(
+    about: { readonly topic: string; readonly partition: number },
+    result: ProduceResult,
+  ): Result {
+    const { baseOffset, logAppendTimeMs, logStartOffset } = result;
+    return {
+      error: errorMessage(result.error),
+      baseOffset,
+      logAppendTimeMs,
+      logStartOffset,
+      leader: hintMessage(result.leader, this.#broker),
+      ...about,
+    };
+  }
+
+  #answer(quiet: boolean, correlationId: number, partitions: Result[]): void {
+    if (quiet && partitions.every(({ error }) => !error)) return;
+    this.#stream.write(
+      encodeMessage(v1.ProduceResponse, new v1.ProduceResponse({ correlationId, partitions })),
+    );
+    if (!this.#stream.full) return;
+    // Backpressure: requests are not read while the client does not read responses.
+    this.#adjustReading();
+    this.#stream.drained()?.then(
+      () => this.#adjustReading(),
+      () => this.#ports.logger.debug("a Produce stream ended with unread responses"),
+    );
+  }
+
+  #adjustReading(): void {
+    const pause =
+      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > WAITING_BYTES;
+    if (pause === this.#paused) return;
+    this.#paused = pause;
+    if (pause) this.#stream.pause();
+    else this.#stream.resume();
+  }
+}
+
+function refused(
+  about: { readonly topic: string; readonly partition: number },
+  { code, message, field }: OttlaError,
+): Result {
+  const error = errorMessage({ code, message, ...(field === undefined ? {} : { field }) });
+  return { error, baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE, ...about };
+}

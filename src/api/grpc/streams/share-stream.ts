@@ -1,0 +1,181 @@
+/** The ShareSession stream: one member's fetches and acknowledgements at one leader. */
+
+import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { sliceBatch } from "../../../core/record/slice-batch.ts";
+import {
+  ACKNOWLEDGE,
+  type AcknowledgementBatch,
+} from "../../../core/share-partition/acknowledgements.ts";
+import { ottla } from "../../../gen/ottla.js";
+import type { Ports } from "../../../ports/ports.ts";
+import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { FetchMemory } from "../../../server/broker/fetch/fetch-api.ts";
+import {
+  OPEN_SESSION_EPOCH,
+  type PendingShareFetch,
+  type ShareAcknowledgeRequest,
+  type SharePartitionResult,
+  type ShareResult,
+} from "../../../server/broker/share/share-api.ts";
+import { ShareConnection } from "../../../server/broker/share/share-connection.ts";
+import type { BidiStream } from "../calls/bidi-stream.ts";
+import { checkCount, checkNumber } from "../calls/checks.ts";
+import { errorMessage, invalid } from "../calls/status.ts";
+import { hintMessage } from "../messages/image-messages.ts";
+
+type Request = ottla.v1.ShareRequest.$Properties;
+
+const WAIT_MS = 30_000;
+/** A response must fit into one message. Its first batch may be larger than this. */
+const RESPONSE_BYTES = LIMITS.grpcMessageBytes / 8;
+/** The stream is not read while this many calls are in flight. */
+const IN_FLIGHT_COUNT = 1_024;
+/** The limit of a message's calls, of a call's partitions, and of a partition's ranges. */
+const ENTRIES_COUNT = 32_768;
+/** A fetch of a few bytes reads all partitions of the session. */
+const TURN_CALLS_COUNT = 8;
+const LAST_EPOCH = 0x7fff_ffff;
+
+export interface ShareStreamOptions {
+  readonly broker: CallerApi;
+  readonly ports: Pick<Ports, "codecs">;
+  readonly stream: BidiStream<Request>;
+  readonly memory: FetchMemory;
+}
+
+export function serveShare(options: ShareStreamOptions): void {
+  options.stream.handle(() => new ShareStream(options), options.memory);
+}
+
+class ShareStream {
+  readonly #options: ShareStreamOptions;
+  readonly #connection = new ShareConnection();
+  readonly #inFlight = new Set<Promise<void>>();
+  #member: { readonly groupId: string; readonly memberId: string } | undefined;
+  #epoch = OPEN_SESSION_EPOCH;
+  #partitions: readonly TopicPartition[] = [];
+  #fetch: PendingShareFetch | undefined;
+
+  constructor(options: ShareStreamOptions) {
+    this.#options = options;
+  }
+
+  onMessage(request: Request): Promise<void> | undefined {
+    this.#member ??= { groupId: request.groupId ?? "", memberId: request.memberId ?? "" };
+    const calls = checkCount("calls", request.calls, ENTRIES_COUNT);
+    return this.#options.stream.each(calls, (call) => this.#onCall(call), TURN_CALLS_COUNT);
+  }
+
+  #onCall(call: ottla.v1.ShareCall.$Properties): void {
+    const id = call.correlationId ?? 0;
+    if (call.fetch) this.#respond(id, this.#startFetch(call.fetch));
+    else if (call.acknowledge) this.#respond(id, this.#acknowledge(call.acknowledge));
+    else if (call.stopFetch) this.#fetch?.finish();
+    else throw invalid("calls", id, "a call must be a fetch, an acknowledge or a stop_fetch");
+    const { stream } = this.#options;
+    if (this.#inFlight.size >= IN_FLIGHT_COUNT || stream.full) stream.pause();
+  }
+
+  answered(): Promise<unknown> {
+    this.#fetch?.finish();
+    return Promise.all(this.#inFlight);
+  }
+
+  onEnd(): void {
+    this.#fetch?.finish();
+    this.#connection.close();
+  }
+
+  #session(): Omit<ShareAcknowledgeRequest, "partitions"> {
+    const sessionEpoch = this.#epoch;
+    this.#epoch = sessionEpoch === LAST_EPOCH ? 1 : sessionEpoch + 1;
+    const { groupId = "", memberId = "" } = this.#member ?? {};
+    return { connection: this.#connection, groupId, memberId, sessionEpoch };
+  }
+
+  #startFetch(fetch: ottla.v1.ShareFetch.$Properties): Promise<ShareResult> {
+    const maxWaitMs = fetch.maxWaitMs ?? 0;
+    if (maxWaitMs > WAIT_MS) throw invalid("max_wait_ms", maxWaitMs, `it must be 0 to ${WAIT_MS}`);
+    const named = checkCount("partitions", fetch.partitions, ENTRIES_COUNT).map(partitionOf);
+    let forgotten: TopicPartition[] = [];
+    if (named.length > 0) {
+      const kept = new Set(named.map(keyOf));
+      forgotten = this.#partitions.filter((each) => !kept.has(keyOf(each)));
+      this.#partitions = named;
+    }
+    this.#fetch = this.#options.broker.shareFetch({
+      ...this.#session(),
+      partitions: named.map((each) => ({ ...each, acknowledgements: [] })),
+      forgotten,
+      maxWaitMs,
+      maxBytes: RESPONSE_BYTES,
+      maxRecords: Math.min(fetch.maxRecords ?? 0, LAST_EPOCH),
+      isRecordLimitStrict: true,
+      memory: this.#options.memory,
+    });
+    return this.#fetch.done;
+  }
+
+  #acknowledge({ partitions }: ottla.v1.ShareAcknowledge.$Properties): Promise<ShareResult> {
+    const acknowledged = checkCount("partitions", partitions, ENTRIES_COUNT).map((each) => ({
+      ...partitionOf(each),
+      acknowledgements: checkCount("ranges", each.ranges, ENTRIES_COUNT).map(acknowledgementOf),
+    }));
+    return this.#options.broker.shareAcknowledge({ ...this.#session(), partitions: acknowledged });
+  }
+
+  #respond(correlationId: number, result: Promise<ShareResult>): void {
+    const { stream } = this.#options;
+    const responded = result
+      .then(({ deliveryCountLimit, error, lockDurationMs, partitions: all }) => {
+        if (error !== undefined) throw new OttlaError(error.code, error.message);
+        const partitions = all.flatMap((each) => this.#partitionMessage(each));
+        const response = { correlationId, lockDurationMs, deliveryCountLimit, partitions };
+        stream.write(encodeMessage(ottla.v1.ShareResponse, response));
+        return stream.drained();
+      })
+      .catch((thrown: unknown) => (this.#connection.closed ? undefined : stream.fail(thrown)))
+      .then(() => {
+        this.#inFlight.delete(responded);
+        if (this.#inFlight.size < IN_FLIGHT_COUNT) stream.resume();
+      });
+    this.#inFlight.add(responded);
+  }
+
+  #partitionMessage(result: SharePartitionResult): ottla.v1.SharePartitionResult.$Properties[] {
+    const { broker, ports } = this.#options;
+    const { acquired, partition, topicId } = result;
+    const error = result.error ?? result.acknowledgeError;
+    if (error === undefined && acquired.length === 0) return [];
+    // A worker often takes one record of a large batch, and should not receive the others each time.
+    const range = { first: acquired[0]?.firstOffset ?? 0, last: acquired.at(-1)?.lastOffset ?? 0 };
+    const batches = result.batches.map(
+      (each) => sliceBatch(each, range, ports.codecs.crc32c).bytes,
+    );
+    const leader = hintMessage(result.leader, broker);
+    return [
+      { topicId, partition, error: errorMessage(error), leader, batches, acquired: [...acquired] },
+    ];
+  }
+}
+
+function partitionOf(message: ottla.v1.SharePartition.$Properties): TopicPartition {
+  return { topicId: message.topicId ?? "", partition: message.partition ?? 0 };
+}
+
+function keyOf({ partition, topicId }: TopicPartition): string {
+  return partitionKey(topicId, partition);
+}
+
+function acknowledgementOf(range: ottla.v1.ShareAcknowledgement.$Properties): AcknowledgementBatch {
+  const type: number = range.type ?? 0;
+  if (type < ACKNOWLEDGE.accept || type > ACKNOWLEDGE.renew) {
+    throw invalid("ranges.type", type, "it must be ACCEPT, RELEASE, REJECT or RENEW");
+  }
+  const firstOffset = checkNumber("ranges.first_offset", range.firstOffset, 0);
+  const lastOffset = checkNumber("ranges.last_offset", range.lastOffset, firstOffset);
+  return { firstOffset, lastOffset, types: [type], reason: range.reason || undefined };
+}

@@ -1,0 +1,184 @@
+/** The routes that administer users, ACLs and quotas. */
+import type { z } from "zod";
+import type { Admin } from "../../../../client/index.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
+import { ruleOf } from "../../../services/inspect/acl-rule.ts";
+import { bodyText, JSON_TYPE, parseBody, validated } from "../../json-body.ts";
+import {
+  Acl,
+  AclExplanation,
+  AclList,
+  AclPage,
+  AclQuestion,
+  AclsQuery,
+  NewPassword,
+  NewUser,
+  QuotaChange,
+  QuotaPage,
+  SearchQuery,
+  UserPage,
+} from "../access-contract.ts";
+import { IdQuery } from "../contract.ts";
+import { matches, pageOf } from "../paging.ts";
+import { type Call, type Route, route } from "../route.ts";
+
+/** All calls go to this broker, so that a list shows the change before it. */
+function withAdmin<Result>(
+  { exchange, gateway }: Pick<Call, "exchange" | "gateway">,
+  use: (admin: Admin) => Promise<Result>,
+): Promise<Result> {
+  return gateway.withLocalAdmin(exchange.caller, use);
+}
+
+/** The usual errors quote the body, which here has a password. */
+async function secretBody<Schema extends z.ZodObject>(
+  { exchange }: Pick<Call, "exchange">,
+  schema: Schema,
+): Promise<z.output<Schema>> {
+  const text = await bodyText(exchange, [JSON_TYPE]);
+  try {
+    return validated(schema, await parseBody(exchange, text));
+  } catch (thrown) {
+    const { code, field = "body" } = thrown as OttlaError;
+    if (code !== "INVALID_REQUEST") throw thrown;
+    const message = `${field} is invalid; expected a JSON object with the strings ${Object.keys(schema.shape).join(" and ")}`;
+    throw new OttlaError("INVALID_REQUEST", message, { field });
+  }
+}
+
+export const ACCESS_ROUTES: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/users",
+    api: "admin",
+    name: "listUsers",
+    summary: "List the users in the cluster's metadata",
+    query: SearchQuery,
+    response: UserPage,
+    handle: async (call) => {
+      const all = await withAdmin(call, (admin) => admin.listUsers());
+      const found = all.filter(({ name }) => matches(name, call.query.search));
+      const [users, page] = pageOf(found, call.query);
+      return { users, ...page };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/users",
+    api: "admin",
+    name: "createUser",
+    summary: "Create a user with a password",
+    accepts: { [JSON_TYPE]: NewUser },
+    handle: async (call) => {
+      const { name, password } = await secretBody(call, NewUser);
+      await withAdmin(call, (admin) => admin.createUser(name, password));
+    },
+  }),
+  route({
+    method: "PATCH",
+    path: "/users/{user}",
+    api: "admin",
+    name: "changePassword",
+    summary: "Change a user's password, and end the user's sessions",
+    query: IdQuery,
+    accepts: { [JSON_TYPE]: NewPassword },
+    handle: async (call) => {
+      const { password } = await secretBody(call, NewPassword);
+      const name = call.query.id ?? call.params.user;
+      await withAdmin(call, (admin) => admin.alterUser(name, password));
+    },
+  }),
+  route({
+    method: "DELETE",
+    path: "/users/{user}",
+    api: "admin",
+    name: "deleteUser",
+    summary: "Delete a user; the user's ACLs stay",
+    query: IdQuery,
+    handle: async (call) => {
+      await withAdmin(call, (admin) => admin.deleteUsers([call.query.id ?? call.params.user]));
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/acls",
+    api: "admin",
+    name: "listAcls",
+    summary: "List ACLs",
+    query: AclsQuery,
+    response: AclPage,
+    handle: async (call) => {
+      const { principal, resourceName, resourceType, search } = call.query;
+      const all = await withAdmin(call, (admin) =>
+        admin.describeAcls({ principal, resourceType, resourceName, patternType: "match" }),
+      );
+      const found = all.filter((acl) => matches(`${acl.principal} ${acl.resourceName}`, search));
+      const [acls, page] = pageOf(found, call.query);
+      return { acls, ...page };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/acls",
+    api: "admin",
+    name: "createAcls",
+    summary: "Add ACLs",
+    body: AclList,
+    handle: async (call) => {
+      await withAdmin(call, (admin) => admin.createAcls(call.body.acls));
+    },
+  }),
+  route({
+    method: "DELETE",
+    path: "/acls",
+    api: "admin",
+    name: "deleteAcl",
+    summary: "Remove one ACL; the response lists it if it existed",
+    query: Acl,
+    response: AclList,
+    handle: async (call) => ({
+      acls: await withAdmin(call, (admin) => admin.deleteAcls([call.query])),
+    }),
+  }),
+  route({
+    method: "GET",
+    path: "/acls/explain",
+    api: "admin",
+    name: "explainAcl",
+    summary: "Name the rule that allows or denies an operation",
+    query: AclQuestion,
+    response: AclExplanation,
+    handle: async (call) => {
+      const explanation = await withAdmin(call, (admin) => admin.explainAcl(call.query));
+      return { ...explanation, rule: ruleOf(explanation) };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/quotas",
+    api: "admin",
+    name: "listQuotas",
+    summary: "List client quotas",
+    query: SearchQuery,
+    response: QuotaPage,
+    handle: async (call) => {
+      const all = await withAdmin(call, (admin) => admin.describeClientQuotas({}));
+      const found = all.filter(({ entity }) =>
+        matches(Object.values(entity).join(" "), call.query.search),
+      );
+      const [quotas, page] = pageOf(found, call.query);
+      return { quotas, ...page };
+    },
+  }),
+  route({
+    method: "PATCH",
+    path: "/quotas",
+    api: "admin",
+    name: "changeQuotas",
+    summary: "Set or remove the quotas of an entity",
+    body: QuotaChange,
+    handle: async (call) => {
+      await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
+    },
+  }),
+];

@@ -1,0 +1,188 @@
+/** The routes that describe the cluster and its brokers. */
+
+import { addressText } from "../../../../client/cluster/addresses.ts";
+import type { ListenerProtocol } from "../../../../config/broker-config.ts";
+import { isLoopback } from "../../../../config/quorum-bootstrap.ts";
+import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
+import { configuredMinIsr } from "../../../../core/metadata/image-configs.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
+import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
+import type { TrafficTotals } from "../../../../ports/gateway-messages.ts";
+import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
+import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
+import { hostName } from "../../browser-checks.ts";
+import { HttpError, shown } from "../../errors.ts";
+import type { Exchange } from "../../exchange.ts";
+import { Cluster, LogDirs, Settings } from "../contract.ts";
+import { type Call, type Route, route } from "../route.ts";
+import { settingsOf } from "./settings.ts";
+
+/** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
+const PATIENCE_MS = 1_000;
+const BROKER_CALL_MS = 5_000;
+
+export const CLUSTER_ROUTES: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/cluster",
+    api: "admin",
+    name: "getCluster",
+    summary: "Describe the brokers, the quorum and what is wrong",
+    response: Cluster,
+    handle: describeCluster,
+  }),
+  route({
+    method: "GET",
+    path: "/brokers/{id}/configs",
+    api: "admin",
+    name: "getBrokerConfigs",
+    summary: "List a broker's settings",
+    response: Settings,
+    handle: ({ exchange, gateway, params }) => {
+      const resource = { type: "broker", name: String(liveBroker(exchange, params.id)) } as const;
+      return gateway.withAdmin(exchange.caller, (admin) => settingsOf(admin, resource));
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/brokers/{id}/log-dirs",
+    api: "admin",
+    name: "getBrokerLogDirs",
+    summary: "Describe a broker's data directories",
+    response: LogDirs,
+    handle: async ({ exchange, gateway, params }) => {
+      const id = liveBroker(exchange, params.id);
+      const directories = await gateway.withAdmin(exchange.caller, (admin) =>
+        admin.describeLogDirs(id, { timeoutMs: BROKER_CALL_MS }),
+      );
+      const logDirs = directories.map(({ path, replicas, totalBytes, usableBytes }) => ({
+        path,
+        replicas: replicas.length,
+        sizeBytes: replicas.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+        totalBytes: totalBytes < 0 ? null : totalBytes,
+        usableBytes: usableBytes < 0 ? null : usableBytes,
+      }));
+      return { logDirs };
+    },
+  }),
+];
+
+function liveBroker({ broker }: Exchange, text: string): number {
+  const { brokers } = broker.image();
+  const found = /^\d+$/.test(text) ? brokers.get(Number(text)) : undefined;
+  if (found === undefined) {
+    const message = `there is no broker ${shown(text)}; the brokers are ${[...brokers.keys()].join(", ")}`;
+    throw new HttpError(404, "BROKER_ID_NOT_REGISTERED", message, "id");
+  }
+  if (found.fenced) throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${found.id} is fenced`);
+  return found.id;
+}
+
+async function describeCluster({ exchange, gateway }: Call<never>) {
+  const { broker, caller, context } = exchange;
+  const trafficOf = async ({ id }: BrokerRegistration) =>
+    [id, await gateway.traffic(caller, id, PATIENCE_MS)] as const;
+  const seesAll = broker.allows("describe", "cluster");
+  const [quorum, totals] = await Promise.all([
+    seesAll ? quorumOf(exchange) : null,
+    seesAll ? Promise.all(broker.liveBrokers().map(trafficOf)) : [],
+  ]);
+  const knownController = broker.controllerId() < 0 ? null : broker.controllerId();
+  const controllerId = seesAll ? (quorum?.leaderId ?? null) : knownController;
+  const image = broker.image();
+  if (image.clusterId === undefined) {
+    const message = `broker ${broker.brokerId} has no cluster metadata yet: ${context.broker.health().reason}`;
+    throw new OttlaError("BROKER_NOT_AVAILABLE", message);
+  }
+  const reports = new Map(totals);
+  const topics = [...image.topics.values()];
+  const brokers = [...image.brokers.values()].sort((left, right) => left.id - right.id);
+  const counted = tally(topics);
+  const minIsrOf = (topic: string) => configuredMinIsr(image, topic);
+  const state = { hasController: controllerId !== null, brokers, topics, minIsrOf };
+  return {
+    clusterId: image.clusterId,
+    answeredBy: broker.brokerId,
+    timeMs: context.ports.clock.wallMs(),
+    controllerId,
+    metadataVersion: image.metadataVersion,
+    brokers: broker.describeBrokers().map((each) => {
+      const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
+      return {
+        id: each.id,
+        rack: each.rack ?? "",
+        state: stateOf(each),
+        brokerEpoch: each.epoch,
+        endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),
+        metadataVersions: { min: each.features[0], max: each.features[1] },
+        leaders,
+        replicas,
+        inSyncReplicas: inSync,
+        traffic: trafficIn(reports.get(each.id)),
+      };
+    }),
+    quorum,
+    counts: {
+      topics: topics.filter(({ name }) => !isInternalTopic(name, image.metadataVersion)).length,
+      partitions: counted.partitionsCount,
+      underReplicatedPartitions: counted.underReplicatedCount,
+      underMinIsrPartitions: underMinIsr(state).partitionsCount,
+      offlinePartitions: counted.offlineCount,
+    },
+    problems: clusterProblems({ reports, ...state }),
+    bootstrap: {
+      kafka: addresses(exchange, brokers, "PLAINTEXT"),
+      grpc: addresses(exchange, brokers, "GRPC"),
+      http: addresses(exchange, brokers, "HTTP"),
+    },
+  };
+}
+
+function trafficIn(totals: TrafficTotals | undefined) {
+  if (totals === undefined) return null;
+  return { recordsIn: totals.recordsIn, bytesIn: totals.bytesIn, bytesOut: totals.bytesOut };
+}
+
+/** Null if no controller answers in time. */
+async function quorumOf({ broker, context }: Exchange): Promise<Cluster["quorum"]> {
+  const quorum = await new Promise<Awaited<ReturnType<typeof broker.describeQuorum>> | null>(
+    (resolve) => {
+      const late = context.ports.timers.after(PATIENCE_MS, () => resolve(null));
+      const asked = broker.describeQuorum().finally(() => late.cancel());
+      asked.then(resolve, () => resolve(null));
+    },
+  );
+  if (quorum === null) return null;
+  const { commitIndex, leaderId, observers, term, voters } = quorum;
+  const member = (each: (typeof voters)[number]) => ({
+    id: each.id,
+    directoryId: each.directoryId,
+    matchIndex: each.matchIndex,
+    lag: lagOf(each, quorum),
+    lastContactMs: Math.max(0, Math.round(each.lastContactMs)),
+  });
+  return {
+    leaderId,
+    term,
+    commitIndex,
+    voters: voters.map(member),
+    observers: observers.map(member),
+  };
+}
+
+/** Of several listeners, it prefers the one in the network from which the request came. */
+function addresses(
+  { context, request }: Exchange,
+  brokers: readonly BrokerRegistration[],
+  protocol: ListenerProtocol,
+): readonly string[] {
+  const listeners = context.config.advertisedListeners.filter((each) => each.protocol === protocol);
+  const isLocal = isLoopback(hostName(request.headers.host));
+  const chosen =
+    listeners.find(({ name }) => name === context.listenerName) ??
+    listeners.find(({ host }) => isLoopback(host) === isLocal) ??
+    listeners[0];
+  return brokers.flatMap(({ endpoints }) =>
+    endpoints.filter(({ name }) => name === chosen?.name).map(addressText),
+  );
+}

@@ -1,0 +1,209 @@
+/** The routes that administer consumer groups. */
+import type { Admin } from "../../../../client/index.ts";
+import { toOttlaError } from "../../../../core/model/errors.ts";
+import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
+import { readRanges } from "../../../services/gateway/read/ranges.ts";
+import { explainGroup } from "../../../services/inspect/group-explain.ts";
+import {
+  factsToExplain,
+  type GroupFacts,
+  type GroupPartition,
+  groupFacts,
+  keyOf,
+} from "../../../services/inspect/group-facts.ts";
+import { resetOffsets } from "../../../services/inspect/reset-offsets.ts";
+import {
+  Group,
+  GroupPage,
+  GroupsQuery,
+  IdPageQuery,
+  IdQuery,
+  OffsetReset,
+  ResetPlan,
+} from "../contract.ts";
+import { matches, pageOf } from "../paging.ts";
+import { type Call, type Route, route } from "../route.ts";
+
+/** Operators look at groups during an outage, so a silent broker may cost only this long. */
+const PATIENCE_MS = 1_500;
+
+export const GROUP_ROUTES: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/groups",
+    api: "admin",
+    name: "listGroups",
+    summary: "List consumer groups by id, with their lag",
+    query: GroupsQuery,
+    response: GroupPage,
+    handle: ({ exchange, gateway, query }) =>
+      gateway.withAdmin(exchange.caller, async (admin) => {
+        const states = query.state === undefined ? undefined : [query.state];
+        const listed = await admin.listReachableGroups({ states, patienceMs: PATIENCE_MS });
+        const found = listed.groups.filter(
+          ({ groupId, type }) => matches(groupId, query.search) && type === (query.type ?? type),
+        );
+        const [shown, page] = pageOf(found, query);
+        const facts = await factsIfAvailable(
+          admin,
+          shown.map(({ groupId }) => groupId),
+        );
+        const groups = shown.map(
+          ({ groupId, membersCount: members, protocolType, state, type }, index) => {
+            const { partitions = [] } = facts[index] ?? {};
+            const topics = [...new Set(partitions.map(({ topic }) => topic))];
+            return {
+              groupId,
+              type,
+              state,
+              protocolType,
+              members,
+              topics,
+              lag: totalLag(partitions),
+            };
+          },
+        );
+        return { groups, complete: listed.missing.length === 0, ...page };
+      }),
+  }),
+  route({
+    method: "GET",
+    path: "/groups/{group}",
+    api: "admin",
+    name: "getGroup",
+    summary: "Describe a group: its members, its lag, and why it is stuck",
+    query: IdPageQuery,
+    response: Group,
+    handle: async (call) => {
+      const { exchange, gateway, params, query } = call;
+      const described = await gateway.withAdmin(exchange.caller, (admin) =>
+        factsToExplain(admin, [query.id ?? params.group]),
+      );
+      const facts = described[0] as GroupFacts;
+      const [shown, page] = pageOf(facts.partitions, query);
+      const oldest = await oldestUnread(call, shown, facts.group.type === "share");
+      const nowMs = exchange.context.ports.clock.wallMs();
+      const partitions = shown.map((each) => {
+        const {
+          committedAtMs,
+          currentOffset,
+          lag,
+          logEndOffset,
+          logStartOffset,
+          partition,
+          topic,
+        } = each;
+        const sinceMs = lag === 0 ? nowMs : oldest.get(keyOf(each));
+        const lagMs = sinceMs === undefined ? null : Math.max(0, nowMs - sinceMs);
+        const offsets = { currentOffset, committedAtMs, logStartOffset, logEndOffset };
+        return {
+          topic,
+          partition,
+          ...offsets,
+          lag,
+          lagMs,
+          memberId: each.member?.memberId ?? null,
+        };
+      });
+      const { members, stateTimestampMs: _sinceMs, ...group } = facts.group;
+      const { findings, sinceMs } = explainGroup(facts, nowMs);
+      const times = partitions.flatMap(({ lagMs }) => lagMs ?? []);
+      return {
+        ...group,
+        sinceMs,
+        members: members.map(
+          ({ rebalanceTimeoutMs: _rebalance, sessionTimeoutMs: _session, ...each }) => each,
+        ),
+        lag: totalLag(facts.partitions),
+        lagMs: times.length === 0 ? null : Math.max(...times),
+        findings,
+        partitions,
+        ...page,
+      };
+    },
+  }),
+  route({
+    method: "DELETE",
+    path: "/groups/{group}",
+    api: "admin",
+    name: "deleteGroup",
+    summary: "Delete a group that has no members, and its offsets",
+    query: IdQuery,
+    handle: ({ exchange, gateway, params, query }) =>
+      gateway.withAdmin(exchange.caller, (admin) => admin.deleteGroups([query.id ?? params.group])),
+  }),
+  route({
+    method: "POST",
+    path: "/groups/{group}/reset-offsets",
+    api: "admin",
+    name: "resetOffsets",
+    summary: "Preview or execute an offset reset of a group that has no members",
+    query: IdQuery,
+    body: OffsetReset,
+    response: ResetPlan,
+    handle: async ({ body, exchange: { caller }, gateway, params, query }) => {
+      const { execute = false, to: target } = body;
+      const groupId = query.id ?? params.group;
+      const scopes = body.topics?.map(({ partitions, topic }) => ({ topic, partitions }));
+      const all = await gateway.withLocalAdmin(caller, (admin) => admin.listTopics());
+      const topics = new Map(all.map((topic) => [topic.name, topic]));
+      const offsets = await gateway.withAdmin(caller, (admin) =>
+        resetOffsets(admin, { groupId, topics, scopes, target, execute }),
+      );
+      return { groupId, executed: execute, offsets };
+    },
+  }),
+];
+
+/** A group that was just deleted, or whose coordinator just failed, must not hide the list. */
+async function factsIfAvailable(
+  admin: Admin,
+  ids: readonly string[],
+): Promise<readonly GroupFacts[]> {
+  try {
+    return ids.length === 0 ? [] : await groupFacts(admin, ids);
+  } catch (thrown) {
+    const { code, retriable } = toOttlaError(thrown);
+    if (retriable || code === "GROUP_ID_NOT_FOUND") return [];
+    throw thrown;
+  }
+}
+
+/** Unknown if nothing is committed or a leader did not answer, because a partial sum would mislead. */
+function totalLag(partitions: readonly GroupPartition[]): number | null {
+  const committed = partitions.filter(({ currentOffset }) => currentOffset !== null);
+  if (committed.length === 0 || committed.some(({ lag }) => lag === null)) return null;
+  return committed.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+}
+
+/** The timestamp of each partition's next record, as far as the leaders deliver it in time. */
+async function oldestUnread(
+  { exchange: { caller, client, owner, signal }, gateway }: Call<never>,
+  partitions: readonly GroupPartition[],
+  isShared: boolean,
+): Promise<ReadonlyMap<string, number>> {
+  const ranges = partitions.flatMap(
+    ({ currentOffset, lag, logEndOffset: to, logStartOffset, partition, topic }) => {
+      if (!lag || to === null) return [];
+      // A share group finishes records in any order, so its oldest one is at the start offset.
+      const next = isShared ? (currentOffset ?? 0) : to - lag;
+      const from = Math.max(next, logStartOffset ?? 0);
+      return from < to
+        ? [{ topic, partition, from, to, keep: "oldest", count: 1, bytes: 0 } as const]
+        : [];
+    },
+  );
+  if (ranges.length === 0) return new Map();
+  const patience = { clock: gateway.ports.clock, patienceMs: PATIENCE_MS };
+  const reads = await gateway.memory.use(client, async (share) => {
+    const options = { caller, owner, share, signal, isolation: "read_uncommitted" } as const;
+    const source = new BatchSource(gateway, options);
+    // The group is worth showing without these times, as when the caller may not read its topics.
+    return await gateway
+      .boundedRead(() => readRanges(source, ranges, patience))
+      .catch(() => [])
+      .finally(() => source.close());
+  });
+  const firsts = reads.flatMap(({ records }) => records).filter(({ timestamp }) => timestamp >= 0);
+  return new Map(firsts.map((record) => [keyOf(record), record.timestamp]));
+}

@@ -1,0 +1,124 @@
+/** The routes that move partitions between brokers, and the one that upgrades the cluster. */
+import type { Admin, ReassignmentPlan } from "../../../../client/index.ts";
+import { HttpError, shown } from "../../errors.ts";
+import {
+  DecommissionRequest,
+  JobStatus,
+  PlanResult,
+  ReassignRequest,
+  RebalanceRequest,
+  ThrottleChange,
+  UpgradeRequest,
+  UpgradeResult,
+} from "../operations-contract.ts";
+import { type Call, type Route, route } from "../route.ts";
+
+export const OPERATION_ROUTES: readonly Route[] = [
+  route({
+    method: "POST",
+    path: "/cluster/rebalance",
+    api: "admin",
+    name: "rebalanceCluster",
+    summary: "Plan a rebalance, or start it",
+    body: RebalanceRequest,
+    response: PlanResult,
+    handle: (call) => planned(call, (admin) => admin.planRebalance()),
+  }),
+  route({
+    method: "POST",
+    path: "/brokers/{id}/decommission",
+    api: "admin",
+    name: "decommissionBroker",
+    summary: "Plan to drain and unregister a broker, or start that",
+    body: DecommissionRequest,
+    response: PlanResult,
+    handle: async (call) => {
+      const { body, exchange, params } = call;
+      const id = /^\d+$/.test(params.id) ? Number(params.id) : -1;
+      if (!exchange.broker.image().brokers.has(id)) {
+        const message = `there is no broker ${shown(params.id)}`;
+        throw new HttpError(404, "BROKER_ID_NOT_REGISTERED", message, "id");
+      }
+      const { allowFewerRacks } = body;
+      return await planned(call, (admin) => admin.planDecommission(id, { allowFewerRacks }));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/reassignment",
+    api: "admin",
+    name: "reassignPartitions",
+    summary: "Check new replicas for partitions, or start to move them",
+    body: ReassignRequest,
+    response: PlanResult,
+    handle: (call) => {
+      const { allowFewerRacks, partitions } = call.body;
+      return planned(call, (admin) => admin.planReassignment(partitions, { allowFewerRacks }));
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/reassignment",
+    api: "admin",
+    name: "getReassignment",
+    summary: "Describe the current or last reassignment, rebalance or decommission",
+    response: JobStatus,
+    handle: async ({ exchange, gateway }) => ({
+      job: await gateway.withAdmin(exchange.caller, (admin) => admin.describeReassignment()),
+    }),
+  }),
+  route({
+    method: "PATCH",
+    path: "/reassignment",
+    api: "admin",
+    name: "throttleReassignment",
+    summary: "Change the job's throttle",
+    body: ThrottleChange,
+    response: JobStatus,
+    handle: async ({ body, exchange, gateway }) => ({
+      job: await gateway.withAdmin(exchange.caller, (admin) =>
+        admin.throttleReassignment(body.throttleBytesPerSecond),
+      ),
+    }),
+  }),
+  route({
+    method: "DELETE",
+    path: "/reassignment",
+    api: "admin",
+    name: "cancelReassignment",
+    summary: "Cancel the job",
+    response: JobStatus,
+    handle: async ({ exchange, gateway }) => ({
+      job: await gateway.withAdmin(exchange.caller, (admin) => admin.cancelReassignment()),
+    }),
+  }),
+  route({
+    method: "POST",
+    path: "/cluster/upgrade",
+    api: "admin",
+    name: "upgradeCluster",
+    summary: "Check that metadata.version can be raised, or raise it",
+    body: UpgradeRequest,
+    response: UpgradeResult,
+    handle: async ({ body: { execute, metadataVersion }, exchange, gateway }) => {
+      const result = await gateway.withAdmin(exchange.caller, (admin) =>
+        admin.upgradeCluster({ metadataVersion, validateOnly: !execute }),
+      );
+      return { ...result, executed: execute };
+    },
+  }),
+];
+
+function planned(
+  { body, exchange, gateway }: Call<never, unknown, RebalanceRequest>,
+  makePlan: (admin: Admin) => Promise<ReassignmentPlan>,
+) {
+  const { execute, maxMovesPerBroker, throttleBytesPerSecond } = body;
+  return gateway.withAdmin(exchange.caller, async (admin) => {
+    const plan = await makePlan(admin);
+    const isEmpty = plan.moves.length + plan.refusals.length === 0 && plan.kind !== "decommission";
+    if (!execute || isEmpty) return { plan, job: null };
+    const options = { maxMovesPerBroker, throttleBytesPerSecond };
+    return { plan, job: await admin.executeReassignment(plan, options) };
+  });
+}

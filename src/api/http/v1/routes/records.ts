@@ -1,0 +1,186 @@
+/** The routes that write, read and follow records. */
+
+import { z } from "zod";
+import type { RawRecord } from "../../../../client/index.ts";
+import { isoTime } from "../../../../core/base/iso-time.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
+import type { Gateway } from "../../../services/gateway/gateway.ts";
+import { produceRecords } from "../../../services/gateway/produce.ts";
+import { decodeCursor, encodeCursor } from "../../../services/gateway/read/cursor.ts";
+import { readPage } from "../../../services/gateway/read/read.ts";
+import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
+import type { ReadRequest, ReadStart } from "../../../services/gateway/read/read-start.ts";
+import { tailRecords } from "../../../services/gateway/read/tail.ts";
+import { errorBody, invalid } from "../../errors.ts";
+import { type ServerEvent, sendEvents } from "../../event-stream.ts";
+import { type Exchange, JSON_HEADERS } from "../../exchange.ts";
+import { bodyText, JSON_TYPE } from "../../json-body.ts";
+import { requireQuota } from "../../quota.ts";
+import {
+  NewRecord,
+  ProduceQuery,
+  ProduceResponse,
+  RecordPage,
+  RecordsQuery,
+  TailEvent,
+} from "../contract.ts";
+import { RecordDecoder } from "../records/record-decoder.ts";
+import { encodeRecords } from "../records/record-encoder.ts";
+import {
+  collectRecords,
+  type InputRecord,
+  type JsonParts,
+  recordsOfJson,
+  recordsOfLines,
+} from "../records/record-input.ts";
+import { recordsJson } from "../records/record-output.ts";
+import { type Call, type Route, route, SENT } from "../route.ts";
+import { openRegistry } from "./subjects.ts";
+
+type Query = z.output<typeof RecordsQuery>;
+type Print = (records: readonly RawRecord[], rest: string) => Promise<Iterable<string>>;
+
+const NDJSON_TYPE = "application/x-ndjson";
+const ACKS = { all: "all", 1: 1, 0: 0 } as const;
+const PARTS = ["key", "value"] as const;
+const DEFAULT_LIMIT = 100;
+
+export const RECORD_ROUTES: readonly Route[] = [
+  route({
+    method: "POST",
+    path: "/topics/{topic}/records",
+    api: "records",
+    name: "produce",
+    summary: "Write records. The status is 207 if only some were written",
+    query: ProduceQuery,
+    accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
+    response: ProduceResponse,
+    handle: async ({ exchange, gateway, params: { topic }, query }) => {
+      requireQuota(exchange, "producer_byte_rate");
+      const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
+      let records = await recordsIn(exchange, jsonParts);
+      for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
+      const request = { caller: exchange.caller, topic, records, acks: ACKS[query.acks] };
+      const sent = await produceRecords(gateway, request);
+      const errors = sent.filter((each) => each instanceof OttlaError);
+      if (errors.length > 0 && errors.length === sent.length) throw errors[0];
+      const results = sent.map((each) => {
+        if (each instanceof OttlaError) return errorBody(each);
+        return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
+      });
+      const response: ProduceResponse = { topic, failed: errors.length, results };
+      await exchange.sendJson(errors.length === 0 ? 200 : 207, JSON.stringify(response));
+      return SENT;
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/topics/{topic}/records",
+    api: "records",
+    name: "read",
+    summary: "Read a page of records, or follow the topic with Accept: text/event-stream",
+    query: RecordsQuery,
+    response: RecordPage,
+    events: TailEvent,
+    handle: async (call) => {
+      requireQuota(call.exchange, "consumer_byte_rate");
+      await call.gateway.memory.use(call.exchange.client, (share) => sendRecords(call, share));
+      return SENT;
+    },
+  }),
+];
+
+async function sendRecords(
+  { exchange, gateway, params: { topic }, query }: Call<"topic", Query>,
+  share: ReadShare,
+): Promise<void> {
+  const { caller, owner, signal } = exchange;
+  const { encoding, isolation } = query;
+  const partitions = query.partition?.split(",").map(Number);
+  const filter = query.filter?.trim() || undefined;
+  const { names, ports } = exchange.context;
+  const decoder =
+    query.decode && names.includes("registry")
+      ? new RecordDecoder({ topic, ports, owner, share, open: () => openRegistry(exchange) })
+      : undefined;
+  const print: Print = async (records, rest) =>
+    objectJson(recordsJson(records, encoding, await decoder?.decode(records)), rest);
+  const request = { caller, owner, share, signal, topic, partitions, filter, isolation, decoder };
+  if (exchange.accepts("text/event-stream")) {
+    const start = tailStart(query, exchange.request.headers["last-event-id"]);
+    return await sendEvents(exchange, tailEvents(gateway, { ...request, start }, print));
+  }
+  const { last, limit = last ?? DEFAULT_LIMIT, order = "oldest" } = query;
+  const start = startOf(query) ?? { type: order === "oldest" ? "beginning" : "end" };
+  const { cursor, records, ...page } = await readPage(gateway, { ...request, start, order, limit });
+  const rest = `${JSON.stringify({ cursor: encodeCursor(cursor), ...page })}\n`;
+  await exchange.sendPieces(JSON_HEADERS, await print(records, rest));
+}
+
+/** `rest` is the JSON of an object with the other members. */
+function* objectJson(records: Iterable<string>, rest: string): Generator<string> {
+  yield '{"records":';
+  yield* records;
+  yield `,${rest.slice(1)}`;
+}
+
+async function recordsIn(
+  exchange: Exchange,
+  jsonParts: JsonParts,
+): Promise<readonly InputRecord[]> {
+  const text = await bodyText(exchange, [JSON_TYPE, NDJSON_TYPE, "application/jsonl"]);
+  const parse = exchange.mediaType === JSON_TYPE ? recordsOfJson : recordsOfLines;
+  const { recordsCount } = exchange.context.limits;
+  return await collectRecords(exchange, parse(text, recordsCount, jsonParts));
+}
+
+async function* tailEvents(
+  gateway: Gateway,
+  request: ReadRequest,
+  print: Print,
+): AsyncGenerator<ServerEvent> {
+  for await (const { cursor, records, scanned } of tailRecords(gateway, request)) {
+    const data = await print(records, JSON.stringify({ scanned }));
+    yield { event: "records", id: encodeCursor(cursor), data };
+  }
+}
+
+/** A browser reconnects with the same URL, so the id of its last event replaces the URL's start. */
+function tailStart(query: Query, lastEventId: string | string[] | undefined): ReadStart {
+  if (query.order === "newest")
+    throw invalid("order", query.order, "a live tail reads oldest first");
+  if (query.limit !== undefined) throw invalid("limit", query.limit, "a live tail has no limit");
+  if (lastEventId) return { type: "cursor", cursor: decodeCursor(String(lastEventId)) };
+  return startOf(query) ?? { type: "end" };
+}
+
+/** A cursor replaces the other starts, so that a client can append it to its first URL. */
+function startOf(query: Query): ReadStart | undefined {
+  const { cursor, from, last, offset, time } = query;
+  if (cursor !== undefined) return { type: "cursor", cursor: decodeCursor(cursor) };
+  const names = (["from", "last", "offset", "time"] as const).filter(
+    (name) => query[name] !== undefined,
+  );
+  const [, second] = names;
+  if (second !== undefined) {
+    const message = `${names.join(" and ")} each name a start; give only one`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: second });
+  }
+  if (from !== undefined) return { type: from };
+  if (last !== undefined) return { type: "last", count: last };
+  if (offset !== undefined) return { type: "offset", offset };
+  return time === undefined ? undefined : { type: "time", timestampMs: timeOf(time) };
+}
+
+function timeOf(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  // The `+` of a zone arrives as a space unless the client escaped it.
+  const iso = text.replace(/ (?=\d\d:?\d\d$)/, "+");
+  const timestampMs = /^\d{4}-\d\d-\d\d(?:T.+)?$/.test(iso) ? isoTime(iso) : Number.NaN;
+  if (timestampMs >= 0) return timestampMs;
+  throw invalid(
+    "time",
+    text,
+    "expected ISO-8601 such as 2026-01-31T12:00:00Z, or ms since the Unix epoch",
+  );
+}

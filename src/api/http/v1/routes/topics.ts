@@ -1,0 +1,261 @@
+/** The routes that administer topics. */
+import type { TopicDescription } from "../../../../client/index.ts";
+import { resolveConfig } from "../../../../config/values.ts";
+import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
+import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
+import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
+import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
+import { tally } from "../../../services/inspect/cluster-tally.ts";
+import { fetchUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
+import { invalid } from "../../errors.ts";
+import type { Exchange } from "../../exchange.ts";
+import {
+  CreatedTopic,
+  DeletedRecords,
+  DeleteRecordsQuery,
+  NewPartitions,
+  NewTopic,
+  PageQuery,
+  PartitionPage,
+  Settings,
+  SettingsChange,
+  Topic,
+  TopicPage,
+  TopicsQuery,
+} from "../contract.ts";
+import { matches, pageOf } from "../paging.ts";
+import { type Call, type Route, route } from "../route.ts";
+import { settingsOf } from "./settings.ts";
+
+/** How long a change may take to reach this broker's metadata before the response leaves anyway. */
+const APPLIED_MS = 1_000;
+const POLL_MS = 5;
+
+export const TOPIC_ROUTES: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/topics",
+    api: "admin",
+    name: "listTopics",
+    summary: "List topics by name",
+    query: TopicsQuery,
+    response: TopicPage,
+    handle: async (call) => {
+      const { internal, search } = call.query;
+      const { metadataVersion, topicIds } = call.exchange.broker.image();
+      const names = [...topicIds.keys()].filter(
+        (name) => (internal || !isInternalTopic(name, metadataVersion)) && matches(name, search),
+      );
+      const [shown, page] = pageOf(
+        names.sort((left, right) => (left < right ? -1 : 1)),
+        call.query,
+      );
+      return { topics: await summaries(call, shown), ...page };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/topics",
+    api: "admin",
+    name: "createTopic",
+    summary: "Create a topic",
+    body: NewTopic,
+    response: CreatedTopic,
+    status: 201,
+    handle: async ({ body: { validateOnly, ...topic }, exchange, gateway }) => {
+      const [created] = await gateway.withLocalAdmin(exchange.caller, (admin) =>
+        admin.createTopics([topic], { validateOnly }),
+      );
+      if (!validateOnly) await applied(exchange, (image) => image.topicIds.has(topic.name));
+      return created as CreatedTopic;
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/topics/{topic}",
+    api: "admin",
+    name: "getTopic",
+    summary: "Describe a topic",
+    response: Topic,
+    handle: async (call) => {
+      const { name } = await call.gateway.topic(call.exchange.caller, call.params.topic);
+      return (await summaries(call, [name]))[0] as Topic;
+    },
+  }),
+  route({
+    method: "DELETE",
+    path: "/topics/{topic}",
+    api: "admin",
+    name: "deleteTopic",
+    summary: "Delete a topic and its records",
+    handle: async ({ exchange, gateway, params }) => {
+      const { id, name } = await gateway.topic(exchange.caller, params.topic);
+      await gateway.withLocalAdmin(exchange.caller, (admin) => admin.deleteTopics([name]));
+      await applied(exchange, (image) => !image.topics.has(id));
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/topics/{topic}/partitions",
+    api: "admin",
+    name: "listPartitions",
+    summary: "List a topic's partitions with their replicas, offsets and sizes",
+    query: PageQuery,
+    response: PartitionPage,
+    handle: async (call) => {
+      const { exchange, gateway } = call;
+      const { name } = await gateway.topic(exchange.caller, call.params.topic);
+      const topic = (await describe(call, [name]))[0] as TopicDescription;
+      const [shown, page] = pageOf(topic.partitions, call.query);
+      const usageOf = await gateway.withAdmin(exchange.caller, (admin) =>
+        fetchUsage(admin, [{ ...topic, partitions: shown }], { followers: true }),
+      );
+      const partitions = shown.map(({ lastKnownElr: _lastKnownElr, ...each }) => {
+        const { highWatermark, logStartOffset, replicas, sizeBytes } = usageOf(
+          name,
+          each.partition,
+        );
+        const leader = each.leader < 0 ? null : each.leader;
+        return {
+          ...each,
+          leader,
+          logStartOffset,
+          highWatermark,
+          sizeBytes,
+          replicaSizes: replicas,
+        };
+      });
+      return { partitions, ...page };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/topics/{topic}/partitions",
+    api: "admin",
+    name: "createPartitions",
+    summary: "Add partitions. Keys then map to other partitions than before",
+    body: NewPartitions,
+    handle: async ({ body: { partitions, validateOnly }, exchange, gateway, params }) => {
+      const { name: topic } = await gateway.topic(exchange.caller, params.topic);
+      await gateway.withLocalAdmin(exchange.caller, (admin) =>
+        admin.createPartitions({ topic, partitions }, { validateOnly }),
+      );
+      if (validateOnly) return;
+      await applied(
+        exchange,
+        (image) => topicByName(image, topic)?.partitions.length === partitions,
+      );
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/topics/{topic}/configs",
+    api: "admin",
+    name: "getTopicConfigs",
+    summary: "List a topic's settings",
+    response: Settings,
+    handle: async ({ exchange: { caller }, gateway, params }) => {
+      const { name } = await gateway.topic(caller, params.topic);
+      return gateway.withLocalAdmin(caller, (admin) => settingsOf(admin, { type: "topic", name }));
+    },
+  }),
+  route({
+    method: "PATCH",
+    path: "/topics/{topic}/configs",
+    api: "admin",
+    name: "alterTopicConfigs",
+    summary: "Change the named settings of a topic",
+    body: SettingsChange,
+    response: Settings,
+    handle: async ({ body: { configs, validateOnly }, exchange, gateway, params }) => {
+      const { name } = await gateway.topic(exchange.caller, params.topic);
+      const resource = { type: "topic", name } as const;
+      const entries = Object.entries(configs);
+      const changes = entries.map(([key, value]) =>
+        value === null
+          ? { key, operation: "delete" as const }
+          : { key, operation: "set" as const, value },
+      );
+      const isApplied = (image: MetadataImage): boolean => {
+        const own = topicSources(image, name, new Map()).topic;
+        return entries.every(([key, value]) => own?.get(key)?.trim() === value?.toString().trim());
+      };
+      return gateway.withLocalAdmin(exchange.caller, async (admin) => {
+        await admin.alterConfigs([{ ...resource, changes }], { validateOnly });
+        if (!validateOnly) await applied(exchange, isApplied);
+        return settingsOf(admin, resource);
+      });
+    },
+  }),
+  route({
+    method: "DELETE",
+    path: "/topics/{topic}/records",
+    api: "admin",
+    name: "deleteRecords",
+    summary: "Delete the records below an offset",
+    query: DeleteRecordsQuery,
+    response: DeletedRecords,
+    handle: async ({ exchange: { caller }, gateway, params, query: { before, partition } }) => {
+      const { name: topic, partitions } = await gateway.topic(caller, params.topic);
+      if (partition === undefined && before !== "end") {
+        throw invalid("partition", undefined, "an offset belongs to one partition, so name it");
+      }
+      if (partition !== undefined && partition >= partitions.length) {
+        throw noSuchPartition(topic, partition, partitions.length);
+      }
+      const beforeOffset = before === "end" ? "high-watermark" : before;
+      const numbers = partition === undefined ? [...partitions.keys()] : [partition];
+      const deleted = await gateway.withAdmin(caller, (admin) =>
+        admin.deleteRecords(numbers.map((each) => ({ topic, partition: each, beforeOffset }))),
+      );
+      return {
+        partitions: deleted.map((each) => ({
+          partition: each.partition,
+          logStartOffset: each.lowWatermark,
+        })),
+      };
+    },
+  }),
+];
+
+function describe({ exchange, gateway }: Call<never>, names: readonly string[]) {
+  return gateway.withLocalAdmin(exchange.caller, (admin) => admin.describeTopics(names));
+}
+
+async function summaries(call: Call<never>, names: readonly string[]): Promise<readonly Topic[]> {
+  const { broker, caller, context } = call.exchange;
+  const topics = await describe(call, names);
+  const usageOf = await call.gateway.withAdmin(caller, (admin) => fetchUsage(admin, topics));
+  const image = broker.image();
+  return topics.map((topic) => {
+    const { id, name, partitions } = topic;
+    const { offlineCount, underReplicatedCount } = tally([topic]);
+    const { recordsCount, sizeBytes } = totalUsage(topic, usageOf);
+    const sources = topicSources(image, name, context.config.properties);
+    return {
+      name,
+      id,
+      internal: isInternalTopic(name, image.metadataVersion),
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? 0,
+      underReplicatedPartitions: underReplicatedCount,
+      offlinePartitions: offlineCount,
+      cleanupPolicy: resolveConfig("topic", "cleanup.policy", sources).value ?? "",
+      minInSyncReplicas: configuredMinIsr(image, name),
+      records: recordsCount,
+      sizeBytes,
+    };
+  });
+}
+
+/** Waits until this broker's metadata has a change, so that the client's next request sees it. */
+async function applied(
+  exchange: Exchange,
+  holds: (image: MetadataImage) => boolean,
+): Promise<void> {
+  const { clock, timers } = exchange.context.ports;
+  const deadlineMs = clock.monotonicMs() + APPLIED_MS;
+  while (!holds(exchange.broker.image()) && clock.monotonicMs() < deadlineMs) {
+    await timers.sleep(POLL_MS);
+  }
+}

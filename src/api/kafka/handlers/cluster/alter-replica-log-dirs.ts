@@ -1,0 +1,25 @@
+/** AlterReplicaLogDirs: starts moving replicas of this broker to other log directories. */
+import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import type { RequestContext } from "../../handler.ts";
+import { errorNumber } from "../../wire-errors.ts";
+import { settled } from "../shared/admin-requests.ts";
+
+export async function alterReplicaLogDirs(
+  { dirs }: Requests["AlterReplicaLogDirs"],
+  { broker }: RequestContext,
+): Promise<ResponseInputs["AlterReplicaLogDirs"]> {
+  const items = dirs.flatMap(({ path, topics }) =>
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map((partition) => ({ topic: name, partition, path })),
+    ),
+  );
+  const reply = await settled(broker.moveReplicas(items));
+  const byTopic = new Map<string, { partitionIndex: number; errorCode: number }[]>();
+  for (const [index, { topic, partition }] of items.entries()) {
+    const partitions = byTopic.get(topic) ?? [];
+    byTopic.set(topic, partitions);
+    const error = "error" in reply ? reply.error : reply.value[index];
+    partitions.push({ partitionIndex: partition, errorCode: errorNumber(error) });
+  }
+  return { results: [...byTopic].map(([topicName, partitions]) => ({ topicName, partitions })) };
+}

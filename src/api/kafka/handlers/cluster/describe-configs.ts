@@ -1,0 +1,100 @@
+/** DescribeConfigs. */
+
+import type { ConfigType } from "../../../../config/definitions.ts";
+import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
+import type { DescribedConfigEntry } from "../../../../server/broker/admin/admin-api.ts";
+import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import type { RequestContext } from "../../handler.ts";
+import type { ErrorFields } from "../shared/admin-requests.ts";
+import { errorFields, refusalOf, withFewRepeats } from "../shared/admin-requests.ts";
+import { unknownOrBad } from "../shared/cluster-view.ts";
+import { CONFIG_SOURCES, CONFIG_TYPES, isShown, RESOURCE_TYPES } from "../shared/config-numbers.ts";
+import { idOf, resourceOf } from "../shared/config-resources.ts";
+
+/** Tools ask for all topics in one request; a thousand take a tenth of a second. */
+const DESCRIBED_AT_ONCE_COUNT = 50;
+
+type Described = ResponseInputs["DescribeConfigs"]["results"][number];
+/** In this response, Kafka's message for no error is empty instead of null. */
+const NO_ERROR: ErrorFields = { errorCode: 0, errorMessage: "" };
+
+/** Tools describe these along with topics and brokers. Ottla has no settings for them. */
+const WITHOUT_CONFIGS: ReadonlySet<number> = new Set([
+  RESOURCE_TYPES.brokerLogger,
+  RESOURCE_TYPES.clientMetrics,
+]);
+
+export async function describeConfigs(
+  { resources, includeDocumentation, includeSynonyms }: Requests["DescribeConfigs"],
+  { broker, ports }: RequestContext,
+): Promise<ResponseInputs["DescribeConfigs"]> {
+  const describe = (asked: (typeof resources)[number]): Described => {
+    const { resourceType, resourceName, configurationKeys } = asked;
+    const identity = { resourceType, resourceName };
+    try {
+      const isEmpty =
+        resourceType === RESOURCE_TYPES.group
+          ? broker.image().metadataVersion < CONSUMER_GROUPS_METADATA_VERSION
+          : WITHOUT_CONFIGS.has(resourceType);
+      if (isEmpty && resourceName !== "") {
+        return { ...identity, ...NO_ERROR, configs: [] };
+      }
+      const resource = resourceOf(resourceType);
+      const [described] = broker.describeConfigs([{ resource, name: resourceName }]);
+      if (described?.error !== undefined) {
+        const { code } = described.error;
+        const named = code === "UNKNOWN_TOPIC_OR_PARTITION" ? unknownOrBad(resourceName) : code;
+        return { ...identity, ...errorFields({ ...described.error, code: named }), configs: [] };
+      }
+      // As with null, no keys means all of them.
+      const wanted = configurationKeys?.length ? new Set(configurationKeys) : undefined;
+      const allBrokers = resource === "broker" && resourceName === "";
+      const entries = (described?.entries ?? []).filter(isShown).filter(
+        ({ key, source }) =>
+          (wanted === undefined || wanted.has(key)) &&
+          // The cluster-wide resource has only the dynamic defaults.
+          (!allBrokers || source === "DYNAMIC_DEFAULT_BROKER_CONFIG"),
+      );
+      const configs = entries.map((entry) =>
+        configOf(entry, includeSynonyms, includeDocumentation),
+      );
+      return { ...identity, ...NO_ERROR, configs };
+    } catch (thrown) {
+      return { ...identity, ...errorFields(refusalOf(thrown)), configs: [] };
+    }
+  };
+  const asked = withFewRepeats(resources, idOf);
+  const results = await inTurns(
+    ports,
+    asked,
+    async (piece) => piece.map(describe),
+    DESCRIBED_AT_ONCE_COUNT,
+  );
+  return { results };
+}
+
+function configOf(
+  entry: DescribedConfigEntry,
+  includeSynonyms: boolean,
+  includeDocumentation: boolean,
+): Described["configs"][number] {
+  const type = entry.type as ConfigType;
+  const isSensitive = type === "password";
+  return {
+    name: entry.key,
+    value: isSensitive || !entry.isSet ? null : entry.value,
+    readOnly: entry.readOnly,
+    configSource: CONFIG_SOURCES[entry.source],
+    isSensitive,
+    synonyms: includeSynonyms
+      ? entry.fallbacks.map(({ key, value, source }) => ({
+          name: key,
+          value,
+          source: CONFIG_SOURCES[source],
+        }))
+      : [],
+    configType: CONFIG_TYPES[type],
+    documentation: includeDocumentation ? entry.documentation : null,
+  };
+}

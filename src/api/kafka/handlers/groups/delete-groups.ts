@@ -1,0 +1,16 @@
+/** DeleteGroups. */
+import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import type { RequestContext } from "../../handler.ts";
+import { errorNumber } from "../../wire-errors.ts";
+
+export async function deleteGroups(
+  { groupsNames }: Requests["DeleteGroups"],
+  { broker, ports }: RequestContext,
+): Promise<ResponseInputs["DeleteGroups"]> {
+  const asked = [...new Set(groupsNames)];
+  const deleted = await inTurns(ports, asked, (piece) => broker.deleteGroups(piece));
+  return {
+    results: deleted.map(({ groupId, error }) => ({ groupId, errorCode: errorNumber(error) })),
+  };
+}

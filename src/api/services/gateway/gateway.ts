@@ -1,0 +1,236 @@
+/**
+ * Lets one broker answer for the whole cluster. It runs the SDK's clients inside the broker. Their
+ * calls carry the caller, so the broker that executes a call treats it as that caller's own.
+ */
+
+import { addressText } from "../../../client/cluster/addresses.ts";
+import {
+  Admin,
+  type ClientOptions,
+  Consumer,
+  type ConsumerOptions,
+  Producer,
+} from "../../../client/index.ts";
+import type { TopicImage } from "../../../core/metadata/image.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
+import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { ProbedReplica, ReplicaProbe } from "../../../ports/replica-probe.ts";
+import type { Caller } from "../../../server/broker/caller.ts";
+import type { BrokerAccess } from "../../../server/broker/caller-api.ts";
+import { ClientPool } from "./client-pool.ts";
+import { GatewayConnection } from "./connection.ts";
+import { Filters } from "./filters/filters.ts";
+import { GATEWAY_LIMITS } from "./limits.ts";
+import { localStream } from "./local-stream.ts";
+import { batchSlicer } from "./read/batch-slices.ts";
+import { LastInflated } from "./read/last-inflated.ts";
+import { ReadMemory } from "./read/read-memory.ts";
+import { FETCH_SIZES, type SourceOptions } from "./read/source-options.ts";
+
+export type Acks = "all" | 1 | 0;
+
+export interface GatewayOptions {
+  readonly broker: BrokerAccess;
+  readonly ports: Ports;
+  readonly interBrokerListenerName: string;
+  /** Serves a call on this broker. */
+  readonly accept: (stream: PeerStream<GatewayDown, GatewayUp>) => void;
+}
+
+/** Stands for this broker. It is never dialled. */
+const SELF: PeerAddress = { host: "this-broker.invalid", port: 1 };
+const REQUEST_TIMEOUT_MS = 10_000;
+/** A topic that was just created through another broker reaches this one within this time. */
+const PROPAGATION_MS = 250;
+const POLL_MS = 10;
+
+export class Gateway {
+  readonly ports: Ports;
+  readonly filters: Filters;
+  readonly memory: ReadMemory;
+  readonly #options: GatewayOptions;
+  readonly #pool: ClientPool;
+  readonly #last: LastInflated;
+  #readsCount = 0;
+
+  constructor(options: GatewayOptions) {
+    this.#options = options;
+    this.ports = options.ports;
+    this.filters = new Filters(options.ports);
+    this.memory = new ReadMemory(options.ports);
+    this.#last = new LastInflated(options.ports.timers);
+    this.#pool = new ClientPool(options.ports.timers, GATEWAY_LIMITS);
+  }
+
+  withAdmin<Result>(caller: Caller, work: (admin: Admin) => Promise<Result>): Promise<Result> {
+    const create = () => new Admin(this.#clientOptions(caller));
+    return this.#pool.use(keyOf("admin", caller), create, work);
+  }
+
+  /**
+   * For the calls that any broker can answer. They all go to this broker, so that they see the
+   * metadata that it has, and wait for no other broker.
+   */
+  withLocalAdmin<Result>(caller: Caller, work: (admin: Admin) => Promise<Result>): Promise<Result> {
+    const create = () => new Admin(this.#clientOptions(caller, () => SELF));
+    return this.#pool.use(keyOf("local admin", caller), create, work);
+  }
+
+  withProducer<Result>(
+    caller: Caller,
+    acks: Acks,
+    work: (producer: Producer) => Promise<Result>,
+  ): Promise<Result> {
+    const create = () =>
+      new Producer({
+        ...this.#clientOptions(caller),
+        acks,
+        maxRequestSize: LIMITS.batchBytes,
+        maxBlockMs: REQUEST_TIMEOUT_MS,
+        deliveryTimeoutMs: GATEWAY_LIMITS.deliveryMs,
+        metadataMaxAgeMs: 5_000,
+        allowAutoTopicCreation: false,
+      });
+    return this.#pool.use(keyOf(`producer ${acks}`, caller), create, work);
+  }
+
+  /** A consumer has a position, so it is not shared. The caller must close it. */
+  newConsumer(
+    { caller, owner, share }: SourceOptions,
+    options: Omit<ConsumerOptions, "bootstrapServers">,
+  ): Consumer {
+    // Batches that the consumer drops unopened are not reported, and its credit bounds the rest.
+    const onFetched = (bytes: number): void =>
+      share.set("fetched", Math.min(share.held("fetched"), FETCH_SIZES.prefetchBytes) + bytes);
+    const connect = (address: PeerAddress) => this.#connect(caller, address, onFetched);
+    const slicer = batchSlicer({ ports: this.ports, share, owner: owner.caller, last: this.#last });
+    const { environment, ...common } = this.#clientOptions(caller);
+    const own = { ...environment, slicer, transport: { connect } };
+    return new Consumer({ ...options, ...common, environment: own });
+  }
+
+  /**
+   * Runs a paged read. Rejects with THROTTLING_QUOTA_EXCEEDED if too many are in progress. A read
+   * does not count while it awaits `aside`, so that costly filters keep no other read out. Each
+   * reader that waits for memory frees a place too.
+   */
+  async boundedRead<Result>(
+    read: (aside: <Value>(work: Promise<Value>) => Promise<Value>) => Promise<Result>,
+  ): Promise<Result> {
+    const { readsCount } = GATEWAY_LIMITS;
+    if (this.#readsCount - this.memory.waiting.size >= readsCount) {
+      const message = `the broker is serving ${readsCount} reads, which is its limit; try again`;
+      throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", message);
+    }
+    this.#readsCount++;
+    try {
+      return await read((work) => {
+        this.#readsCount--;
+        return work.finally(() => this.#readsCount++);
+      });
+    } finally {
+      this.#readsCount--;
+    }
+  }
+
+  /** Rejects with UNKNOWN_TOPIC_OR_PARTITION or INVALID_TOPIC_EXCEPTION. */
+  async topic(caller: Caller, name: string, autoCreate = false): Promise<TopicImage> {
+    const { clock, timers } = this.ports;
+    const broker = this.#options.broker.as(caller);
+    const deadlineMs = clock.monotonicMs() + PROPAGATION_MS;
+    for (;;) {
+      const [found] = await broker.topics([name], autoCreate);
+      if (found !== undefined && !("code" in found)) return found;
+      const { code = "UNKNOWN_TOPIC_OR_PARTITION", message = name } = found ?? {};
+      if (code !== "UNKNOWN_TOPIC_OR_PARTITION" || clock.monotonicMs() >= deadlineMs) {
+        throw new OttlaError(code, message, { field: "topic" });
+      }
+      await timers.sleep(POLL_MS);
+    }
+  }
+
+  /** Returns undefined if the broker does not answer in time. */
+  async traffic(
+    caller: Caller,
+    id: BrokerId,
+    timeoutMs: number,
+  ): Promise<TrafficTotals | undefined> {
+    const address = this.#addressOf(caller, id);
+    if (address === undefined) return undefined;
+    const asked = this.#connect(caller, address).exchange("Traffic", new Uint8Array(0), {
+      timeoutMs,
+    });
+    return await asked.then(
+      (bytes) => JSON.parse(new TextDecoder().decode(bytes)) as TrafficTotals,
+      () => undefined,
+    );
+  }
+
+  async probeReplicas(
+    caller: Caller,
+    id: BrokerId,
+    probe: ReplicaProbe,
+    timeoutMs: number,
+  ): Promise<readonly ProbedReplica[]> {
+    const address = this.#addressOf(caller, id);
+    if (address === undefined) {
+      throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${id} is not registered`);
+    }
+    const request = new TextEncoder().encode(JSON.stringify(probe));
+    const connection = this.#connect(caller, address);
+    const bytes = await connection.exchange("ProbeReplicas", request, { timeoutMs });
+    return JSON.parse(new TextDecoder().decode(bytes)) as readonly ProbedReplica[];
+  }
+
+  close(): void {
+    this.#pool.close();
+    this.filters.close();
+    this.#last.clear();
+  }
+
+  #clientOptions(caller: Caller, route = (address: PeerAddress) => address): ClientOptions {
+    const { clock, codecs, random, timers } = this.ports;
+    const connect = (address: PeerAddress) => this.#connect(caller, route(address));
+    return {
+      bootstrapServers: addressText(SELF),
+      clientId: caller.clientId,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      environment: { clock, codecs, random, timers, transport: { connect } },
+    };
+  }
+
+  #connect(
+    caller: Caller,
+    address: PeerAddress,
+    onFetched?: (bytes: number) => void,
+  ): GatewayConnection {
+    const { network, timers } = this.ports;
+    const { brokerId } = this.#options.broker.as(caller);
+    const own = [SELF, this.#addressOf(caller, brokerId) ?? SELF].map(addressText);
+    if (!own.includes(addressText(address))) {
+      const open = () => network.open(address, "gateway");
+      return new GatewayConnection({ caller, timers, open, onFetched, name: addressText(address) });
+    }
+    const open = () => {
+      const [opener, acceptor] = localStream<GatewayUp, GatewayDown>();
+      this.#options.accept(acceptor);
+      return opener;
+    };
+    return new GatewayConnection({ caller, timers, open, onFetched, name: `broker ${brokerId}` });
+  }
+
+  #addressOf(caller: Caller, id: BrokerId): PeerAddress | undefined {
+    const { broker, interBrokerListenerName } = this.#options;
+    const { endpoints = [] } = broker.as(caller).image().brokers.get(id) ?? {};
+    return endpoints.find(({ name }) => name === interBrokerListenerName);
+  }
+}
+
+/** Access rules and quotas may depend on each of these parts, so callers share only if all match. */
+function keyOf(kind: string, { clientId, host, principal, protocol }: Caller): string {
+  return JSON.stringify([kind, principal, protocol, host, clientId]);
+}

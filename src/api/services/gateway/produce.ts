@@ -1,0 +1,51 @@
+/** Writes plain records through the gateway, independent of the client's protocol. */
+
+import type { Bytes, RecordMetadata } from "../../../client/index.ts";
+import { partitionOfKey } from "../../../client/producer/core/murmur2.ts";
+import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { Caller } from "../../../server/broker/caller.ts";
+import type { Acks, Gateway } from "./gateway.ts";
+import { noSuchPartition } from "./no-such-partition.ts";
+
+export interface PlainRecord {
+  readonly key: Bytes;
+  readonly value: Bytes;
+  readonly headers?: readonly { readonly key: string; readonly value: Bytes }[] | undefined;
+  readonly partition?: number | undefined;
+  readonly timestamp?: number | undefined;
+}
+
+export interface ProduceRequest {
+  readonly caller: Caller;
+  readonly topic: string;
+  readonly records: readonly PlainRecord[];
+  readonly acks: Acks;
+  /** Called when the producer has all records. A request made from then on is written after them. */
+  readonly onQueued?: () => void;
+}
+
+/**
+ * Returns each record's place or error, in the order of the request. Records of one partition are
+ * written in that order. If it rejects, as for an unknown topic or partition, nothing was written.
+ */
+export async function produceRecords(
+  gateway: Gateway,
+  { acks, caller, onQueued, records, topic }: ProduceRequest,
+): Promise<readonly (RecordMetadata | OttlaError)[]> {
+  const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
+  const stray = records.find(({ partition = 0 }) => partition >= count);
+  if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
+  const { turns } = gateway.ports;
+  return await gateway.withProducer(caller, acks, async (producer) => {
+    const sends: Promise<RecordMetadata | OttlaError>[] = [];
+    for (const { headers, key, partition: given, timestamp, value } of records) {
+      // The shared producer may not know yet of partitions that were just added.
+      const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
+      const sent = producer.send({ topic, key, value, headers, timestamp, partition });
+      sends.push(sent.catch(toOttlaError));
+      if (turns.isSpent) await turns.next("large");
+    }
+    onQueued?.();
+    return await Promise.all(sends);
+  });
+}

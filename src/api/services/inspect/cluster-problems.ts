@@ -1,0 +1,127 @@
+/** Says in sentences what is wrong with a cluster, the most serious problem first. */
+import { compareText } from "../../../core/base/text.ts";
+import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
+import { count } from "./wording.ts";
+
+export interface ClusterProblem {
+  readonly kind:
+    | "no-controller"
+    | "disk-full"
+    | "diverged-replicas"
+    | "broker-fenced"
+    | "broker-shutting-down"
+    | "offline-partitions"
+    | "under-min-isr"
+    | "under-replicated";
+  readonly severity: "error" | "warning";
+  readonly sentence: string;
+  /** The first few affected topics. */
+  readonly topics: readonly string[];
+}
+
+export interface ClusterState {
+  readonly hasController: boolean;
+  /** A controller-only node has an empty list of directories. */
+  readonly brokers: readonly (BrokerState & { readonly directories?: readonly string[] })[];
+  readonly topics: readonly TopicState[];
+  /** The topic's `min.insync.replicas`. */
+  readonly minIsrOf: (topic: string) => number;
+  /** What each broker says about itself. Default: nothing. */
+  readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
+}
+
+interface BrokerReport {
+  /** The log directories that refuse appends. */
+  readonly fullDirectories?: readonly string[];
+  readonly divergedCount?: number;
+}
+
+const NAMED_COUNT = 5;
+
+export function clusterProblems(state: ClusterState): readonly ClusterProblem[] {
+  const problems: ClusterProblem[] = [];
+  if (!state.hasController) {
+    const sentence =
+      "There is no active controller: leaders cannot be elected and topics cannot be changed. Start a majority of the voters.";
+    problems.push({ kind: "no-controller", severity: "error", sentence, topics: [] });
+  }
+  for (const { id } of state.brokers) {
+    const { divergedCount = 0, fullDirectories = [] } = state.reports?.get(id) ?? {};
+    if (divergedCount > 0) {
+      const sentence = `Broker ${id} holds committed records of ${count(divergedCount, "partition")} that the leader lacks, and may have the only copy. Keep its disk, and see OttlaDivergedReplica in the runbook.`;
+      problems.push({ kind: "diverged-replicas", severity: "error", sentence, topics: [] });
+    }
+    for (const directory of fullDirectories) {
+      const sentence = `The disk of ${directory} on broker ${id} is full: its replicas take no writes. Free space, or delete topics or records.`;
+      problems.push({ kind: "disk-full", severity: "error", sentence, topics: [] });
+    }
+  }
+  const partitions = (
+    problem: Pick<ClusterProblem, "kind" | "severity">,
+    { names, partitionsCount }: Affected,
+    predicate: string,
+  ): void => {
+    if (partitionsCount === 0) return;
+    const topics = names.slice(0, NAMED_COUNT);
+    const more =
+      names.length > topics.length
+        ? ` and ${count(names.length - topics.length, "more topic")}`
+        : "";
+    const subject = `${count(partitionsCount, "partition")} of ${topics.join(", ")}${more}`;
+    const sentence = `${subject} ${partitionsCount === 1 ? "has" : "have"} ${predicate}`;
+    problems.push({ ...problem, sentence, topics });
+  };
+  partitions(
+    { kind: "offline-partitions", severity: "error" },
+    affected(state, ({ leader }) => leader < 0),
+    "no leader: reads and writes fail until a replica is back.",
+  );
+  partitions(
+    { kind: "under-min-isr", severity: "error" },
+    underMinIsr(state),
+    "fewer in-sync replicas than min.insync.replicas: writes with acks=all fail, and new records stay unreadable.",
+  );
+  for (const { directories, fenced, id, inControlledShutdown } of state.brokers) {
+    const isBroker = directories?.length !== 0;
+    if (!fenced && !(inControlledShutdown && isBroker)) continue;
+    const kind = fenced ? "broker-fenced" : "broker-shutting-down";
+    const sentence = fenced
+      ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
+      : `Broker ${id} is handing its partitions to other brokers: it is shutting down, or its disk is stuck.`;
+    problems.push({ kind, severity: "warning", sentence, topics: [] });
+  }
+  partitions(
+    { kind: "under-replicated", severity: "warning" },
+    affected(state, ({ isr, leader, replicas }) => leader >= 0 && isr.length < replicas.length),
+    "replicas that are out of sync, so fewer further failures can be tolerated.",
+  );
+  return problems;
+}
+
+interface Affected {
+  readonly names: readonly string[];
+  readonly partitionsCount: number;
+}
+
+/** Partitions that have a leader and cannot acknowledge a write with acks=all. */
+export function underMinIsr(state: ClusterState): Affected {
+  return affected(
+    state,
+    ({ isr, leader, replicas }, topic) =>
+      leader >= 0 && isr.length < replicas.length && isr.length < state.minIsrOf(topic),
+  );
+}
+
+function affected(
+  { topics }: ClusterState,
+  holds: (partition: PartitionState, topic: string) => boolean,
+): Affected {
+  const names: string[] = [];
+  let partitionsCount = 0;
+  for (const { name, partitions } of topics) {
+    const { length } = partitions.filter((partition) => holds(partition, name));
+    if (length > 0) names.push(name);
+    partitionsCount += length;
+  }
+  return { names: names.sort(compareText), partitionsCount };
+}

@@ -1,0 +1,241 @@
+/**
+ * Commits, deletes and expires the offsets of groups. A change is proposed at once, and becomes
+ * visible in the group's offset table when its record is committed.
+ */
+import { utf8 } from "../../base/bytes.ts";
+import {
+  PROPOSAL_MAX_BYTES,
+  type Proposal,
+  type ProposalQueue,
+  type ProposingProducer,
+  recordBytes,
+} from "../../coordinator/proposal-queue.ts";
+import { STRING_MAX_BYTES } from "../../kafka-wire/reader.ts";
+import { NONE, type TopicId } from "../../model/ids.ts";
+import { LIMITS } from "../../model/limits.ts";
+import type {
+  AnyGroupState,
+  CommitOffset,
+  DeleteOffsets,
+  GroupError,
+  PartitionResult,
+} from "../calls.ts";
+import {
+  encodeOffsetKey,
+  encodeOffsetValue,
+  type GroupRecord,
+  type OffsetValue,
+} from "../offsets-topic/records.ts";
+import { isStable, latestValue, type OffsetChange, type OffsetTable } from "./offset-table.ts";
+import { withExact } from "./wide-offset.ts";
+
+export interface OffsetsConfig {
+  /** `offset.metadata.max.bytes` */
+  readonly offsetMetadataMaxBytes: number;
+  /** `offsets.retention.minutes`, in ms. */
+  readonly offsetsRetentionMs: number;
+}
+
+/** A classic group or a consumer group. */
+export interface OffsetOwner {
+  readonly id: string;
+  readonly offsets: OffsetTable;
+  readonly proposedSequence: number;
+  readonly state: AnyGroupState;
+  readonly stateTimestampMs: number;
+  readonly members: { readonly size: number };
+  /** Clients that have a member id and have not joined with it yet. */
+  readonly pending: { readonly size: number };
+  /** Undefined if the subscriptions are not known. */
+  readonly subscribedTopics: ReadonlySet<string> | undefined;
+  isSubscribedTo(topic: string): boolean;
+}
+
+export interface ProposedOffsets {
+  /** The proposal that the answer must wait for. */
+  readonly sequence: number;
+  readonly partitions: readonly PartitionResult[];
+}
+
+type Proposer = Pick<ProposalQueue<unknown>, "propose">;
+
+/** UTF-8 takes at most three bytes for one UTF-16 code unit. */
+const UTF8_LONGEST = 3;
+
+export class OffsetManager {
+  readonly #config: OffsetsConfig;
+  readonly #proposals: Proposer;
+
+  constructor(config: OffsetsConfig, proposals: Proposer) {
+    this.#config = config;
+    this.#proposals = proposals;
+  }
+
+  /** With a `producer`, the offsets become visible only when its transaction commits. */
+  commit(
+    group: OffsetOwner,
+    offsets: readonly CommitOffset[],
+    wallMs: number,
+    producer?: ProposingProducer,
+  ): ProposedOffsets {
+    const changes: OffsetChange[] = [];
+    const partitions = offsets.map((one): PartitionResult => {
+      const { topic, partition, offset, leaderEpoch, metadata, retentionMs, topicId } = one;
+      const error = this.#metadataRefusal(metadata);
+      if (error === undefined) {
+        const value: OffsetValue = {
+          offset,
+          leaderEpoch,
+          metadata,
+          commitTimestampMs: wallMs,
+          expireTimestampMs: expiryOf(retentionMs, wallMs),
+          topicId,
+        };
+        changes.push({ topic, partition, value: withExact(value, one) });
+      }
+      return { topic, partition, error };
+    });
+    return { sequence: this.#propose(group, changes, producer), partitions };
+  }
+
+  /** KIP-496: deletes only offsets of topics that the group does not subscribe to. */
+  delete(group: OffsetOwner, request: DeleteOffsets): ProposedOffsets {
+    const changes: OffsetChange[] = [];
+    const partitions = request.partitions.map(({ topic, partition }): PartitionResult => {
+      if (group.members.size > 0 && group.isSubscribedTo(topic)) {
+        const message = `group ${group.id} consumes topic ${topic}`;
+        const error: GroupError = { code: "GROUP_SUBSCRIBED_TO_TOPIC", message, field: "topic" };
+        return { topic, partition, error };
+      }
+      if (group.offsets.get(topic, partition) !== undefined) {
+        changes.push({ topic, partition, value: undefined });
+      }
+      return { topic, partition, error: undefined };
+    });
+    return { sequence: this.#propose(group, changes), partitions };
+  }
+
+  /** Deletes a deleted topic's offsets, but not those of a newer topic with the same name. */
+  onTopicDeleted(group: OffsetOwner, topic: string, topicId: TopicId): void {
+    const changes: OffsetChange[] = [];
+    for (const [partition, entry] of group.offsets.entriesOf(topic)) {
+      if ((latestValue(entry)?.topicId ?? topicId) !== topicId) continue;
+      changes.push({ topic, partition, value: undefined });
+    }
+    this.#propose(group, changes);
+  }
+
+  /** Deletes the offsets regardless of the group's subscriptions. */
+  drop(group: OffsetOwner, partitions: DeleteOffsets["partitions"]): void {
+    this.#propose(
+      group,
+      partitions.map(({ partition, topic }) => ({ topic, partition, value: undefined })),
+    );
+  }
+
+  /**
+   * KIP-211: an empty group loses an offset once the group has been empty, and the offset unchanged,
+   * for the retention time. KIP-496: a stable consumer group loses the offsets of topics that it does
+   * not subscribe to, once their last commit is older than the retention time.
+   *
+   * Returns true, and proposes nothing, if the group is empty and keeps no offset. The caller then
+   * deletes the whole group.
+   */
+  expire(group: OffsetOwner, wallMs: number): boolean {
+    const isEmpty = group.state === "Empty" && group.pending.size === 0;
+    const knowsTopics = group.state === "Stable" && group.subscribedTopics !== undefined;
+    if (!isEmpty && !knowsTopics) return false;
+    const changes: OffsetChange[] = [];
+    let kept = !isEmpty;
+    for (const [topic, partition, entry] of group.offsets.entries()) {
+      if (knowsTopics && group.isSubscribedTo(topic)) continue;
+      const { value } = entry;
+      if (isStable(entry) && value !== undefined && this.#isExpired(group, value, wallMs)) {
+        changes.push({ topic, partition, value: undefined });
+      } else kept = true;
+    }
+    if (kept) this.#propose(group, changes);
+    return !kept;
+  }
+
+  /**
+   * Returns what an answer has to wait for. A group that loses its last offset stays until `expire`, as
+   * in Kafka: tools delete a topic or offsets first and then the group, and expect to find it.
+   */
+  #propose(
+    group: OffsetOwner,
+    changes: readonly OffsetChange[],
+    producer?: ProposingProducer,
+  ): number {
+    if (changes.length === 0) return group.proposedSequence;
+    const { id, offsets } = group;
+    const records = changes.map(({ topic, partition, value }): GroupRecord => {
+      offsets.begin(topic, partition);
+      return {
+        key: encodeOffsetKey(id, topic, partition),
+        value: value === undefined ? null : encodeOffsetValue(value),
+      };
+    });
+    const finish = (): void => {
+      for (const change of changes) offsets.finish(change, producer?.producerId);
+    };
+    return proposeOffsetRecords(this.#proposals, records, finish, producer);
+  }
+
+  #isExpired(group: OffsetOwner, value: OffsetValue, wallMs: number): boolean {
+    if (value.expireTimestampMs !== NONE) return wallMs >= value.expireTimestampMs;
+    const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : NONE;
+    const sinceMs = Math.max(value.commitTimestampMs, emptySinceMs);
+    return wallMs - sinceMs >= this.#config.offsetsRetentionMs;
+  }
+
+  #metadataRefusal(metadata: string): GroupError | undefined {
+    // Kafka counts characters against this setting, despite its name.
+    const most = this.#config.offsetMetadataMaxBytes;
+    if (metadata.length > most) {
+      return metadataTooLarge(`${metadata.length} characters; the limit is ${most}`);
+    }
+    if (metadata.length * UTF8_LONGEST <= STRING_MAX_BYTES) return undefined;
+    const bytes = utf8(metadata).length;
+    if (bytes <= STRING_MAX_BYTES) return undefined;
+    return metadataTooLarge(`${bytes} bytes; the limit is ${STRING_MAX_BYTES}`);
+  }
+}
+
+/**
+ * Proposes records that do not depend on each other, and returns the last sequence number. They form
+ * one atomic proposal unless they exceed a batch, or the number of offsets that one request may name.
+ * `onCommitted` runs when all of them are committed.
+ */
+export function proposeOffsetRecords(
+  proposals: Proposer,
+  records: readonly GroupRecord[],
+  onCommitted: () => void,
+  producer?: ProposingProducer,
+): number {
+  const proposalOf = (part: GroupRecord[]): Proposal =>
+    producer === undefined ? part : Object.assign(part, { producer });
+  let proposal: GroupRecord[] = [];
+  let bytes = 0;
+  for (const record of records) {
+    const size = recordBytes(record);
+    if (bytes + size > PROPOSAL_MAX_BYTES || proposal.length === LIMITS.offsetsPerRequestCount) {
+      proposals.propose(proposalOf(proposal));
+      proposal = [];
+      bytes = 0;
+    }
+    proposal.push(record);
+    bytes += size;
+  }
+  return proposals.propose(proposalOf(proposal), onCommitted);
+}
+
+/** Clamped, so that any retention gives a time that a record can hold and that is not -1. */
+function expiryOf(retentionMs: number, wallMs: number): number {
+  if (retentionMs === NONE) return NONE;
+  return Math.min(Math.max(0, wallMs + retentionMs), Number.MAX_SAFE_INTEGER);
+}
+
+function metadataTooLarge(size: string): GroupError {
+  return { code: "OFFSET_METADATA_TOO_LARGE", message: `metadata has ${size}`, field: "metadata" };
+}

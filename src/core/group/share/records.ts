@@ -1,0 +1,235 @@
+/**
+ * The records of share groups in `__consumer_offsets`. The key versions are Ottla's own, and Kafka's
+ * readers skip them. Each value starts with its version and ends with tagged fields.
+ *
+ *   10001 (group)                       the group epoch
+ *   10002 (group, member)               a member, with the epoch and assignment that it was last sent
+ *   10003 (group, topic id, partition)  the state of a share partition
+ *   10004 ()                            the last state epoch given out in this partition of the topic
+ */
+import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
+import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
+import { WireWriter } from "../../kafka-wire/writer.ts";
+import { OttlaError } from "../../model/errors.ts";
+import type { LeaderEpoch, PartitionIndex, TopicId } from "../../model/ids.ts";
+import type {
+  SharePartitionId,
+  SharePartitionState,
+  StoredDeliveryState,
+  StoredRange,
+} from "../../model/share-state.ts";
+import type { ShareAssignment } from "./assignor.ts";
+
+export interface ShareMemberValue {
+  readonly epoch: number;
+  /** A member whose last answer was lost still has this epoch. */
+  readonly previousEpoch: number;
+  readonly rackId: string | null;
+  readonly clientId: string;
+  readonly clientHost: string;
+  /** Sorted, without duplicates. */
+  readonly topics: readonly string[];
+  readonly assignment: ShareAssignment;
+}
+
+export interface ShareStateValue {
+  readonly stateEpoch: number;
+  /** Of the last request that was accepted. -1 before the first. */
+  readonly leaderEpoch: LeaderEpoch;
+  readonly sequence: number;
+  readonly state: SharePartitionState;
+}
+
+/** A null value is a tombstone. */
+export type ShareRecord =
+  | { readonly type: "group"; readonly groupId: string; readonly value: number | null }
+  | {
+      readonly type: "member";
+      readonly groupId: string;
+      readonly memberId: string;
+      readonly value: ShareMemberValue | null;
+    }
+  | (SharePartitionId & { readonly type: "state"; readonly value: ShareStateValue | null })
+  | { readonly type: "state-epoch"; readonly value: number | null };
+
+const GROUP_KEY = 10_001;
+const MEMBER_KEY = 10_002;
+const STATE_KEY = 10_003;
+const STATE_EPOCH_KEY = 10_004;
+const VALUE_VERSION = 0;
+/** The index is stored. */
+const STATES: readonly StoredDeliveryState[] = [
+  "available",
+  "acknowledged",
+  "archiving",
+  "archived",
+];
+
+const scratch = new WireWriter();
+
+export function groupRecord(groupId: string, epoch: number | null): ProposedRecord {
+  const key = beginKey(GROUP_KEY, groupId).toBytes();
+  return { key, value: encodeValue(epoch, (writer, value) => writer.int32(value)) };
+}
+
+export function memberRecord(
+  groupId: string,
+  memberId: string,
+  value: ShareMemberValue | null,
+): ProposedRecord {
+  const writer = beginKey(MEMBER_KEY, groupId);
+  writer.string(memberId);
+  return { key: writer.toBytes(), value: encodeValue(value, writeMember) };
+}
+
+export function stateRecord(id: SharePartitionId, value: ShareStateValue | null): ProposedRecord {
+  const writer = beginKey(STATE_KEY, id.groupId);
+  writer.string(id.topicId);
+  writer.int32(id.partition);
+  return { key: writer.toBytes(), value: encodeValue(value, writeState) };
+}
+
+export function stateEpochRecord(stateEpoch: number): ProposedRecord {
+  scratch.reset().int16(STATE_EPOCH_KEY);
+  const key = scratch.toBytes();
+  return { key, value: encodeValue(stateEpoch, (writer, value) => writer.int64(value)) };
+}
+
+/**
+ * Returns undefined for a record of another kind of group. Throws CORRUPT_MESSAGE, or
+ * UNSUPPORTED_FOR_MESSAGE_FORMAT for a newer version.
+ */
+export function decodeShareRecord(
+  key: Uint8Array,
+  value: Uint8Array | null,
+): ShareRecord | undefined {
+  const version = ((key[0] ?? 0) << 8) | (key[1] ?? 0);
+  if (version < GROUP_KEY || version > STATE_EPOCH_KEY) return undefined;
+  try {
+    const reader = new WireReader(key, 2);
+    if (version === STATE_EPOCH_KEY) {
+      return { type: "state-epoch", value: decodeValue(value, (from) => from.int64()) };
+    }
+    const groupId = reader.string();
+    if (version === GROUP_KEY) {
+      return { type: "group", groupId, value: decodeValue(value, (from) => from.int32()) };
+    }
+    if (version === MEMBER_KEY) {
+      const memberId = reader.string();
+      return { type: "member", groupId, memberId, value: decodeValue(value, readMember) };
+    }
+    const id = { groupId, topicId: reader.string(), partition: reader.int32() };
+    return { type: "state", ...id, value: decodeValue(value, readState) };
+  } catch (thrown) {
+    if (!(thrown instanceof MalformedFrame)) throw thrown;
+    const message = `a record of a share group is unreadable: ${thrown.message}`;
+    throw new OttlaError("CORRUPT_MESSAGE", message);
+  }
+}
+
+function beginKey(version: number, groupId: string): WireWriter {
+  const writer = scratch.reset();
+  writer.int16(version);
+  writer.string(groupId);
+  return writer;
+}
+
+function encodeValue<Value>(
+  value: Value | null,
+  write: (writer: WireWriter, value: Value) => void,
+): Uint8Array | null {
+  if (value === null) return null;
+  const writer = scratch.reset();
+  writer.int16(VALUE_VERSION);
+  write(writer, value);
+  writer.uvarint(0);
+  return writer.toBytes();
+}
+
+function decodeValue<Value>(
+  bytes: Uint8Array | null,
+  read: (reader: WireReader) => Value,
+): Value | null {
+  if (bytes === null) return null;
+  const reader = new WireReader(bytes);
+  const version = reader.int16();
+  if (version !== VALUE_VERSION) {
+    const message = `a record of a share group has version ${version}; this release reads ${VALUE_VERSION}`;
+    throw new OttlaError("UNSUPPORTED_FOR_MESSAGE_FORMAT", message);
+  }
+  const value = read(reader);
+  reader.skipTags();
+  return value;
+}
+
+function writeMember(writer: WireWriter, member: ShareMemberValue): void {
+  writer.int32(member.epoch);
+  writer.int32(member.previousEpoch);
+  writer.compactNullableString(member.rackId);
+  writer.compactString(member.clientId);
+  writer.compactString(member.clientHost);
+  writer.compactCount(member.topics.length);
+  for (const topic of member.topics) writer.compactString(topic);
+  writer.compactCount(member.assignment.size);
+  for (const [topicId, partitions] of member.assignment) {
+    writer.compactString(topicId);
+    writer.compactCount(partitions.length);
+    for (const partition of partitions) writer.uvarint(partition);
+  }
+}
+
+function readMember(reader: WireReader): ShareMemberValue {
+  const readTopic = (): [TopicId, PartitionIndex[]] => [
+    reader.compactString(),
+    readList(reader, () => reader.uvarint()),
+  ];
+  return {
+    epoch: reader.int32(),
+    previousEpoch: reader.int32(),
+    rackId: reader.compactNullableString(),
+    clientId: reader.compactString(),
+    clientHost: reader.compactString(),
+    topics: readList(reader, () => reader.compactString()),
+    assignment: new Map(readList(reader, readTopic)),
+  };
+}
+
+function writeState(writer: WireWriter, value: ShareStateValue): void {
+  writer.int64(value.stateEpoch);
+  writer.int32(value.leaderEpoch);
+  writer.int64(value.sequence);
+  writer.int64(value.state.startOffset);
+  writer.compactCount(value.state.ranges.length);
+  for (const range of value.state.ranges) {
+    writer.int64(range.firstOffset);
+    writer.int64(range.lastOffset);
+    writer.uvarint(STATES.indexOf(range.state));
+    writer.uvarint(range.deliveryCount);
+    writer.compactNullableString(range.reason ?? null);
+  }
+}
+
+function readState(reader: WireReader): ShareStateValue {
+  return {
+    stateEpoch: reader.int64(),
+    leaderEpoch: reader.int32(),
+    sequence: reader.int64(),
+    state: { startOffset: reader.int64(), ranges: readList(reader, () => readRange(reader)) },
+  };
+}
+
+function readRange(reader: WireReader): StoredRange {
+  const firstOffset = reader.int64();
+  const lastOffset = reader.int64();
+  const state = STATES[reader.uvarint()];
+  if (state === undefined) throw new MalformedFrame("a range has an unknown state");
+  const range = { firstOffset, lastOffset, state, deliveryCount: reader.uvarint() };
+  const reason = reader.compactNullableString();
+  return reason === null ? range : { ...range, reason };
+}
+
+function readList<Item>(reader: WireReader, read: () => Item): Item[] {
+  const items: Item[] = [];
+  for (let left = reader.compactCount(); left > 0; left--) items.push(read());
+  return items;
+}

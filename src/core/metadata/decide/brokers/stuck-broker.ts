@@ -1,0 +1,61 @@
+/**
+ * Handles a live broker whose storage is stuck. It leaves only the ISRs in which brokers with much
+ * faster disks can take over, and is fenced only if that holds for all of them.
+ */
+import type { BrokerId } from "../../../model/ids.ts";
+import type { MetadataImage, TopicImage } from "../../image.ts";
+import { configuredMinIsr, effectiveMinIsr } from "../../image-configs.ts";
+import { changePartitions, type Electable, electableIn } from "../../partition-change.ts";
+import type { MetadataRecord, PartitionState } from "../../records.ts";
+
+export interface StuckBroker {
+  readonly id: BrokerId;
+  /** The age of its oldest storage operation. */
+  readonly pendingMs: number;
+  /** The brokers whose disks have just proved to be much faster. */
+  readonly faster: ReadonlySet<BrokerId>;
+}
+
+/**
+ * Until then the broker stays in an ISR that would be too small without it, because slow writes are
+ * better than failed ones. After it, writes time out anyway.
+ */
+const HUNG_MS = 10_000;
+
+/** Returns no records if nothing would get better. Changes at most `limit` partitions. */
+export function decideStuckBroker(
+  image: MetadataImage,
+  { id, pendingMs, faster }: StuckBroker,
+  options: { readonly limit: number; readonly properties: ReadonlyMap<string, string> },
+): readonly MetadataRecord[] {
+  const broker = image.brokers.get(id);
+  const available = electableIn(image, new Set([id]));
+  const isBetter = (other: BrokerId): boolean => faster.has(other) && available(other) === "yes";
+  if (broker === undefined || broker.fenced || ![...faster].some(isBetter)) return [];
+  const canLeave = (state: PartitionState, topic: TopicImage): boolean => {
+    if (![...state.isr, ...state.elr].some(isBetter)) return false;
+    const minIsr = effectiveMinIsr(configuredMinIsr(image, topic.name), state);
+    return pendingMs > HUNG_MS || state.replicas.filter(isBetter).length >= minIsr;
+  };
+  const electable: Electable = (other) =>
+    available(other) === "yes" && !faster.has(other) ? "last-resort" : available(other);
+  let isNeeded = false;
+  const records = changePartitions(image, {
+    ...options,
+    electable,
+    goalOf: (state, topic) => {
+      if (!state.isr.includes(id)) return undefined;
+      if (canLeave(state, topic)) {
+        return { isr: state.isr.filter((other) => other !== id), unclean: false };
+      }
+      isNeeded = true;
+      // The broker is not electable here, so an empty goal moves only the leadership.
+      return state.leader === id && state.isr.some(isBetter) ? { unclean: false } : undefined;
+    },
+  });
+  const change = { type: "broker-change", brokerId: id, brokerEpoch: broker.epoch } as const;
+  if (!isNeeded && records.length < options.limit) return [...records, { ...change, fenced: true }];
+  // Without the mark, the leaders of idle partitions would add the broker back at once.
+  const isMarked = broker.inControlledShutdown || records.length === 0;
+  return isMarked ? records : [{ ...change, inControlledShutdown: true }, ...records];
+}

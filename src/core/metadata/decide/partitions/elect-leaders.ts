@@ -1,0 +1,139 @@
+/** Leader elections that an operator requests, and the periodic preferred leader election. */
+import { OttlaError } from "../../../model/errors.ts";
+import { NONE, type PartitionIndex, partitionKey } from "../../../model/ids.ts";
+import { LIMITS } from "../../../model/limits.ts";
+import type { ElectLeaderResult, ElectLeaders } from "../../commands.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
+import { minIsrOf } from "../../image-configs.ts";
+import { changePartition, changePartitions, electableIn, withEnd } from "../../partition-change.ts";
+import type { MetadataRecord, PartitionState } from "../../records.ts";
+import { type Decision, itemErrorOf } from "../decision.ts";
+
+export function decideElectLeaders(
+  image: MetadataImage,
+  request: ElectLeaders,
+): Decision<{ readonly partitions: readonly ElectLeaderResult[] }> {
+  const records: MetadataRecord[] = [];
+  const seen = new Set<string>();
+  // An election of all partitions is not meant to elect replicas that are still being added.
+  const evenAdded = request.partitions !== null;
+  const partitions = (request.partitions ?? partitionsNeedingElection(image, request.type)).map(
+    (item) => {
+      const { topic: name, partition } = item;
+      let leader = NONE;
+      const error = itemErrorOf(() => {
+        const topic = topicByName(image, name);
+        const state = topic?.partitions[partition];
+        if (topic === undefined || state === undefined) {
+          throw new OttlaError(
+            "UNKNOWN_TOPIC_OR_PARTITION",
+            topic === undefined
+              ? `topic ${name} does not exist`
+              : `topic ${name} has no partition ${partition}; it has ${topic.partitions.length}`,
+          );
+        }
+        ({ leader } = state);
+        const key = partitionKey(topic.id, partition);
+        if (seen.has(key)) {
+          throw new OttlaError(
+            "DUPLICATE_RESOURCE",
+            `partition ${name}-${partition} is listed more than once`,
+          );
+        }
+        seen.add(key);
+        const change = electOne(image, { topic, partition, state, type: request.type, evenAdded });
+        records.push(...withEnd(topic.id, partition, state, change, electableIn(image)));
+        leader = change.leader ?? leader;
+      });
+      return { topic: name, partition, leader, error };
+    },
+  );
+  return { records, reply: { partitions } };
+}
+
+function electOne(
+  image: MetadataImage,
+  one: {
+    readonly topic: TopicImage;
+    readonly partition: PartitionIndex;
+    readonly state: PartitionState;
+    readonly type: ElectLeaders["type"];
+    readonly evenAdded: boolean;
+  },
+) {
+  const { topic, partition, state, type, evenAdded } = one;
+  const electable = electableIn(image);
+  const [preferred] = state.replicas;
+  if (type === "preferred" ? state.leader === preferred : state.leader !== NONE) {
+    throw new OttlaError("ELECTION_NOT_NEEDED", `broker ${state.leader} is already the leader`);
+  }
+  const change = changePartition(
+    topic.id,
+    partition,
+    state,
+    type === "preferred" ? { preferred: true } : { unclean: true, evenAdded },
+    { electable, minIsr: minIsrOf(image, topic.name, state) },
+  );
+  const leader = change?.leader ?? NONE;
+  if (change !== undefined && (type === "preferred" ? leader === preferred : leader !== NONE)) {
+    return change;
+  }
+  if (type === "preferred") {
+    throw new OttlaError(
+      "PREFERRED_LEADER_NOT_AVAILABLE",
+      `broker ${preferred} is not a live member of the ISR ${state.isr.join(", ")}`,
+    );
+  }
+  throw new OttlaError(
+    "ELIGIBLE_LEADERS_NOT_AVAILABLE",
+    `none of the replicas ${state.replicas.join(", ")} is alive and has a usable log`,
+  );
+}
+
+/**
+ * Returns the partitions for an election of all partitions, starting with those that have a
+ * candidate. The list is capped, because more would block the controller and the results would not
+ * fit in a message. Repeating the request handles the rest.
+ */
+function partitionsNeedingElection(
+  image: MetadataImage,
+  type: ElectLeaders["type"],
+): readonly { readonly topic: string; readonly partition: PartitionIndex }[] {
+  const electable = electableIn(image);
+  const able: { topic: string; partition: PartitionIndex }[] = [];
+  const unable: typeof able = [];
+  for (const topic of image.topics.values()) {
+    topic.partitions.forEach(({ isr, leader, replicas }, partition) => {
+      const [preferred = NONE] = replicas;
+      if (type === "preferred" ? leader === preferred : leader !== NONE) return;
+      const isAble =
+        type === "preferred"
+          ? isr.includes(preferred) && electable(preferred) === "yes"
+          : replicas.some((id) => electable(id) !== "no");
+      (isAble ? able : unable).push({ topic: topic.name, partition });
+    });
+  }
+  return [...able, ...unable].slice(0, LIMITS.partitionsPerReportCount);
+}
+
+/** Moves at most `limit` leaders, so that brokers do not get a burst of leader changes. */
+export function decideBalance(
+  image: MetadataImage,
+  options: { readonly limit: number; readonly properties: ReadonlyMap<string, string> },
+): readonly MetadataRecord[] {
+  const electable = electableIn(image);
+  let count = 0;
+  return changePartitions(image, {
+    electable,
+    properties: options.properties,
+    goalOf: (state) => {
+      const [preferred] = state.replicas;
+      if (preferred === undefined || state.leader === preferred || count >= options.limit) {
+        return undefined;
+      }
+      if (!state.isr.includes(preferred) || electable(preferred) !== "yes") return undefined;
+      count++;
+      return { preferred: true };
+    },
+  });
+}

@@ -1,0 +1,28 @@
+/**
+ * Repairs partitions when a controller becomes active. The previous controller may have died
+ * between the entries of one change, or may have run with different properties.
+ */
+import { NONE } from "../../../model/ids.ts";
+import type { MetadataImage, TopicImage } from "../../image.ts";
+import { LogEnds } from "../../log-ends.ts";
+import { changePartitions, electableIn } from "../../partition-change.ts";
+import type { MetadataRecord } from "../../records.ts";
+
+/** Returns no records if the image is consistent. `topics` defaults to all topics. */
+export function decideReconcile(
+  image: MetadataImage,
+  properties: ReadonlyMap<string, string>,
+  topics: Iterable<TopicImage> = image.topics.values(),
+  logEnds: LogEnds = new LogEnds(),
+): readonly MetadataRecord[] {
+  const electable = electableIn(image);
+  return changePartitions(image, {
+    electable,
+    properties,
+    topics,
+    goalOf: (state, topic, partition) => ({
+      isr: state.isr.filter((id) => electable(id) !== "no"),
+      ...(state.leader === NONE ? { ranked: logEnds.ranked(topic.id, partition, state) } : {}),
+    }),
+  });
+}

@@ -1,0 +1,67 @@
+/** Adds partitions to a topic. The partition count cannot be reduced. */
+import { OttlaError } from "../../../model/errors.ts";
+import { internalTopic } from "../../../model/internal-topics.ts";
+import type { CreatePartitions } from "../../commands.ts";
+import { type MetadataImage, topicByName } from "../../image.ts";
+import { configuredMinIsr } from "../../image-configs.ts";
+import type { DecideContext, Decision } from "../decision.ts";
+import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
+import { checkPartitionsCount, checkTotal } from "./create-topics.ts";
+
+export function decideCreatePartitions(
+  image: MetadataImage,
+  request: CreatePartitions,
+  context: Pick<DecideContext, "seed">,
+): Decision<Record<string, never>> {
+  const { partitionsCount, assignment } = request;
+  const topic = topicByName(image, request.topic);
+  if (topic === undefined) {
+    throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${request.topic} does not exist`, {
+      field: "topic",
+    });
+  }
+  const internal = internalTopic(topic.name, image.metadataVersion);
+  if (internal !== undefined) {
+    throw new OttlaError(
+      "INVALID_PARTITIONS",
+      `partitions is ${partitionsCount}; internal topic ${topic.name} must keep its ${topic.partitions.length} partitions, or ${internal.owner} would not find its stored state`,
+      { field: "partitions" },
+    );
+  }
+  checkPartitionsCount(partitionsCount);
+  const now = topic.partitions.length;
+  if (partitionsCount <= now) {
+    throw new OttlaError(
+      "INVALID_PARTITIONS",
+      `partitions is ${partitionsCount}; topic ${topic.name} has ${now} already, and partitions can only be added`,
+      { field: "partitions" },
+    );
+  }
+  const newCount = partitionsCount - now;
+  checkTotal(partitionsCountIn(image) + newCount);
+  const first = topic.partitions[0];
+  // During a reassignment the partition temporarily has extra replicas.
+  const moving = first?.removing.length ?? 0;
+  const replicationFactor = (first?.replicas.length ?? 1) - moving;
+  if (assignment.length > 0) {
+    if (assignment.length !== newCount) {
+      throw new OttlaError(
+        "INVALID_REPLICA_ASSIGNMENT",
+        `the assignment has ${assignment.length} partitions, but ${newCount} are being added`,
+        { field: "assignment" },
+      );
+    }
+    checkAssignment(image, assignment, replicationFactor);
+  }
+  const replicas =
+    assignment.length > 0
+      ? assignment
+      : placePartitions(image, {
+          partitionsCount: newCount,
+          replicationFactor,
+          seed: context.seed,
+        });
+  const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
+  const records = replicas.map((ids, index) => newPartition(image, of, now + index, ids));
+  return { records: request.validateOnly ? [] : records, reply: {} };
+}

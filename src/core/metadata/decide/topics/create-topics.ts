@@ -1,0 +1,231 @@
+/**
+ * Creates topics. Each succeeds or fails independently. A request with very many partitions is
+ * decided in parts.
+ */
+import { validateConfigValue } from "../../../../config/definitions.ts";
+import { configNumber, resolveConfig } from "../../../../config/values.ts";
+import { OttlaError } from "../../../model/errors.ts";
+import { NONE, type TopicId } from "../../../model/ids.ts";
+import { LIMITS } from "../../../model/limits.ts";
+import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
+import type { MetadataImage } from "../../image.ts";
+import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
+import { partitionHosts } from "../../node-roles.ts";
+import type { MetadataRecord } from "../../records.ts";
+import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
+import {
+  checkAssignment,
+  newPartition,
+  partitionsCountIn,
+  placeableBrokers,
+  placePartitions,
+} from "./assignment.ts";
+import { checkTopicName, NameCollisions } from "./topic-names.ts";
+
+export function decideCreateTopics(
+  image: MetadataImage,
+  request: CreateTopics,
+  context: DecideContext,
+  previous: { readonly topics: readonly CreateTopicResult[] } = { topics: [] },
+): Decision<{ readonly topics: readonly CreateTopicResult[] }> {
+  if (request.topics.length > LIMITS.topicsPerRequestCount) {
+    throw new OttlaError(
+      "LIMIT_EXCEEDED",
+      `the request has ${request.topics.length} topics; the limit is ${LIMITS.topicsPerRequestCount}`,
+      { field: "topics" },
+    );
+  }
+  const records: MetadataRecord[] = [];
+  const names = new Map<string, number>();
+  for (const { name } of request.topics) names.set(name, (names.get(name) ?? 0) + 1);
+  const collisions = new NameCollisions(image);
+  let totalCount = partitionsCountIn(image);
+  const create = (topic: NewTopic, index: number): CreateTopicResult => {
+    const topicId = context.topicIds[index] as TopicId;
+    let planned: Plan | undefined;
+    const error = itemErrorOf(() => {
+      if ((names.get(topic.name) ?? 0) > 1) {
+        throw new OttlaError("DUPLICATE_RESOURCE", `topic ${topic.name} is listed more than once`, {
+          field: "name",
+        });
+      }
+      checkTopicName(topic.name);
+      if (image.topicIds.has(topic.name)) {
+        throw new OttlaError("TOPIC_ALREADY_EXISTS", `topic ${topic.name} exists already`, {
+          field: "name",
+        });
+      }
+      collisions.check(topic.name);
+      for (const [key, value] of Object.entries(topic.configs)) {
+        validateConfigValue("topic", key, value);
+      }
+      const seed = (context.seed + index) >>> 0;
+      const plan = planPartitions(
+        image,
+        topic,
+        { ...context, seed, totalCount },
+        request.validateOnly,
+      );
+      totalCount += plan.partitionsCount;
+      collisions.add(topic.name);
+      planned = plan;
+    });
+    if (planned === undefined) {
+      return {
+        name: topic.name,
+        error,
+        topicId: "",
+        partitionsCount: NONE,
+        replicationFactor: NONE,
+      };
+    }
+    if (!request.validateOnly) records.push(...topicRecords(image, topic, topicId, planned));
+    return {
+      name: topic.name,
+      error: null,
+      topicId: request.validateOnly ? "" : topicId,
+      partitionsCount: planned.partitionsCount,
+      replicationFactor: planned.replicationFactor,
+    };
+  };
+  // Topics of earlier parts are skipped, so that one that was deleted since is not recreated.
+  const topics = [...previous.topics];
+  for (const topic of request.topics.slice(topics.length)) {
+    const isPart = records.length >= (context.limit ?? Number.POSITIVE_INFINITY);
+    if (isPart) return { records, reply: { topics }, isPart };
+    topics.push(create(topic, topics.length));
+  }
+  return { records, reply: { topics } };
+}
+
+const REPLICATION_FACTOR = "default.replication.factor";
+
+/** Caps the factor at the registered brokers. Throws while a new cluster is still registering. */
+function clampedReplicationFactor(
+  image: MetadataImage,
+  configured: number,
+  { votersCount }: DecideContext,
+): number {
+  const registered = partitionHosts(image).length;
+  const expected = Math.min(configured, votersCount);
+  if (registered < expected) {
+    throw new OttlaError(
+      "BROKER_NOT_AVAILABLE",
+      `the replication factor is ${configured}, but only ${registered} brokers are registered, fewer than the ${votersCount} of controller.quorum.voters`,
+      { field: "replicationFactor" },
+    );
+  }
+  return Math.min(configured, Math.max(1, placeableBrokers(image).length));
+}
+
+function checkConfiguredFactor(
+  image: MetadataImage,
+  configured: number,
+  context: DecideContext,
+): void {
+  if (clampedReplicationFactor(image, configured, context) === configured) return;
+  throw new OttlaError(
+    "INVALID_REPLICATION_FACTOR",
+    `${REPLICATION_FACTOR} is ${configured}; it must be from 1 to ${placeableBrokers(image).length}, the number of registered brokers`,
+    { field: "replicationFactor" },
+  );
+}
+
+interface Plan {
+  readonly partitionsCount: number;
+  readonly replicationFactor: number;
+  readonly replicas: readonly (readonly number[])[];
+}
+
+/** `totalCount` is the number of partitions in the cluster before this topic. */
+function planPartitions(
+  image: MetadataImage,
+  topic: NewTopic,
+  context: DecideContext & { readonly totalCount: number },
+  validateOnly: boolean,
+): Plan {
+  const { assignment } = topic;
+  if (assignment.length > 0) {
+    const replicationFactor = assignment[0]?.length ?? 0;
+    checkAgrees("partitionsCount", topic.partitionsCount, assignment.length);
+    checkAgrees("replicationFactor", topic.replicationFactor, replicationFactor);
+    checkPartitionsCount(assignment.length);
+    checkTotal(context.totalCount + assignment.length);
+    checkAssignment(image, assignment, replicationFactor);
+    return { partitionsCount: assignment.length, replicationFactor, replicas: assignment };
+  }
+  const sources = { allBrokers: image.configs.get("broker:"), properties: context.properties };
+  const partitionsCount =
+    topic.partitionsCount === NONE
+      ? configNumber("broker", "num.partitions", sources)
+      : topic.partitionsCount;
+  checkPartitionsCount(partitionsCount);
+  // Checked before placement, which could take a minute for a request with far too many partitions.
+  checkTotal(context.totalCount + partitionsCount);
+  const byDefault = topic.replicationFactor === NONE;
+  const wanted = byDefault
+    ? configNumber("broker", REPLICATION_FACTOR, sources)
+    : topic.replicationFactor;
+  // Only the built-in default adapts to a small cluster; a configured factor is kept or refused.
+  const clamps = byDefault
+    ? resolveConfig("broker", REPLICATION_FACTOR, sources).source === "DEFAULT_CONFIG"
+    : topic.clampReplicationFactor === true;
+  if (byDefault && !clamps) checkConfiguredFactor(image, wanted, context);
+  const replicationFactor = clamps ? clampedReplicationFactor(image, wanted, context) : wanted;
+  const replicas = placePartitions(image, {
+    // Placing one partition checks as much as placing all.
+    partitionsCount: validateOnly ? 1 : partitionsCount,
+    replicationFactor,
+    seed: context.seed,
+  });
+  return { partitionsCount, replicationFactor, replicas };
+}
+
+function checkAgrees(field: string, asked: number, assigned: number): void {
+  if (asked === NONE || asked === assigned) return;
+  throw new OttlaError(
+    "INVALID_REQUEST",
+    `${field} is ${asked}, but the assignment says ${assigned}; leave it out (-1)`,
+    { field },
+  );
+}
+
+export function checkPartitionsCount(count: number): void {
+  if (count >= 1 && count <= LIMITS.partitionsPerTopicCount) return;
+  throw new OttlaError(
+    "INVALID_PARTITIONS",
+    `partitions is ${count}; it must be from 1 to ${LIMITS.partitionsPerTopicCount}`,
+    { field: "partitions" },
+  );
+}
+
+export function checkTotal(count: number): void {
+  if (count <= LIMITS.partitionsPerClusterCount) return;
+  throw new OttlaError(
+    "LIMIT_EXCEEDED",
+    `the cluster would have ${count} partitions; the limit is ${LIMITS.partitionsPerClusterCount}`,
+    { field: "partitions" },
+  );
+}
+
+function topicRecords(
+  image: MetadataImage,
+  topic: NewTopic,
+  topicId: TopicId,
+  plan: Plan,
+): readonly MetadataRecord[] {
+  const { name } = topic;
+  const minIsr = configNumber("topic", MIN_INSYNC_REPLICAS, {
+    ...topicSources(image, name, new Map()),
+    topic: new Map(Object.entries(topic.configs)),
+  });
+  return [
+    { type: "topic", topicId, name },
+    ...Object.entries(topic.configs).map(
+      ([key, value]): MetadataRecord => ({ type: "config", resource: "topic", name, key, value }),
+    ),
+    ...plan.replicas.map((replicas, partition) =>
+      newPartition(image, { topicId, minIsr }, partition, replicas),
+    ),
+  ];
+}

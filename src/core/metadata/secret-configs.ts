@@ -1,0 +1,42 @@
+/**
+ * Keeps secrets out of the metadata log. Brokers read passwords only from their own properties.
+ * The log records that the key is set, which DescribeConfigs shows, and never its value.
+ */
+import { BROKER_CONFIG_KEYS, isOpenKey } from "../../config/definitions.ts";
+import type { ConfigOperation } from "./commands.ts";
+import type { ConfigResourceType } from "./records.ts";
+
+/** Stored in place of a secret. */
+const HIDDEN = "[hidden]";
+
+const LISTENER_PREFIX = /^listener\.name\.[^.]+\./;
+
+/** `listener.name.external.ssl.client.auth` is `ssl.client.auth` for one listener. */
+function withoutListenerPrefix(key: string): string {
+  return key.replace(LISTENER_PREFIX, "");
+}
+
+/** As in Kafka, a listener's or a plug-in's key of unknown type counts as a secret. */
+function isSecretConfig(resource: ConfigResourceType, key: string): boolean {
+  if (resource !== "broker") return false;
+  const type = BROKER_CONFIG_KEYS.get(withoutListenerPrefix(key))?.type;
+  return type === "password" || (type === undefined && isOpenKey(resource, key));
+}
+
+export function storedValue(resource: ConfigResourceType, key: string, value: string): string {
+  return value !== "" && isSecretConfig(resource, key) ? HIDDEN : value;
+}
+
+/**
+ * Listeners call this before they forward a change: during a rolling upgrade the active controller may
+ * run a release that stores whatever it receives.
+ */
+export function withoutSecrets(
+  resource: ConfigResourceType,
+  operations: readonly ConfigOperation[],
+): ConfigOperation[] {
+  return operations.map((operation) => {
+    const { key, value } = operation;
+    return value === null ? operation : { ...operation, value: storedValue(resource, key, value) };
+  });
+}

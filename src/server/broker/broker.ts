@@ -1,0 +1,599 @@
+/** A broker: the operations that listeners call, on top of the components that `Lifecycle` runs. */
+
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { groupsConfig } from "../../config/groups-config.ts";
+import { transactionsConfig } from "../../config/transactions-config.ts";
+import { utf8 } from "../../core/base/bytes.ts";
+import type {
+  ControllerRequests,
+  QuorumDescription,
+  UpgradeCluster,
+  UpgradeClusterResult,
+} from "../../core/metadata/commands.ts";
+import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
+import { partitionHosts } from "../../core/metadata/node-roles.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, NONE } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { TrafficTotals } from "../../ports/gateway-messages.ts";
+import type { PeerAddress } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { ProbedReplica, ReplicaProbe } from "../../ports/replica-probe.ts";
+import type { GroupApi } from "../coordinator/groups/group-api.ts";
+import { GroupCoordinator } from "../coordinator/groups/group-coordinator.ts";
+import { GroupMetrics } from "../coordinator/groups/group-metrics.ts";
+import { LogEnds } from "../coordinator/groups/log-ends.ts";
+import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
+import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
+import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
+import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
+import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
+import type {
+  DeleteRecordsOne,
+  DeleteRecordsResult,
+  DescribeConfigsOne,
+  DescribedConfigs,
+  DescribedLogDirectory,
+  DescribedProducers,
+} from "./admin/admin-api.ts";
+import { deleteRecordsOf } from "./admin/delete-records.ts";
+import { describeProducersOf } from "./admin/descriptions.ts";
+import { probeReplicas } from "./admin/replica-probe.ts";
+import { upgradeCluster } from "./admin/upgrade-cluster.ts";
+import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
+import type { Caller } from "./caller.ts";
+import type { BrokerAccess, CallerApi } from "./caller-api.ts";
+import { CaughtUp } from "./caught-up.ts";
+import { DelayedFetch } from "./fetch/delayed-fetch.ts";
+import type {
+  FetchMemory,
+  FetchOptions,
+  FetchSink,
+  FetchStreamControl,
+  PartitionFetch,
+  PendingFetch,
+} from "./fetch/fetch-api.ts";
+import { leaderEpochEnd, listOffset } from "./fetch/offset-lookup.ts";
+import type {
+  LeaderEpochOne,
+  LeaderEpochResult,
+  ListOffsetOne,
+  ListOffsetResult,
+} from "./fetch/offsets-api.ts";
+import {
+  LEADER_SELECTOR,
+  RackAwareSelector,
+  type ReplicaSelector,
+} from "./fetch/replica-selector.ts";
+import { StreamingFetch } from "./fetch/streaming-fetch.ts";
+import type { Audit } from "./guard/audit.ts";
+import { Guard, guardSettingsOf } from "./guard/guard.ts";
+import { Lifecycle } from "./lifecycle.ts";
+import { MetadataBarrier } from "./metadata-barrier.ts";
+import { registerBrokerMetrics } from "./metrics/broker-metrics.ts";
+import { Traffic } from "./metrics/traffic.ts";
+import { Partitions } from "./partitions.ts";
+import { ProduceService } from "./produce/produce.ts";
+import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import { ProducerIds } from "./produce/producer-ids.ts";
+import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
+import { brokerShares } from "./share/broker-shares.ts";
+import type { ShareApi } from "./share/share-api.ts";
+import { ShareCoordination } from "./share/share-coordination.ts";
+import type { ShareService } from "./share/share-service.ts";
+import { type FoundTopic, Topics } from "./topics.ts";
+import { PartitionTransactions } from "./transactions/partition-transactions.ts";
+
+export interface ShutdownOptions {
+  /** Moves leaders away first, up to `controlled.shutdown.max.ms`. Default true. */
+  readonly controlled?: boolean;
+}
+
+export class Broker implements ListenerApi, BrokerAccess {
+  readonly brokerId: BrokerId;
+  readonly schemaLog: SchemaLog;
+  readonly audit: Audit;
+  readonly #guard: Guard;
+  readonly #ports: Ports;
+  readonly #lifecycle: Lifecycle;
+  readonly #partitions: Partitions;
+  readonly #barrier: MetadataBarrier;
+  readonly #traffic: Traffic;
+  readonly #selector: ReplicaSelector;
+  readonly #produceService: ProduceService;
+  readonly #topics: Topics;
+  readonly #producerIds: ProducerIds;
+  readonly #groups: GroupCoordinator;
+  readonly #transactions: TransactionCoordinator;
+  readonly #partitionTransactions: PartitionTransactions;
+  readonly #shares: ShareService;
+  readonly #shareGroups: ShareCoordination;
+  readonly #fetches = new Set<StreamingFetch>();
+  readonly #onceFetches = new Set<DelayedFetch>();
+  readonly #caughtUp = new CaughtUp(this);
+  #stopping = false;
+  #stopped = false;
+
+  private constructor(ports: Ports, lifecycle: Lifecycle) {
+    const { config, loader, replicas, session } = lifecycle;
+    const { nodeId: self, requestTimeoutMs } = config;
+    this.brokerId = self;
+    this.#ports = ports;
+    this.#lifecycle = lifecycle;
+    const image = (): MetadataImage => loader.image;
+    const groups = groupsConfig(config.properties);
+    const isCurrent = (): boolean => lifecycle.hasCurrentMetadata;
+    this.#guard = new Guard(ports, { broker: this, isCurrent, ...guardSettingsOf(config) });
+    this.audit = this.#guard.audit;
+    const barrier = metadataBarrier(ports, lifecycle);
+    this.#barrier = barrier;
+    this.#partitions = new Partitions({ self, image, replicas, isCurrent, barrier });
+    this.#selector = config.rackAwareReads
+      ? new RackAwareSelector({ self, image })
+      : LEADER_SELECTOR;
+    this.#traffic = new Traffic(ports, { isTopic: (name) => image().topicIds.has(name) });
+    this.#partitionTransactions = new PartitionTransactions(ports, {
+      lifecycle,
+      partitions: this.#partitions,
+      coordinator: () => this.#transactions,
+      writeOffsetsMarker: (leader, marker) => this.#groups.writeMarker(leader, marker),
+    });
+    const { links, permissions, permits } = this.#partitionTransactions;
+    this.#produceService = new ProduceService(ports, {
+      permits,
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+    });
+    this.#topics = new Topics(ports, {
+      image,
+      isCurrent,
+      autoCreate: config.autoCreateTopicsEnable,
+      replicationFactor: Number(config.properties.get("default.replication.factor") ?? NONE),
+      newInternalTopic: (name) => newInternalTopic(name, groups),
+      timeoutMs: requestTimeoutMs,
+      createTopics: (request) => session.request("create-topics", request, requestTimeoutMs),
+    });
+    this.schemaLog = new SchemaLog(ports, {
+      image,
+      barrier,
+      groups,
+      partitions: this.#partitions,
+      topics: this.#topics,
+      produce: (one) => this.#produceService.produce(one),
+    });
+    this.#producerIds = new ProducerIds(async () => {
+      const { brokerEpoch } = session;
+      if (brokerEpoch === NONE) {
+        throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${self} is not registered yet`);
+      }
+      const request = { brokerId: self, brokerEpoch };
+      return await session.request("allocate-producer-ids", request, requestTimeoutMs);
+    });
+    this.#groups = new GroupCoordinator(ports, {
+      self,
+      image,
+      config: groups,
+      topics: this.#topics,
+      askPermission: (question) => permissions.ask(question),
+    });
+    this.#transactions = new TransactionCoordinator(ports, {
+      self,
+      image,
+      isCurrent,
+      config: transactionsConfig(config.properties),
+      groups,
+      topics: this.#topics,
+      producerIds: this.#producerIds,
+      markers: links,
+    });
+    const { interBrokerListenerName } = config;
+    this.#shareGroups = new ShareCoordination(ports, {
+      lifecycle,
+      groups: this.#groups,
+      produce: (one) => this.produce(one),
+    });
+    this.#shares = brokerShares(ports, {
+      config,
+      image,
+      isCurrent,
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+      store: this.#shareGroups.links,
+    });
+    const { leaderHere } = lifecycle;
+    const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
+    new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
+    lifecycle.onLeaderStarted = (leader) => {
+      this.#groups.onLeaderStarted(leader);
+      this.#transactions.onLeaderStarted(leader);
+    };
+    for (const { leader } of replicas.hosts()) {
+      if (leader !== undefined) lifecycle.onLeaderStarted(leader);
+    }
+    loader.subscribe((delta) => {
+      this.#guard.onMetadata();
+      this.#topics.onMetadata();
+      this.#groups.onMetadata(delta);
+      this.#transactions.onMetadata();
+    });
+    registerBrokerMetrics(ports, {
+      self,
+      image,
+      health: () => this.health(),
+      isStopping: () => this.#stopping,
+      produceInFlightBytes: () => this.#produceService.inFlightBytes,
+      openFetchesCount: () => this.#fetches.size,
+      replicas,
+      metadataLog: lifecycle.metadataLog,
+      logs: lifecycle.logs,
+    });
+  }
+
+  /**
+   * Starts a broker; settles once it listens to the other brokers and has begun to register.
+   * `health` tells when it is ready. Rejects with PORT_IN_USE, DIRECTORY_LOCKED, DIRECTORY_FOREIGN,
+   * DIRECTORY_DAMAGED, DISK_FULL, INVALID_CONFIG, INCONSISTENT_CLUSTER_ID or KAFKA_STORAGE_ERROR;
+   * then nothing is left running.
+   */
+  static async start(ports: Ports, config: BrokerConfig): Promise<Broker> {
+    return new Broker(ports, await Lifecycle.start(ports, config));
+  }
+
+  as(caller: Caller): CallerApi {
+    return this.#guard.as(caller);
+  }
+
+  /** Where the internal listener is bound. */
+  get internalAddress(): PeerAddress {
+    return this.#lifecycle.internalAddress;
+  }
+
+  /** Hands leadership over, closes what is open, stops. Idempotent. */
+  async shutdown(options: ShutdownOptions = {}): Promise<void> {
+    this.#stopping = true;
+    const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
+    await stopped;
+    this.#stopped = true;
+    this.#guard.close();
+    this.#shares.close();
+    this.#shareGroups.links.close();
+    this.#groups.close();
+    this.#transactions.close();
+    this.#partitionTransactions.links.close();
+    for (const fetch of [...this.#fetches]) fetch.close();
+    for (const fetch of [...this.#onceFetches]) fetch.cancel();
+  }
+
+  image(): MetadataImage {
+    return this.#lifecycle.loader.image;
+  }
+
+  controllerId(): BrokerId {
+    return this.#lifecycle.session.activeId;
+  }
+
+  liveBrokers(): readonly BrokerRegistration[] {
+    return partitionHosts(this.image()).filter(({ fenced }) => !fenced);
+  }
+
+  justLostLeaders(): ReadonlySet<BrokerId> {
+    const { config, replicas, session } = this.#lifecycle;
+    const lost = replicas.justLostLeaders();
+    // A fenced broker with a hung metadata disk would otherwise keep naming itself as leader.
+    return session.isFenced ? new Set([...lost, config.nodeId]) : lost;
+  }
+
+  topics(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
+    return this.#topics.find(names, allowAutoCreate);
+  }
+
+  produce(one: ProduceOne): Promise<ProduceResult> {
+    if (one.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(one);
+    return this.#produceService.produce(one);
+  }
+
+  openFetch(sink: FetchSink, memory?: FetchMemory): FetchStreamControl {
+    if (this.#stopping) throw new OttlaError("SHUTTING_DOWN", "the broker is shutting down");
+    const fetch = new StreamingFetch(this.#ports, {
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+      selector: this.#selector,
+      sink,
+      memory,
+      onClosed: (closed) => this.#fetches.delete(closed),
+    });
+    this.#fetches.add(fetch);
+    return fetch;
+  }
+
+  fetchOnce(ones: readonly PartitionFetch[], options: FetchOptions): PendingFetch {
+    const fetch = new DelayedFetch(this.#ports, ones, {
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+      selector: this.#selector,
+      onSettled: (settled) => this.#onceFetches.delete(settled),
+      ...options,
+      // Fetches still wait during a graceful shutdown, or every consumer would poll in a tight
+      // loop.
+      maxWaitMs: this.#stopped ? 0 : options.maxWaitMs,
+    });
+    if (!fetch.settled) this.#onceFetches.add(fetch);
+    return fetch;
+  }
+
+  shareFetch(...call: Parameters<ShareApi["shareFetch"]>): ReturnType<ShareApi["shareFetch"]> {
+    return this.#shares.shareFetch(...call);
+  }
+
+  shareAcknowledge(
+    ...call: Parameters<ShareApi["shareAcknowledge"]>
+  ): ReturnType<ShareApi["shareAcknowledge"]> {
+    return this.#shares.shareAcknowledge(...call);
+  }
+
+  listOffsets(items: readonly ListOffsetOne[]): Promise<readonly ListOffsetResult[]> {
+    return Promise.all(items.map((item) => listOffset(this.#partitions, item)));
+  }
+
+  leaderEpochEnds(items: readonly LeaderEpochOne[]): readonly LeaderEpochResult[] {
+    return items.map((item) => leaderEpochEnd(this.#partitions, item));
+  }
+
+  deleteRecords(
+    items: readonly DeleteRecordsOne[],
+    timeoutMs: number,
+  ): Promise<readonly DeleteRecordsResult[]> {
+    return Promise.all(
+      items.map((item) => deleteRecordsOf(this.#ports, this.#partitions, item, timeoutMs)),
+    );
+  }
+
+  describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {
+    return this.#lifecycle.configs.describe(resources, this.#lifecycle.hasCurrentMetadata);
+  }
+
+  describeProducers(
+    items: Parameters<BrokerApi["describeProducers"]>[0],
+  ): readonly DescribedProducers[] {
+    return items.map(({ topic, partition }) =>
+      describeProducersOf(this.#partitions, topic, partition),
+    );
+  }
+
+  describeLogDirectories(): Promise<readonly DescribedLogDirectory[]> {
+    return this.#lifecycle.moves.describe();
+  }
+
+  moveReplicas(
+    ...call: Parameters<BrokerApi["moveReplicas"]>
+  ): ReturnType<BrokerApi["moveReplicas"]> {
+    return Promise.resolve(this.#lifecycle.moves.start(...call));
+  }
+
+  initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }> {
+    return this.#producerIds.init();
+  }
+
+  probeReplicas(probe: ReplicaProbe): readonly ProbedReplica[] {
+    const broker = { self: this.brokerId, clock: this.#ports.clock };
+    return probeReplicas(broker, this.#lifecycle.replicas, probe);
+  }
+
+  trafficTotals(): TrafficTotals {
+    const { logs, replicas } = this.#lifecycle;
+    const divergedCount = [...replicas.hosts()].filter((host) => host.follower?.isDiverged).length;
+    return { fullDirectories: logs.fullDirectories, divergedCount, ...this.#traffic.totals() };
+  }
+
+  /** This broker's local view of the metadata quorum. */
+  quorumStatus(): MetadataLogStatus {
+    return this.#lifecycle.metadataLog.status();
+  }
+
+  describeQuorum(): Promise<QuorumDescription> {
+    const { session, config } = this.#lifecycle;
+    return session.request("describe-quorum", {}, config.requestTimeoutMs);
+  }
+
+  async controller<Name extends AdminRequestName>(
+    name: Name,
+    request: ControllerRequests[Name]["request"],
+    timeoutMs: number,
+  ): Promise<ControllerRequests[Name]["reply"]> {
+    const { length } = utf8(JSON.stringify(request));
+    if (length > LIMITS.controllerCallBytes) {
+      const message = `the request has ${length} bytes for the controller; the limit is ${LIMITS.controllerCallBytes}, so split the request`;
+      throw new OttlaError("LIMIT_EXCEEDED", message);
+    }
+    return this.#lifecycle.session.request(name, request, timeoutMs);
+  }
+
+  upgradeCluster(request: UpgradeCluster, timeoutMs: number): Promise<UpgradeClusterResult> {
+    const { session } = this.#lifecycle;
+    return upgradeCluster(
+      {
+        ports: this.#ports,
+        config: this.#lifecycle.config,
+        barrier: this.#barrier,
+        image: () => this.image(),
+        askController: (checked, restMs) => session.request("upgrade-cluster", checked, restMs),
+      },
+      request,
+      timeoutMs,
+    );
+  }
+
+  findCoordinator(
+    ...call: Parameters<GroupApi["findCoordinator"]>
+  ): ReturnType<GroupApi["findCoordinator"]> {
+    return this.#groups.findCoordinator(...call);
+  }
+
+  joinGroup(...call: Parameters<GroupApi["joinGroup"]>): ReturnType<GroupApi["joinGroup"]> {
+    return this.#groups.joinGroup(...call);
+  }
+
+  syncGroup(...call: Parameters<GroupApi["syncGroup"]>): ReturnType<GroupApi["syncGroup"]> {
+    return this.#groups.syncGroup(...call);
+  }
+
+  heartbeat(...call: Parameters<GroupApi["heartbeat"]>): ReturnType<GroupApi["heartbeat"]> {
+    return this.#groups.heartbeat(...call);
+  }
+
+  consumerGroupHeartbeat(
+    ...call: Parameters<GroupCoordinator["consumerGroupHeartbeat"]>
+  ): ReturnType<GroupCoordinator["consumerGroupHeartbeat"]> {
+    return this.#groups.consumerGroupHeartbeat(...call);
+  }
+
+  consumerGroupDescribe(
+    ...call: Parameters<GroupCoordinator["consumerGroupDescribe"]>
+  ): ReturnType<GroupCoordinator["consumerGroupDescribe"]> {
+    return this.#groups.consumerGroupDescribe(...call);
+  }
+
+  leaveGroup(...call: Parameters<GroupApi["leaveGroup"]>): ReturnType<GroupApi["leaveGroup"]> {
+    return this.#groups.leaveGroup(...call);
+  }
+
+  offsetCommit(
+    ...call: Parameters<GroupApi["offsetCommit"]>
+  ): ReturnType<GroupApi["offsetCommit"]> {
+    return this.#groups.offsetCommit(...call);
+  }
+
+  offsetFetch(...call: Parameters<GroupApi["offsetFetch"]>): ReturnType<GroupApi["offsetFetch"]> {
+    return this.#groups.offsetFetch(...call);
+  }
+
+  describeGroups(
+    ...call: Parameters<GroupApi["describeGroups"]>
+  ): ReturnType<GroupApi["describeGroups"]> {
+    return this.#groups.describeGroups(...call);
+  }
+
+  deleteGroups(
+    ...call: Parameters<GroupApi["deleteGroups"]>
+  ): ReturnType<GroupApi["deleteGroups"]> {
+    return this.#groups.deleteGroups(...call);
+  }
+
+  deleteOffsets(
+    ...call: Parameters<GroupApi["deleteOffsets"]>
+  ): ReturnType<GroupApi["deleteOffsets"]> {
+    return this.#groups.deleteOffsets(...call);
+  }
+
+  listGroups(...call: Parameters<GroupApi["listGroups"]>): ReturnType<GroupApi["listGroups"]> {
+    return this.#groups.listGroups(...call);
+  }
+
+  watchGroup(...call: Parameters<GroupApi["watchGroup"]>): ReturnType<GroupApi["watchGroup"]> {
+    return this.#groups.watchGroup(...call);
+  }
+
+  shareGroupHeartbeat(
+    ...call: Parameters<ShareGroupApi["shareGroupHeartbeat"]>
+  ): ReturnType<ShareGroupApi["shareGroupHeartbeat"]> {
+    return this.#shareGroups.coordinator.shareGroupHeartbeat(...call);
+  }
+
+  shareGroupDescribe(
+    ...call: Parameters<ShareGroupApi["shareGroupDescribe"]>
+  ): ReturnType<ShareGroupApi["shareGroupDescribe"]> {
+    return this.#shareGroups.coordinator.shareGroupDescribe(...call);
+  }
+
+  describeShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["describeShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["describeShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.describeShareGroupOffsets(...call);
+  }
+
+  alterShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["alterShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["alterShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.alterShareGroupOffsets(...call);
+  }
+
+  deleteShareGroupOffsets(
+    ...call: Parameters<ShareGroupApi["deleteShareGroupOffsets"]>
+  ): ReturnType<ShareGroupApi["deleteShareGroupOffsets"]> {
+    return this.#shareGroups.coordinator.deleteShareGroupOffsets(...call);
+  }
+
+  findTransactionCoordinator(
+    ...call: Parameters<TransactionApi["findTransactionCoordinator"]>
+  ): ReturnType<TransactionApi["findTransactionCoordinator"]> {
+    return this.#transactions.findTransactionCoordinator(...call);
+  }
+
+  initTransactions(
+    ...call: Parameters<TransactionApi["initTransactions"]>
+  ): ReturnType<TransactionApi["initTransactions"]> {
+    return this.#transactions.initTransactions(...call);
+  }
+
+  addPartitions(
+    ...call: Parameters<TransactionApi["addPartitions"]>
+  ): ReturnType<TransactionApi["addPartitions"]> {
+    return this.#transactions.addPartitions(...call);
+  }
+
+  addOffsets(
+    ...call: Parameters<TransactionApi["addOffsets"]>
+  ): ReturnType<TransactionApi["addOffsets"]> {
+    return this.#transactions.addOffsets(...call);
+  }
+
+  endTransaction(
+    ...call: Parameters<TransactionApi["endTransaction"]>
+  ): ReturnType<TransactionApi["endTransaction"]> {
+    return this.#transactions.endTransaction(...call);
+  }
+
+  describeTransactions(
+    ...call: Parameters<TransactionApi["describeTransactions"]>
+  ): ReturnType<TransactionApi["describeTransactions"]> {
+    return this.#transactions.describeTransactions(...call);
+  }
+
+  listTransactions(
+    ...call: Parameters<TransactionApi["listTransactions"]>
+  ): ReturnType<TransactionApi["listTransactions"]> {
+    return this.#transactions.listTransactions(...call);
+  }
+
+  abortTransaction(
+    ...call: Parameters<TransactionApi["abortTransaction"]>
+  ): ReturnType<TransactionApi["abortTransaction"]> {
+    return this.#transactions.abortTransaction(...call);
+  }
+
+  abortPartitionTransaction(
+    ...call: Parameters<BrokerApi["abortPartitionTransaction"]>
+  ): ReturnType<BrokerApi["abortPartitionTransaction"]> {
+    return this.#partitionTransactions.markers.abort(...call);
+  }
+
+  /** Ready once the replicas of this broker have rejoined their ISRs after its start. */
+  caughtUp(): BrokerHealth {
+    return this.#caughtUp.health();
+  }
+
+  health(): BrokerHealth {
+    if (this.#stopping) return { live: true, ready: false, reason: "the broker is shutting down" };
+    const reason = this.#lifecycle.notReadyBecause();
+    return { live: true, ready: reason === "", reason };
+  }
+}
+
+function metadataBarrier(ports: Ports, { loader, session }: Lifecycle): MetadataBarrier {
+  const barrier = new MetadataBarrier(ports.timers, {
+    appliedIndex: () => loader.image.index,
+    readIndex: (timeoutMs) => session.readIndex(timeoutMs),
+  });
+  loader.subscribe(() => barrier.onMetadata());
+  return barrier;
+}

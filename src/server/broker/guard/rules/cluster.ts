@@ -1,0 +1,169 @@
+/** The rules for the cluster as a whole, and the table of the requests that go to the controller. */
+
+import type { ControllerRequests, ItemError } from "../../../../core/metadata/commands.ts";
+import type {
+  JobReply,
+  ReassignmentRequests,
+} from "../../../../core/metadata/reassignment-commands.ts";
+import type { SecurityRequests } from "../../../../core/metadata/security-commands.ts";
+import { type AclOperation, formatAcl } from "../../../../core/security/acl/binding.ts";
+import type { AdminRequestName } from "../../broker-api.ts";
+import {
+  type AdminRule,
+  audited,
+  type Change,
+  errorsOf,
+  partitionName,
+  type Rules,
+} from "./rule.ts";
+import { alterConfigs, createPartitions, createTopics, deleteTopics } from "./topics.ts";
+
+/** The rule of a change that needs one right on the cluster. `describe` words its audit line. */
+function onCluster<Name extends keyof ControllerRequests>(
+  request: string,
+  operation: AclOperation,
+  describe: (
+    asked: ControllerRequests[Name]["request"],
+  ) => Omit<Change<ControllerRequests[Name]["reply"]>, "request">,
+): AdminRule<Name> {
+  return async (call, asked, send) => {
+    call.rights.require(request, operation, "cluster");
+    return await audited(call, { request, ...describe(asked) }, send(asked));
+  };
+}
+
+const electLeaders = onCluster<"elect-leaders">(
+  "ElectLeaders",
+  "alter",
+  ({ partitions, type }) => ({
+    resources: (partitions?.map(partitionName) ?? ["all partitions"]).map(
+      (name) => `${name} (${type})`,
+    ),
+    errors: (reply) => (partitions === null ? [] : errorsOf(reply.partitions)),
+  }),
+);
+
+/** Hides the moves of topics that the caller may not describe. */
+function withVisibleMoves<Name extends keyof ReassignmentRequests>(
+  rule: AdminRule<Name>,
+): AdminRule<Name> {
+  return async (call, asked, send) => {
+    const { job }: JobReply = await rule(call, asked, send);
+    if (job === null) return { job };
+    const moving = job.moving.filter(({ topic }) => call.rights.allows("describe", "topic", topic));
+    return { job: { ...job, moving } };
+  };
+}
+
+export const ADMIN_RULES: {
+  readonly [Name in
+    | AdminRequestName
+    | keyof SecurityRequests
+    | keyof ReassignmentRequests]: AdminRule<Name>;
+} = {
+  "create-topics": createTopics,
+  "delete-topics": deleteTopics,
+  "create-partitions": createPartitions,
+  "alter-configs": alterConfigs,
+  "reassign-partitions": onCluster("AlterPartitionReassignments", "alter", ({ partitions }) => ({
+    resources: partitions.map(
+      (one) => `${partitionName(one)} to ${one.replicas?.join(",") ?? "its original replicas"}`,
+    ),
+    errors: (reply) => errorsOf(reply.partitions),
+  })),
+  "elect-leaders": async (call, asked, send) => {
+    const reply = await electLeaders(call, asked, send);
+    if (asked.partitions !== null) return reply;
+    return {
+      partitions: reply.partitions.filter(({ topic }) =>
+        call.rights.allows("describe", "topic", topic),
+      ),
+    };
+  },
+  "start-reassignment": withVisibleMoves<"start-reassignment">(
+    onCluster("StartReassignment", "alter", ({ brokerId, id, kind, moves }) => ({
+      resources: [
+        `${kind} job ${id} with ${moves.length} moves${brokerId === null ? "" : ` off broker ${brokerId}`}`,
+      ],
+    })),
+  ),
+  "describe-reassignment": withVisibleMoves<"describe-reassignment">(async (call, asked, send) => {
+    call.rights.require("DescribeReassignment", "describe", "cluster");
+    return await send(asked);
+  }),
+  "throttle-reassignment": withVisibleMoves<"throttle-reassignment">(
+    onCluster("ThrottleReassignment", "alter", ({ throttleBytesPerSecond }) => ({
+      resources: [`reassignment job at ${throttleBytesPerSecond ?? "unlimited"} bytes per second`],
+    })),
+  ),
+  "cancel-reassignment": withVisibleMoves<"cancel-reassignment">(
+    onCluster("CancelReassignment", "alter", () => ({ resources: ["reassignment job"] })),
+  ),
+  "unregister-broker": onCluster("UnregisterBroker", "alter", ({ brokerId }) => ({
+    resources: [`broker ${brokerId}`],
+  })),
+  "create-acls": onCluster("CreateAcls", "alter", ({ acls }) => ({
+    resources: acls.map(formatAcl),
+    errors: ({ errors }) => errors,
+  })),
+  "delete-acls": onCluster("DeleteAcls", "alter", ({ filters }) => ({
+    resources: filters.map((filter) => `ACLs that match ${JSON.stringify(filter)}`),
+    errors: (reply) => errorsOf(reply.filters),
+  })),
+  "alter-user-scram-credentials": onCluster("AlterUserScramCredentials", "alter", ({ users }) => ({
+    resources: users.map(({ mode = "alter", name }) => `${mode} user ${name}`),
+    errors: ({ errors }) => errors,
+  })),
+  "alter-client-quotas": onCluster("AlterClientQuotas", "alter-configs", (asked) => ({
+    resources: asked.entries.map(({ entity }) => `quota ${JSON.stringify(entity)}`),
+    errors: ({ errors }) => errors,
+    validateOnly: asked.validateOnly,
+  })),
+};
+
+export const CLUSTER_RULES = {
+  image: ({ broker, rights }) => rights.view() ?? broker.image(),
+
+  // Every client needs these three to find its brokers.
+  controllerId: ({ broker }) => broker.controllerId(),
+  liveBrokers: ({ broker }) => broker.liveBrokers(),
+  justLostLeaders: ({ broker }) => broker.justLostLeaders(),
+
+  async describeQuorum({ broker, rights }) {
+    rights.require("DescribeQuorum", "describe", "cluster");
+    return await broker.describeQuorum();
+  },
+
+  async describeLogDirectories({ broker, rights }) {
+    rights.require("DescribeLogDirs", "describe", "cluster");
+    return (await broker.describeLogDirectories()).map((directory) => ({
+      ...directory,
+      replicas: directory.replicas.filter(({ topic }) => rights.allows("describe", "topic", topic)),
+    }));
+  },
+
+  async moveReplicas(call, items) {
+    const request = "AlterReplicaLogDirs";
+    call.rights.require(request, "alter", "cluster");
+    const resources = items.map(({ topic, partition, path }) => `${topic}-${partition} to ${path}`);
+    const change = {
+      request,
+      resources,
+      errors: (errors: readonly (ItemError | undefined)[]) => errors,
+    };
+    return await audited(call, change, call.broker.moveReplicas(items));
+  },
+
+  async upgradeCluster(call, asked, timeoutMs) {
+    const request = "UpdateFeatures";
+    call.rights.require(request, "alter", "cluster");
+    const resources = [`metadata.version ${asked.metadataVersion ?? "highest"}`];
+    const change = { request, resources, validateOnly: asked.validateOnly };
+    return await audited(call, change, call.broker.upgradeCluster(asked, timeoutMs));
+  },
+
+  controller(call, name, request, timeoutMs) {
+    const rule = ADMIN_RULES[name] as AdminRule<AdminRequestName>;
+    return rule(call, request, (allowed) => call.broker.controller(name, allowed, timeoutMs));
+  },
+} satisfies Partial<Rules>;

@@ -1,0 +1,86 @@
+/**
+ * Metadata that was restored from a copy can be older than the replicas on disk. This adds their
+ * partitions to it, with the survivor as the only replica.
+ */
+import type { BrokerConfig } from "../../../config/broker-config.ts";
+import { groupsConfig } from "../../../config/groups-config.ts";
+import { transactionsConfig } from "../../../config/transactions-config.ts";
+import type { NewTopic } from "../../../core/metadata/commands.ts";
+import { MetadataDelta } from "../../../core/metadata/delta.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { NONE, type TopicId } from "../../../core/model/ids.ts";
+import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
+import {
+  newInternalTopic,
+  newTransactionStateTopic,
+} from "../../coordinator/new-internal-topic.ts";
+import type { StoredReplica } from "../../storage/directory/inventory.ts";
+import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS } from "../schema-log.ts";
+
+/** Leaves out a topic whose name another topic has. */
+export function withUnknownReplicas(
+  image: MetadataImage,
+  stored: readonly StoredReplica[],
+  config: BrokerConfig,
+): MetadataImage {
+  const lastOfTopic = new Map<TopicId, StoredReplica>();
+  for (const replica of stored.toSorted((left, right) => left.partition - right.partition)) {
+    lastOfTopic.set(replica.topicId, replica);
+  }
+  const delta = new MetadataDelta(image);
+  const names = new Set(image.topicIds.keys());
+  for (const { topicId, topic: name, partition: last } of lastOfTopic.values()) {
+    const known = image.topics.get(topicId);
+    let partitionsCount = last + 1;
+    if (known === undefined) {
+      if (names.has(name)) continue;
+      names.add(name);
+      const settings = settingsOf(name, config);
+      partitionsCount = Math.max(partitionsCount, settings.partitionsCount);
+      delta.replay({ type: "topic", topicId, name });
+      for (const [key, value] of Object.entries(settings.configs)) {
+        delta.replay({ type: "config", resource: "topic", name, key, value });
+      }
+    }
+    for (let partition = known?.partitions.length ?? 0; partition < partitionsCount; partition++) {
+      // No replica is known to be in sync.
+      delta.replay({
+        type: "partition",
+        topicId,
+        partition,
+        replicas: [config.nodeId],
+        directories: [""],
+        isr: [],
+        elr: [],
+        lastKnownLeader: config.nodeId,
+        lastKnownLeaderLost: true,
+        adding: [],
+        removing: [],
+        leader: NONE,
+        leaderEpoch: 0,
+        partitionEpoch: 0,
+      });
+    }
+  }
+  return delta.apply(image.index, image.term);
+}
+
+function settingsOf(
+  name: string,
+  { properties }: BrokerConfig,
+): Pick<NewTopic, "configs" | "partitionsCount"> {
+  switch (name) {
+    case OFFSETS_TOPIC:
+      return newInternalTopic(name, groupsConfig(properties));
+    case TRANSACTION_STATE_TOPIC:
+      return newTransactionStateTopic(transactionsConfig(properties));
+    case SCHEMAS_TOPIC:
+      return { partitionsCount: 1, configs: SCHEMAS_TOPIC_CONFIGS };
+    default:
+      // The topic's own settings are lost, and the defaults could delete its records.
+      return {
+        partitionsCount: 1,
+        configs: { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" },
+      };
+  }
+}

@@ -1,0 +1,170 @@
+/** Writes the dead letters of one share partition, with the headers of KIP-1191. */
+import { utf8 } from "../../../core/base/bytes.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
+import {
+  BatchBuilder,
+  decodeRecords,
+  type RecordHeader,
+  type StoredRecord,
+} from "../../../core/record/records.ts";
+import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
+import type { DeadRange, Span } from "../../../core/share-partition/window.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { ReadableReplica } from "../../replication/readable-replica.ts";
+import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
+import type { ShareStore } from "./share-store.ts";
+
+export interface DeadLettersOptions {
+  readonly groupId: string;
+  readonly replica: ReadableReplica;
+  readonly image: () => MetadataImage;
+  readonly store: Pick<ShareStore, "produce">;
+}
+
+const HEADER_PREFIX = "__dlq.errors.";
+const BATCH_BYTES = 256 * 1024;
+const NO_PRODUCER = {
+  codec: "none",
+  producerId: NONE,
+  producerEpoch: NONE,
+  baseSequence: NONE,
+} as const;
+
+/** The records that were read for copying. An offset below `endOffset` without one has been removed. */
+interface Originals {
+  readonly records: ReadonlyMap<Offset, StoredRecord>;
+  readonly endOffset: Offset;
+}
+
+const NO_ORIGINALS: Originals = { records: new Map(), endOffset: Infinity };
+
+export class DeadLetters {
+  readonly #ports: WalkPorts & Pick<Ports, "clock">;
+  readonly #options: DeadLettersOptions;
+
+  constructor(ports: WalkPorts & Pick<Ports, "clock">, options: DeadLettersOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  /**
+   * Writes one batch of letters for the first records of `dead`, and returns their offsets. If the
+   * topic finds it too large, the first letter goes alone, and then without the record's content.
+   */
+  async write(dead: readonly DeadRange[], settings: SharePartitionSettings): Promise<Span[]> {
+    const originals = settings.copiesDeadRecords ? await this.#read(dead) : NO_ORIGINALS;
+    const attempt = async (from: Originals, maxBytes: number): Promise<Span[]> => {
+      const { batch, spans } = this.#build(dead, from, maxBytes);
+      await this.#produce(settings.deadLetterTopic, batch);
+      return spans;
+    };
+    const ifTooLarge = (next: () => Promise<Span[]>) => (thrown: unknown) => {
+      const { code } = toOttlaError(thrown);
+      if (code === "MESSAGE_TOO_LARGE" || code === "RECORD_LIST_TOO_LARGE") return next();
+      throw thrown;
+    };
+    return await attempt(originals, BATCH_BYTES)
+      .catch(ifTooLarge(() => attempt(originals, 0)))
+      .catch(ifTooLarge(() => attempt(NO_ORIGINALS, 0)));
+  }
+
+  async #read(dead: readonly DeadRange[]): Promise<Originals> {
+    const { log, highWatermark } = this.#options.replica;
+    const records = new Map<Offset, StoredRecord>();
+    const { first } = dead[0] as DeadRange;
+    if (first < log.logStartOffset) return { records, endOffset: log.logStartOffset };
+    const batches = await log.read(first, { maxBytes: BATCH_BYTES, upTo: highWatermark });
+    const final = batches.at(-1);
+    if (final === undefined) {
+      throw new OttlaError(
+        "OFFSET_NOT_AVAILABLE",
+        `the high watermark has not reached ${first} yet`,
+      );
+    }
+    let at = 0;
+    let copiedBytes = 0;
+    /** The first record that one batch of letters has no space for. */
+    let endOffset: Offset | undefined;
+    for (const batch of batches) {
+      while ((dead[at]?.last ?? Infinity) < batch.header.baseOffset) at++;
+      if ((dead[at]?.first ?? Infinity) > lastOffset(batch.header)) continue;
+      try {
+        await walkRecords(this.#ports, batch, ({ bytes, end, offset, start }) => {
+          while ((dead[at]?.last ?? Infinity) < offset) at++;
+          if ((dead[at]?.first ?? Infinity) > offset) return at >= dead.length;
+          if (copiedBytes >= BATCH_BYTES) endOffset = offset;
+          // No topic takes a larger record, so its letter has no content.
+          else if (end - start <= LIMITS.batchBytes) {
+            const header = { ...batch.header, recordsCount: 1 };
+            records.set(offset, decodeRecords(header, bytes.slice(start, end))[0] as StoredRecord);
+            copiedBytes += end - start;
+          }
+          return endOffset !== undefined;
+        });
+        if (endOffset !== undefined) return { records, endOffset };
+      } catch (thrown) {
+        // A malformed record is a likely dead letter. It gets one without its content.
+        if (toOttlaError(thrown).code !== "CORRUPT_MESSAGE") throw thrown;
+      }
+    }
+    return { records, endOffset: lastOffset(final.header) + 1 };
+  }
+
+  #build(dead: readonly DeadRange[], originals: Originals, maxBytes: number) {
+    const { groupId, replica } = this.#options;
+    const builder = new BatchBuilder(0);
+    const timestamp = Math.floor(this.#ports.clock.wallMs());
+    const spans: Span[] = [];
+    const fits = (offset: Offset): boolean =>
+      offset < originals.endOffset && (builder.recordsCount === 0 || builder.sizeBytes < maxBytes);
+    for (const { first, last, deliveryCount, reason } of dead) {
+      let offset = first;
+      for (; offset <= last && fits(offset); offset++) {
+        const original = originals.records.get(offset);
+        const headers = [
+          ...(original?.headers.filter(({ key }) => !key.startsWith(HEADER_PREFIX)) ?? []),
+          header("topic", replica.name.topic),
+          header("partition", replica.name.partition),
+          header("offset", offset),
+          header("group", groupId),
+          header("delivery.count", deliveryCount),
+          header("message", reason),
+        ];
+        builder.appendFields(timestamp, original?.key ?? null, original?.value ?? null, headers);
+      }
+      if (offset === first) break;
+      spans.push({ first, last: offset - 1 });
+    }
+    return { batch: builder.seal({ ...NO_PRODUCER, crc32c: this.#ports.codecs.crc32c }), spans };
+  }
+
+  /** Prefers the partition with the source's number, and takes the next one that has a leader. */
+  async #produce(topic: string, batch: Uint8Array): Promise<void> {
+    const { image, replica, store } = this.#options;
+    const { topicIds, topics } = image();
+    const partitions = topics.get(topicIds.get(topic) ?? "")?.partitions;
+    if (partitions === undefined) {
+      throw new OttlaError(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `topic ${topic} does not exist; create it`,
+      );
+    }
+    for (let step = 0; step < partitions.length; step++) {
+      const partition = (replica.name.partition + step) % partitions.length;
+      const leader = partitions[partition]?.leader ?? NONE;
+      if (leader === NONE) continue;
+      const { error } = await store.produce(leader, { topic, partition, batch });
+      if (error !== undefined) throw new OttlaError(error.code, error.message);
+      return;
+    }
+    throw new OttlaError("LEADER_NOT_AVAILABLE", `no partition of topic ${topic} has a leader`);
+  }
+}
+
+function header(name: string, value: string | number): RecordHeader {
+  return { key: HEADER_PREFIX + name, value: utf8(String(value)) };
+}

@@ -1,0 +1,366 @@
+/**
+ * One share group's window on one leader replica, for one leader epoch. It loads the stored state,
+ * keeps one write of it in flight, and writes dead letters.
+ */
+import type { ItemError } from "../../../core/metadata/commands.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
+import type { ShareStateRequest } from "../../../core/model/share-state.ts";
+import type { AcknowledgementBatch } from "../../../core/share-partition/acknowledgements.ts";
+import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
+import { ShareWindow, type WindowEvent } from "../../../core/share-partition/window.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { LeaderListener, ReadableReplica } from "../../replication/readable-replica.ts";
+import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
+import { DeadLetters } from "./dead-letters.ts";
+import { LogPages } from "./log-pages.ts";
+import type { ShareStore } from "./share-store.ts";
+
+export type ShareLeader = ReadableReplica & { readonly settled: boolean };
+
+/** What the share partitions of a broker have in common. */
+export interface ShareContext {
+  readonly ports: Ports;
+  readonly store: ShareStore;
+  readonly image: () => MetadataImage;
+  readonly settingsOf: (groupId: string) => SharePartitionSettings;
+  readonly nextSequence: () => number;
+  /** The clock of the locks, which stands still during a stall. */
+  readonly nowMs: () => number;
+  readonly requestTick: (atMs: number) => void;
+  readonly count: (event: WindowEvent | "dead_lettered", recordsCount: number) => void;
+}
+
+interface Commit {
+  readonly version: number;
+  readonly deadlineMs: number;
+  readonly resolve: (error: ItemError | undefined) => void;
+}
+
+/** Long enough for a coordinator's failover, and shorter than clients' request timeouts. */
+export const COMMIT_TIMEOUT_MS = 10_000;
+/** How long the coordinator's last answer allows deliveries. It is shorter than a broker's session. */
+const CONFIRMED_MS = 1_000;
+const FIRST_RETRY_MS = 20;
+const LAST_RETRY_MS = 500;
+const LAST_DEAD_LETTER_RETRY_MS = 2_000;
+const FINAL_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  "FENCED_LEADER_EPOCH",
+  "FENCED_STATE_EPOCH",
+  "GROUP_ID_NOT_FOUND",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+]);
+
+export class SharePartition implements LeaderListener {
+  readonly leader: ShareLeader;
+  readonly pages: LogPages;
+  /** Fetches that wait for records. */
+  readonly waiting = new Set<() => void>();
+  readonly #context: ShareContext;
+  readonly #groupId: string;
+  readonly #deadLetters: DeadLetters;
+  readonly #wake: OncePerTurn;
+  #window: ShareWindow | undefined;
+  #stateEpoch = NONE;
+  #committedVersion = 0;
+  /** Nothing is delivered until this version is committed. */
+  #requiredVersion = 0;
+  /** When the coordinator last accepted this leader epoch, on a clock that runs during a stall. */
+  #confirmedAtMs = 0;
+  /** In the order of their versions. */
+  #commits: Commit[] = [];
+  #isWriting = false;
+  #isWritingLetters = false;
+  #ended: ItemError | undefined;
+
+  constructor(context: ShareContext, groupId: string, leader: ShareLeader) {
+    const { ports, image, store } = context;
+    this.#context = context;
+    this.#groupId = groupId;
+    this.leader = leader;
+    this.pages = new LogPages(ports, leader);
+    this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store });
+    this.#wake = new OncePerTurn(ports, () => {
+      for (const wake of [...this.waiting]) wake();
+    });
+    leader.addReader(this);
+    this.#run(this.#load());
+  }
+
+  /** Why this object serves no more requests. */
+  get ended(): ItemError | undefined {
+    return this.#ended;
+  }
+
+  get lockedCount(): number {
+    return this.#window?.lockedCount ?? 0;
+  }
+
+  get archivingCount(): number {
+    return this.#window?.archivingCount ?? 0;
+  }
+
+  /** Whether ending it would lose nothing. */
+  get isIdle(): boolean {
+    return !this.#isWriting && this.lockedCount + this.archivingCount + this.waiting.size === 0;
+  }
+
+  /** The window, if records may be acquired from it. Call `changed` after acquiring. */
+  deliverable(): ShareWindow | undefined {
+    if (this.#committedVersion < this.#requiredVersion) return undefined;
+    const window = this.#current();
+    window?.removeBelow(this.leader.log.logStartOffset);
+    return window;
+  }
+
+  /**
+   * Pauses deliveries until the coordinator has confirmed the state epoch. The offsets of a group
+   * are reset while it is empty, so a new member may find a window that is out of date.
+   */
+  verify(): void {
+    const window = this.#current();
+    if (window === undefined) return;
+    window.touch();
+    this.#requiredVersion = window.version;
+    this.changed();
+  }
+
+  /**
+   * Whether the coordinator has recently accepted this leader, and asks it if not. A leader that was
+   * replaced without knowing it would otherwise deliver records that its successor has finished.
+   */
+  confirmLeader(): boolean {
+    if (this.#context.ports.clock.monotonicMs() - this.#confirmedAtMs < CONFIRMED_MS) return true;
+    this.verify();
+    return false;
+  }
+
+  holdsLastDelivery(owner: string): boolean {
+    return this.#current()?.holdsLastDelivery(owner) ?? false;
+  }
+
+  /** Applies the batches at once, and settles when the state with them is committed. */
+  acknowledge(
+    owner: string,
+    batches: readonly AcknowledgementBatch[],
+  ): Promise<ItemError | undefined> {
+    const window = this.#current();
+    if (window === undefined) return Promise.resolve(notHeld(batches[0]?.firstOffset ?? NONE));
+    const nowMs = this.#context.nowMs();
+    const before = window.version;
+    const offset = window.acknowledge(owner, batches, nowMs);
+    if (offset !== undefined) return Promise.resolve(notHeld(offset));
+    if (window.version === before) return Promise.resolve(undefined);
+    return this.#commit(window);
+  }
+
+  /** Settles when the release is committed, or has failed. */
+  async releaseAll(owner: string): Promise<void> {
+    const window = this.#current();
+    if (window === undefined) return;
+    const before = window.version;
+    window.releaseAll(owner);
+    if (window.version !== before) await this.#commit(window);
+  }
+
+  tick(nowMs: number): void {
+    const window = this.#window;
+    if (window === undefined || this.#ended !== undefined) return;
+    if (window.nextDeadlineMs <= nowMs) {
+      this.#current()?.expire(nowMs);
+      this.#wake.schedule();
+    }
+    // The acknowledgement stays in the window and is written again: it may be stored already.
+    while ((this.#commits[0]?.deadlineMs ?? Infinity) <= nowMs) {
+      const message = `the group's coordinator did not store the acknowledgement within ${COMMIT_TIMEOUT_MS} ms`;
+      this.#commits.shift()?.resolve({ code: "REQUEST_TIMED_OUT", message });
+    }
+    this.changed();
+  }
+
+  /** Starts the write and the timer that a change of the window needs. */
+  changed(): void {
+    const window = this.#window;
+    if (window === undefined || this.#ended !== undefined) return;
+    this.#context.requestTick(
+      Math.min(window.nextDeadlineMs, this.#commits[0]?.deadlineMs ?? Infinity),
+    );
+    if (this.#isWriting || window.version === this.#committedVersion) return;
+    this.#isWriting = true;
+    this.#run(this.#write(window));
+  }
+
+  onWatermark(): void {
+    if (this.waiting.size > 0) this.#wake.schedule();
+  }
+
+  onLeaderGone(): void {
+    const { topic, partition } = this.leader.name;
+    this.end({
+      code: "NOT_LEADER_OR_FOLLOWER",
+      message: `the leader of ${topic}-${partition} has changed`,
+    });
+  }
+
+  /** Acknowledgements that wait still get their write, but no retry. */
+  end(error: ItemError): void {
+    if (this.#ended !== undefined) return;
+    this.#ended = error;
+    this.leader.removeReader(this);
+    this.pages.drop();
+    this.#wake.schedule();
+  }
+
+  #current(): ShareWindow | undefined {
+    if (this.#window === undefined || this.#ended !== undefined) return undefined;
+    this.#window.settings = this.#context.settingsOf(this.#groupId);
+    return this.#window;
+  }
+
+  #commit({ version }: ShareWindow): Promise<ItemError | undefined> {
+    return new Promise((resolve) => {
+      this.#commits.push({
+        version,
+        deadlineMs: this.#context.nowMs() + COMMIT_TIMEOUT_MS,
+        resolve,
+      });
+      this.changed();
+      this.onWatermark();
+    });
+  }
+
+  #request(): ShareStateRequest {
+    const { name, leaderEpoch } = this.leader;
+    const { topicId, partition } = name;
+    const sequence = this.#context.nextSequence();
+    return { groupId: this.#groupId, topicId, partition, leaderEpoch, sequence };
+  }
+
+  async #load(): Promise<void> {
+    const { store, settingsOf, count } = this.#context;
+    for (let failures = 0; this.#ended === undefined; await this.#backOff(failures++)) {
+      const { error, state, stateEpoch } = await store.read(this.#request());
+      if (error !== undefined) {
+        if (FINAL_ERRORS.has(error.code)) return this.end(error);
+        continue;
+      }
+      const isNew = state.startOffset === NONE;
+      const startOffset = isNew
+        ? await this.#firstOffset().catch(() => undefined)
+        : state.startOffset;
+      if (startOffset === undefined) continue;
+      const { logEndOffset } = this.leader.log;
+      const window = new ShareWindow(
+        { ...state, startOffset },
+        logEndOffset,
+        settingsOf(this.#groupId),
+        count,
+      );
+      // A new leader would choose a later start, and skip the records that were delivered from this one.
+      if (isNew) window.touch();
+      this.#window = window;
+      this.#stateEpoch = stateEpoch;
+      this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
+      this.#requiredVersion = window.version;
+      this.changed();
+      this.#startLetters(window);
+      this.#wake.schedule();
+      return;
+    }
+  }
+
+  /** Undefined while the high watermark may be below that of the previous leader. */
+  async #firstOffset(): Promise<Offset | undefined> {
+    const { autoOffsetReset, isolationLevel } = this.#context.settingsOf(this.#groupId);
+    const { log, settled } = this.leader;
+    if (autoOffsetReset === "earliest") return log.logStartOffset;
+    if (!settled) return undefined;
+    const endOffset = this.pages.endOffset(isolationLevel);
+    if (autoOffsetReset === "latest") return endOffset;
+    const sinceMs = Math.max(0, Math.floor(this.#context.ports.clock.wallMs() - autoOffsetReset));
+    return (await log.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
+  }
+
+  /** Changes that arrive during a write share the next one. */
+  async #write(window: ShareWindow): Promise<void> {
+    let failures = 0;
+    while (window.version > this.#committedVersion) {
+      const { version } = window;
+      const request = { ...this.#request(), stateEpoch: this.#stateEpoch, state: window.stored() };
+      const { error } = await this.#context.store.write(request);
+      if (error === undefined) {
+        failures = 0;
+        this.#onCommitted(window, version);
+        continue;
+      }
+      if (FINAL_ERRORS.has(error.code)) this.end(error);
+      if (this.#ended !== undefined) break;
+      // More deliveries would only add acknowledgements that cannot be stored.
+      this.#requiredVersion = Math.max(this.#requiredVersion, version);
+      await this.#backOff(failures++);
+    }
+    this.#isWriting = false;
+    for (const { resolve } of this.#commits.splice(0)) resolve(this.#ended);
+  }
+
+  #onCommitted(window: ShareWindow, version: number): void {
+    if (this.#committedVersion < this.#requiredVersion) this.#wake.schedule();
+    this.#committedVersion = version;
+    this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
+    for (const commit of this.#commits) if (commit.version <= version) commit.resolve(undefined);
+    this.#commits = this.#commits.filter((commit) => commit.version > version);
+    this.#startLetters(window);
+  }
+
+  #startLetters(window: ShareWindow): void {
+    if (this.#isWritingLetters || window.archivingCount === 0) return;
+    this.#isWritingLetters = true;
+    this.#run(this.#writeLetters(window));
+  }
+
+  async #writeLetters(window: ShareWindow): Promise<void> {
+    const { ports, settingsOf, count } = this.#context;
+    let failures = 0;
+    while (this.#ended === undefined) {
+      const dead = window.deadRanges(this.#committedVersion);
+      if (dead.length === 0) break;
+      const settings = settingsOf(this.#groupId);
+      const isWanted = settings.deadLetterTopic !== "";
+      try {
+        const spans = isWanted ? await this.#deadLetters.write(dead, settings) : dead;
+        if (isWanted) for (const { first, last } of spans) count("dead_lettered", last - first + 1);
+        window.archive(spans);
+        failures = 0;
+        this.changed();
+        this.onWatermark();
+      } catch (thrown) {
+        // The first failures are usually a leader change.
+        if (failures % 30 === 5) {
+          const { topic, partition } = this.leader.name;
+          const { deadLetterTopic } = settings;
+          const fields = { groupId: this.#groupId, topic, partition, deadLetterTopic };
+          ports.logger.warn("cannot write dead letters; retrying", {
+            ...fields,
+            reason: toOttlaError(thrown).message,
+          });
+        }
+        await this.#backOff(failures++, LAST_DEAD_LETTER_RETRY_MS);
+      }
+    }
+    this.#isWritingLetters = false;
+  }
+
+  #backOff(failures: number, longestMs = LAST_RETRY_MS): Promise<void> {
+    return this.#context.ports.timers.sleep(Math.min(longestMs, FIRST_RETRY_MS * 2 ** failures));
+  }
+
+  #run(task: Promise<void>): void {
+    task.catch((error: unknown) => this.#context.ports.fatal("a share partition failed", error));
+  }
+}
+
+export function notHeld(offset: Offset): ItemError {
+  const message = `the member does not hold offset ${offset}: its lock expired, the leader changed, or it was acknowledged before`;
+  return { code: "INVALID_RECORD_STATE", message };
+}

@@ -1,0 +1,151 @@
+/** The share partitions of a broker: opened at the first fetch, and dropped when they are idle. */
+
+import type { ItemError } from "../../../core/metadata/commands.ts";
+import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
+import type { Timer } from "../../../ports/clock.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import { CoordinatorClock } from "../../coordinator/clock.ts";
+import type { Partitions, Refusal } from "../partitions.ts";
+import { type ShareContext, type ShareLeader, SharePartition } from "./share-partition.ts";
+
+export interface SharePartitionsOptions
+  extends Pick<ShareContext, "store" | "image" | "settingsOf"> {
+  readonly partitions: Pick<Partitions, "refusal" | "hint"> & {
+    leader(topic: string, partition: number): ShareLeader | undefined;
+  };
+}
+
+/** Why the caller may not read a topic. */
+export type TopicCheck = ((topic: string) => ItemError | undefined) | undefined;
+
+const SWEEP_MS = 1_000;
+const IDLE_SWEEPS = 60;
+const EVENTS = [
+  "acquired",
+  "accepted",
+  "released",
+  "rejected",
+  "renewed",
+  "expired",
+  "exhausted",
+  "dead_lettered",
+];
+const UNUSED: ItemError = {
+  code: "NOT_LEADER_OR_FOLLOWER",
+  message: "the share partition was closed",
+};
+
+export class SharePartitions {
+  readonly #ports: Ports;
+  readonly #options: SharePartitionsOptions;
+  readonly #context: ShareContext;
+  readonly #clock: CoordinatorClock;
+  readonly #open = new Map<string, { readonly partition: SharePartition; idleSweeps: number }>();
+  #sweeper: Timer | undefined;
+  #sequence = 0;
+
+  constructor(ports: Ports, options: SharePartitionsOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#clock = new CoordinatorClock(ports, ({ monotonicMs }) => {
+      for (const { partition } of this.#open.values()) partition.tick(monotonicMs);
+    });
+    this.#context = {
+      ...options,
+      ports,
+      nextSequence: () => ++this.#sequence,
+      nowMs: () => this.nowMs(),
+      requestTick: (atMs) => this.#clock.requestTick(atMs),
+      count: (event, amount) => ports.meter.count("ottla_share_records_total", { event }, amount),
+    };
+    for (const event of EVENTS) ports.meter.count("ottla_share_records_total", { event }, 0);
+    ports.meter.onCollect((set) => {
+      let locked = 0;
+      let archiving = 0;
+      for (const { partition } of this.#open.values()) {
+        if (partition.ended !== undefined) continue;
+        locked += partition.lockedCount;
+        archiving += partition.archivingCount;
+      }
+      set("ottla_share_locked_records", {}, locked);
+      set("ottla_share_pending_dead_letters", {}, archiving);
+    });
+  }
+
+  /** The clock of the locks. */
+  nowMs(): number {
+    return this.#clock.now().monotonicMs;
+  }
+
+  exists({ topicId, partition }: TopicPartition): boolean {
+    return this.#options.image().topics.get(topicId)?.partitions[partition] !== undefined;
+  }
+
+  /** The share partition if it is open. */
+  peek(groupId: string, id: TopicPartition): SharePartition | undefined {
+    return this.#open.get(keyOf(groupId, id))?.partition;
+  }
+
+  /** Opens the share partition if necessary, or says why this broker cannot serve it. */
+  open(groupId: string, id: TopicPartition, check: TopicCheck): SharePartition | Refusal {
+    const { image, partitions } = this.#options;
+    const topic = image().topics.get(id.topicId)?.name;
+    if (topic === undefined) {
+      const message = `no topic has the id ${id.topicId}`;
+      return { error: { code: "UNKNOWN_TOPIC_ID", message }, leader: undefined };
+    }
+    const denied = check?.(topic);
+    if (denied !== undefined) return { error: denied, leader: undefined };
+    const leader = partitions.leader(topic, id.partition);
+    if (leader === undefined || leader.closed) {
+      return this.refusal(id, partitions.refusal(topic, id.partition).error);
+    }
+    const key = keyOf(groupId, id);
+    const known = this.#open.get(key);
+    if (known?.partition.leader === leader) {
+      known.idleSweeps = 0;
+      const { ended } = known.partition;
+      if (ended === undefined) return known.partition;
+      // Other errors are repeated until the next sweep, which spares the coordinator.
+      if (ended.code !== "FENCED_STATE_EPOCH") return this.refusal(id, ended);
+    }
+    known?.partition.end(UNUSED);
+    const partition = new SharePartition(this.#context, groupId, leader);
+    this.#open.set(key, { partition, idleSweeps: 0 });
+    this.#sweeper ??= this.#ports.timers.every(SWEEP_MS, () => this.#sweep());
+    return partition;
+  }
+
+  /** Kafka's share consumers retry after NOT_LEADER_OR_FOLLOWER, and fail on its relatives. */
+  refusal({ topicId, partition }: TopicPartition, error: ItemError): Refusal {
+    const { image, partitions } = this.#options;
+    if (!/^(NOT_LEADER_OR_FOLLOWER|LEADER_NOT_AVAILABLE|FENCED_.*)$/.test(error.code)) {
+      return { error, leader: undefined };
+    }
+    const leader = partitions.hint(image().topics.get(topicId)?.name ?? "", partition);
+    return { error: { code: "NOT_LEADER_OR_FOLLOWER", message: error.message }, leader };
+  }
+
+  close(): void {
+    this.#clock.close();
+    this.#sweeper?.cancel();
+    for (const { partition } of this.#open.values()) partition.end(UNUSED);
+    this.#open.clear();
+  }
+
+  #sweep(): void {
+    for (const [key, entry] of this.#open) {
+      const { partition } = entry;
+      partition.pages.drop();
+      if (partition.isIdle && ++entry.idleSweeps >= IDLE_SWEEPS) partition.end(UNUSED);
+      if (partition.ended !== undefined) this.#open.delete(key);
+    }
+    if (this.#open.size > 0) return;
+    this.#sweeper?.cancel();
+    this.#sweeper = undefined;
+  }
+}
+
+function keyOf(groupId: string, { topicId, partition }: TopicPartition): string {
+  return `${partitionKey(topicId, partition)} ${groupId}`;
+}

@@ -1,0 +1,290 @@
+/** Share sessions, and the fetch and acknowledge operations that run in them. */
+import type { ItemError } from "../../../core/metadata/commands.ts";
+import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
+import {
+  ACKNOWLEDGE,
+  acknowledgementsProblem,
+  runsOf,
+} from "../../../core/share-partition/acknowledgements.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import {
+  CLOSE_SESSION_EPOCH,
+  emptySharePartition,
+  OPEN_SESSION_EPOCH,
+  type PendingShareFetch,
+  refusedShare,
+  refusedShareFetch,
+  type ShareAcknowledgeRequest,
+  type ShareApi,
+  type ShareFetchRequest,
+  type SharePartitionRequest,
+  type SharePartitionResult,
+  type ShareResult,
+} from "./share-api.ts";
+import { LONGEST_WAIT_MS, ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";
+import { SharePartition } from "./share-partition.ts";
+import { SharePartitions, type SharePartitionsOptions } from "./share-partitions.ts";
+
+export interface ShareServiceOptions
+  extends SharePartitionsOptions,
+    Pick<ShareFetchOptions, "countBytesOut"> {
+  /** Why the cluster has no share groups, such as its `metadata.version`. */
+  readonly unavailable: () => ItemError | undefined;
+  /** `group.share.max.share.sessions` */
+  readonly maxSessions: number;
+}
+
+interface Session {
+  readonly groupId: string;
+  /** The key of the session, and the owner of its locks. */
+  readonly owner: string;
+  /** The partitions that a fetch reads. */
+  readonly partitions: Map<string, TopicPartition>;
+  /** The partitions in which it may hold locks. */
+  readonly used: Map<string, TopicPartition>;
+  readonly unsubscribe: () => void;
+  nextEpoch: number;
+  fetchesCount: number;
+  fetch: ShareFetch | undefined;
+}
+
+const ID_LENGTH = 32_767;
+const MAX_EPOCH = 2 ** 31 - 1;
+/** A session of this size keeps no more partitions that the metadata lacks. */
+const UNKNOWN_PARTITIONS_COUNT = 1_000;
+
+export class ShareService implements ShareApi {
+  readonly #ports: Ports;
+  readonly #options: ShareServiceOptions;
+  readonly #partitions: SharePartitions;
+  readonly #sessions = new Map<string, Session>();
+  #isClosed = false;
+
+  constructor(ports: Ports, options: ShareServiceOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#partitions = new SharePartitions(ports, options);
+    ports.meter.onCollect((set) => set("ottla_share_sessions", {}, this.#sessions.size));
+  }
+
+  shareFetch(request: ShareFetchRequest): PendingShareFetch {
+    const { groupId, maxBytes, maxRecords, maxWaitMs, sessionEpoch } = request;
+    if (request.isRenewal === true && (maxBytes !== 0 || maxRecords !== 0 || maxWaitMs !== 0)) {
+      return refusedShareFetch(
+        invalid("a fetch that renews locks must have 0 for maxBytes, maxRecords and maxWaitMs"),
+      );
+    }
+    const session =
+      this.#check(request) ??
+      (sessionEpoch === OPEN_SESSION_EPOCH ? this.#open(request) : this.#continue(request));
+    if ("code" in session) {
+      const isFull = session.code === "SHARE_SESSION_LIMIT_REACHED";
+      return isFull ? this.#refuseLater(session, maxWaitMs) : refusedShareFetch(session);
+    }
+    session.fetch?.finish();
+    const targets = this.#update(session, request);
+    const acknowledged = this.#acknowledge(session, request);
+    if (sessionEpoch === CLOSE_SESSION_EPOCH || maxRecords <= 0 || maxBytes <= 0) {
+      return { done: acknowledged, finish: () => undefined };
+    }
+    const fetch = new ShareFetch(this.#ports, {
+      request,
+      owner: session.owner,
+      targets,
+      partitions: this.#partitions,
+      settings: this.#options.settingsOf(groupId),
+      holdsLastDelivery: () =>
+        this.#usedBy(session).some((one) => one.holdsLastDelivery(session.owner)),
+      countBytesOut: this.#options.countBytesOut,
+    });
+    session.fetch = fetch;
+    const done = acknowledged.then(async (result) => merged(result, await fetch.run()));
+    done.catch((error: unknown) => this.#ports.fatal("a share fetch failed", error));
+    return { done, finish: () => fetch.finish() };
+  }
+
+  shareAcknowledge(request: ShareAcknowledgeRequest): Promise<ShareResult> {
+    if (request.sessionEpoch === OPEN_SESSION_EPOCH) {
+      const message = "session epoch 0 opens a share session, which only a fetch can do";
+      return Promise.resolve(refusedShare({ code: "INVALID_SHARE_SESSION_EPOCH", message }));
+    }
+    const session = this.#check(request) ?? this.#continue(request);
+    return "code" in session
+      ? Promise.resolve(refusedShare(session))
+      : this.#acknowledge(session, request);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#partitions.close();
+    for (const session of [...this.#sessions.values()]) this.#remove(session);
+  }
+
+  #check({ groupId, memberId }: ShareAcknowledgeRequest): ItemError | undefined {
+    if (this.#isClosed) return sessionNotFound("the broker is shutting down");
+    for (const [field, { length }] of [
+      ["groupId", groupId],
+      ["memberId", memberId],
+    ] as const) {
+      if (length === 0 || length > ID_LENGTH) {
+        return invalid(`${field} has ${length} characters; expected 1 to ${ID_LENGTH}`);
+      }
+    }
+    return this.#options.unavailable();
+  }
+
+  /** A member that opens its session again keeps its locks, as in Kafka. */
+  #open(request: ShareFetchRequest): Session | ItemError {
+    const { connection, groupId, partitions } = request;
+    if (partitions.some(({ acknowledgements }) => acknowledgements.length > 0)) {
+      return invalid("a fetch that opens a share session cannot acknowledge records");
+    }
+    if (connection.closed) return sessionNotFound("the connection is closed");
+    const owner = ownerOf(request);
+    const previous = this.#sessions.get(owner);
+    if (previous !== undefined) this.#remove(previous);
+    const { maxSessions } = this.#options;
+    if (this.#sessions.size >= maxSessions) {
+      const message = `the broker has ${maxSessions} share sessions, which is group.share.max.share.sessions`;
+      return { code: "SHARE_SESSION_LIMIT_REACHED", message };
+    }
+    const session: Session = {
+      groupId,
+      owner,
+      partitions: new Map(),
+      used: previous?.used ?? new Map(),
+      unsubscribe: connection.onClose(() => void this.#end(session)),
+      nextEpoch: 1,
+      fetchesCount: 0,
+      fetch: undefined,
+    };
+    this.#sessions.set(owner, session);
+    return session;
+  }
+
+  #continue(request: ShareAcknowledgeRequest): Session | ItemError {
+    const { memberId, sessionEpoch } = request;
+    const session = this.#sessions.get(ownerOf(request));
+    if (session === undefined) return sessionNotFound(`member ${memberId} has none on this broker`);
+    if (sessionEpoch === CLOSE_SESSION_EPOCH) return session;
+    if (sessionEpoch !== session.nextEpoch) {
+      const message = `the share session epoch is ${sessionEpoch}; expected ${session.nextEpoch}`;
+      return { code: "INVALID_SHARE_SESSION_EPOCH", message };
+    }
+    session.nextEpoch = sessionEpoch === MAX_EPOCH ? 1 : sessionEpoch + 1;
+    return session;
+  }
+
+  /** Returns the partitions to fetch. Each fetch begins at the next one, so that none starves. */
+  #update(session: Session, request: ShareFetchRequest): TopicPartition[] {
+    const unkept: TopicPartition[] = [];
+    for (const { topicId, partition } of request.partitions) {
+      const key = partitionKey(topicId, partition);
+      if (session.partitions.has(key)) continue;
+      const id = { topicId, partition };
+      if (session.used.size >= UNKNOWN_PARTITIONS_COUNT && !this.#partitions.exists(id)) {
+        unkept.push(id);
+        continue;
+      }
+      session.partitions.set(key, id);
+      session.used.set(key, id);
+      this.#partitions.peek(session.groupId, id)?.verify();
+    }
+    for (const { topicId, partition } of request.forgotten) {
+      session.partitions.delete(partitionKey(topicId, partition));
+    }
+    const all = [...session.partitions.values()];
+    const first = session.fetchesCount++ % Math.max(1, all.length);
+    return [...unkept, ...all.slice(first), ...all.slice(0, first)];
+  }
+
+  async #acknowledge(session: Session, request: ShareAcknowledgeRequest): Promise<ShareResult> {
+    const { lockDurationMs, deliveryCountLimit } = this.#options.settingsOf(session.groupId);
+    const results = request.partitions.map((one) => this.#acknowledgeOne(session, request, one));
+    if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
+    const partitions = await Promise.all(results);
+    return { error: undefined, lockDurationMs, deliveryCountLimit, partitions };
+  }
+
+  async #acknowledgeOne(
+    { groupId, owner }: Session,
+    { checkTopic, isRenewal }: ShareAcknowledgeRequest,
+    one: SharePartitionRequest,
+  ): Promise<SharePartitionResult> {
+    const { acknowledgements } = one;
+    const result = emptySharePartition(one);
+    if (acknowledgements.length === 0) return result;
+    const partition = this.#partitions.open(groupId, one, checkTopic);
+    if (!(partition instanceof SharePartition)) {
+      return { ...result, acknowledgeError: partition.error, leader: partition.leader };
+    }
+    const problem = acknowledgementsProblem(acknowledgements, isRenewal !== false);
+    if (problem !== undefined) return { ...result, acknowledgeError: invalid(problem) };
+    const { isRenewalEnabled } = this.#options.settingsOf(groupId);
+    if (
+      !isRenewalEnabled &&
+      runsOf(acknowledgements).some(({ type }) => type === ACKNOWLEDGE.renew)
+    ) {
+      const message = `group ${groupId} has share.renew.acknowledge.enable=false`;
+      return { ...result, acknowledgeError: { code: "INVALID_RECORD_STATE", message } };
+    }
+    const failure = await partition.acknowledge(owner, acknowledgements);
+    if (failure === undefined) return result;
+    const { error, leader } = this.#partitions.refusal(one, failure);
+    return { ...result, acknowledgeError: error, leader };
+  }
+
+  #usedBy({ groupId, used }: Session): SharePartition[] {
+    return [...used.values()].flatMap((id) => this.#partitions.peek(groupId, id) ?? []);
+  }
+
+  async #end(session: Session): Promise<void> {
+    this.#remove(session);
+    await Promise.all(this.#usedBy(session).map((one) => one.releaseAll(session.owner)));
+  }
+
+  #remove(session: Session): void {
+    session.unsubscribe();
+    session.fetch?.finish();
+    this.#sessions.delete(session.owner);
+  }
+
+  /** Clients retry at once, so the refusal takes as long as an empty fetch. */
+  #refuseLater(error: ItemError, maxWaitMs: number): PendingShareFetch {
+    let finish = (): void => undefined;
+    const done = new Promise<ShareResult>((resolve) => {
+      const waitMs = Math.min(Math.max(0, maxWaitMs), LONGEST_WAIT_MS);
+      const timer = this.#ports.timers.after(waitMs, () => finish());
+      finish = () => {
+        timer.cancel();
+        resolve(refusedShare(error));
+      };
+    });
+    return { done, finish };
+  }
+}
+
+/** The principal is part of it, so that a member id gives no access to another user's locks. */
+function ownerOf({ principal, groupId, memberId }: ShareAcknowledgeRequest): string {
+  return JSON.stringify([principal ?? "", groupId, memberId]);
+}
+
+function merged(acknowledged: ShareResult, fetched: readonly SharePartitionResult[]): ShareResult {
+  if (fetched.length === 0) return acknowledged;
+  const results = new Map<string, SharePartitionResult>();
+  for (const one of [...acknowledged.partitions, ...fetched]) {
+    const key = partitionKey(one.topicId, one.partition);
+    const earlier = results.get(key);
+    const acknowledgeError = earlier?.acknowledgeError ?? one.acknowledgeError;
+    results.set(key, { ...one, acknowledgeError, leader: one.leader ?? earlier?.leader });
+  }
+  return { ...acknowledged, partitions: [...results.values()] };
+}
+
+function invalid(message: string): ItemError {
+  return { code: "INVALID_REQUEST", message };
+}
+
+function sessionNotFound(reason: string): ItemError {
+  return { code: "SHARE_SESSION_NOT_FOUND", message: `there is no share session: ${reason}` };
+}

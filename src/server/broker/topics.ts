@@ -1,0 +1,181 @@
+/** Looks topics up, and creates missing ones where auto.create.topics.enable allows it. */
+import type {
+  ControllerRequests,
+  CreateTopics,
+  ItemError,
+  NewTopic,
+} from "../../core/metadata/commands.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import {
+  internalTopic,
+  OFFSETS_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../core/model/internal-topics.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { itemError, missingTopic } from "./partitions.ts";
+
+export interface TopicsOptions {
+  readonly image: () => MetadataImage;
+  readonly isCurrent: () => boolean;
+  readonly autoCreate: boolean;
+  /** This broker's `default.replication.factor`; -1 or absent leaves it to the controller. */
+  readonly replicationFactor?: number;
+  /** Returns the settings with which an internal topic is created. */
+  readonly newInternalTopic: (name: typeof OFFSETS_TOPIC) => NewTopic;
+  readonly timeoutMs: number;
+  readonly createTopics: (request: CreateTopics) => Promise<CreateTopicsReply>;
+}
+
+type CreateTopicsReply = ControllerRequests["create-topics"]["reply"];
+
+export type FoundTopic = TopicImage | (ItemError & { readonly name: string });
+
+const WARNING_INTERVAL_MS = 10_000;
+
+export class Topics {
+  #nextWarningMs = Number.NEGATIVE_INFINITY;
+  readonly #ports: Ports;
+  readonly #options: TopicsOptions;
+  readonly #creating = new Map<string, Promise<TopicImage>>();
+  readonly #waiting = new Set<() => void>();
+
+  constructor(ports: Ports, options: TopicsOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  async find(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
+    const { autoCreate, image } = this.#options;
+    // Only its coordinator creates the transaction log: below metadata.version 2 it blocks the upgrade.
+    const mayCreate = (name: string): boolean =>
+      allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
+    if (allowAutoCreate && autoCreate) {
+      // What is too long to be a name could make the request too large; it is refused by itself.
+      const missing = names.filter(
+        (name) =>
+          mayCreate(name) &&
+          name.length <= LIMITS.topicNameCharacters &&
+          topicByName(image(), name) === undefined,
+      );
+      this.#create([...new Set(missing)].map((name) => this.#newTopic(name)));
+    }
+    return await Promise.all(names.map((name) => this.#find(name, mayCreate(name))));
+  }
+
+  onMetadata(): void {
+    for (const wake of [...this.#waiting]) wake();
+  }
+
+  async #find(name: string, mayCreate: boolean): Promise<FoundTopic> {
+    const found = topicByName(this.#options.image(), name);
+    if (found !== undefined) return found;
+    if (!mayCreate) return { name, ...missingTopic(name, this.#options.isCurrent()) };
+    try {
+      return await this.ensure(this.#newTopic(name));
+    } catch (thrown) {
+      const error = toOttlaError(thrown);
+      if (error.code !== "INVALID_REPLICATION_FACTOR") return { name, ...itemError(error) };
+      // More brokers may register, so the client gets the retriable error that Kafka sends.
+      const message = `topic ${name} could not be auto-created: ${error.message}`;
+      return { name, ...itemError(new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message)) };
+    }
+  }
+
+  #newTopic(name: string): NewTopic {
+    if (name === OFFSETS_TOPIC) return this.#options.newInternalTopic(name);
+    const { replicationFactor = -1 } = this.#options;
+    const replicas = { partitionsCount: -1, replicationFactor, assignment: [] };
+    return { name, ...replicas, configs: {} };
+  }
+
+  /**
+   * The topic, created if it is missing, whatever `auto.create.topics.enable` says. Rejects as the
+   * controller refuses, or with LEADER_NOT_AVAILABLE if it does not become known in time.
+   */
+  async ensure(topic: NewTopic): Promise<TopicImage> {
+    const { name } = topic;
+    const found = topicByName(this.#options.image(), name);
+    if (found !== undefined) return found;
+    this.#create([topic]);
+    return await (this.#creating.get(name) as Promise<TopicImage>);
+  }
+
+  /** Creates the topics that are not in progress yet, batched to save controller round trips. */
+  #create(topics: readonly NewTopic[]): void {
+    const fresh = topics.filter(({ name }) => !this.#creating.has(name));
+    for (let at = 0; at < fresh.length; at += LIMITS.topicsPerRequestCount) {
+      const some = fresh.slice(at, at + LIMITS.topicsPerRequestCount);
+      const reply = this.#ask({ topics: some, validateOnly: false });
+      for (const [index, { name }] of some.entries()) {
+        const creating = this.#created(name, reply, index).finally(() =>
+          this.#creating.delete(name),
+        );
+        this.#creating.set(name, creating);
+      }
+    }
+  }
+
+  /**
+   * Retries after a controller failover. A topic that the first attempt created counts as success.
+   */
+  async #ask(request: CreateTopics): Promise<CreateTopicsReply> {
+    const { createTopics, timeoutMs } = this.#options;
+    const { clock } = this.#ports;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    for (;;) {
+      try {
+        return await createTopics(request);
+      } catch (thrown) {
+        const isUnknown = toOttlaError(thrown).code === "REQUEST_TIMED_OUT";
+        if (!isUnknown || clock.monotonicMs() >= untilMs) throw thrown;
+      }
+    }
+  }
+
+  async #created(
+    name: string,
+    reply: Promise<CreateTopicsReply>,
+    index: number,
+  ): Promise<TopicImage> {
+    const error = (await reply).topics[index]?.error ?? null;
+    if (error !== null && error.code !== "TOPIC_ALREADY_EXISTS") {
+      if (error.code === "INVALID_REPLICATION_FACTOR") this.#warnOfFactor(name, error.message);
+      throw new OttlaError(error.code, error.message);
+    }
+    return await this.#published(name);
+  }
+
+  /** Clients only retry, so the log is where an operator finds the cause. */
+  #warnOfFactor(topic: string, reason: string): void {
+    const { clock, logger } = this.#ports;
+    if (clock.monotonicMs() < this.#nextWarningMs) return;
+    this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
+    const internal = internalTopic(topic, this.#options.image().metadataVersion);
+    const key = internal?.replicationFactorKey ?? "default.replication.factor";
+    const action = `Start more brokers, or lower ${key}.`;
+    logger.warn("A topic could not be auto-created", { topic, reason, action });
+  }
+
+  /** Waits until a topic that the controller has created appears in this broker's metadata. */
+  #published(name: string): Promise<TopicImage> {
+    return new Promise((resolve, reject) => {
+      const { image, timeoutMs } = this.#options;
+      const timer = this.#ports.timers.after(timeoutMs, () => {
+        this.#waiting.delete(look);
+        const message = `topic ${name} was created, but is not known here after ${timeoutMs} ms`;
+        reject(new OttlaError("LEADER_NOT_AVAILABLE", message));
+      });
+      const look = (): void => {
+        const topic = topicByName(image(), name);
+        if (topic === undefined) return;
+        this.#waiting.delete(look);
+        timer.cancel();
+        resolve(topic);
+      };
+      this.#waiting.add(look);
+      look();
+    });
+  }
+}

@@ -1,0 +1,31 @@
+/** Sets the cluster-wide gauges. Only the active controller reports them. */
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import { NONE } from "../../core/model/ids.ts";
+import type { SetGauge } from "../../ports/meter.ts";
+
+export function showCluster(set: SetGauge, image: MetadataImage): void {
+  const { brokers, topics, reassignmentJob: job } = image;
+  let partitionsCount = 0;
+  let offlineCount = 0;
+  let imbalancedCount = 0;
+  for (const { partitions } of topics.values()) {
+    partitionsCount += partitions.length;
+    for (const { leader, replicas } of partitions) {
+      if (leader === NONE) offlineCount++;
+      if (leader !== replicas[0]) imbalancedCount++;
+    }
+  }
+  let fencedCount = 0;
+  for (const { fenced } of brokers.values()) if (fenced) fencedCount++;
+  const activeCount = brokers.size - fencedCount;
+  set("kafka_controller_kafkacontroller_activebrokercount", {}, activeCount);
+  set("kafka_controller_kafkacontroller_fencedbrokercount", {}, fencedCount);
+  set("kafka_controller_kafkacontroller_globaltopiccount", {}, topics.size);
+  set("kafka_controller_kafkacontroller_globalpartitioncount", {}, partitionsCount);
+  set("kafka_controller_kafkacontroller_offlinepartitionscount", {}, offlineCount);
+  set("kafka_controller_kafkacontroller_preferredreplicaimbalancecount", {}, imbalancedCount);
+  const moves = [...(job?.moving ?? []), ...(job?.waiting ?? [])];
+  const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);
+  set("ottla_controller_reassignment_remaining_moves", {}, moves.length);
+  set("ottla_controller_reassignment_remaining_bytes", {}, bytes);
+}

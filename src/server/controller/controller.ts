@@ -1,0 +1,360 @@
+/**
+ * The controller. Every voter runs one, and the one on the leader of the metadata log is active.
+ * Every change takes the same path: decide on the speculative image, propose, await the commit,
+ * reply. This file keeps the brokers' sessions and the timers.
+ */
+
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
+import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
+import type {
+  ControllerDown,
+  ControllerUp,
+  Heartbeat,
+} from "../../core/metadata/session-messages.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import {
+  type BrokerId,
+  type IncarnationId,
+  NONE,
+  type Term,
+  uuidFrom,
+} from "../../core/model/ids.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { PeerStream } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
+import type { MetadataLog } from "../quorum/metadata-log.ts";
+import { ActiveTerm } from "./active-term.ts";
+import { BrokerFencing } from "./broker-fencing.ts";
+import { BrokerLiveness } from "./broker-liveness.ts";
+import { countNoElections } from "./committed-changes.ts";
+import { showCluster } from "./controller-metrics.ts";
+import { PROBE_FROM_MS } from "./disk-comparison.ts";
+import { MetadataChanges } from "./metadata-changes.ts";
+import { PartitionMoves } from "./partition-moves.ts";
+import { RequestHandler } from "./request-handler.ts";
+import { HEARTBEAT, REQUEST_ENVELOPE } from "./request-shapes.ts";
+
+export interface ControllerOptions {
+  readonly ports: Ports;
+  readonly config: BrokerConfig;
+  /** The controller registers itself as the loader's leadership listener. */
+  readonly loader: MetadataLoader;
+  /** Not called before the first activation or session. */
+  readonly log: () => MetadataLog;
+}
+
+type Stream = PeerStream<ControllerDown, ControllerUp>;
+
+interface Session {
+  readonly stream: Stream;
+  /** The last heartbeat, which identifies the broker. */
+  heartbeat: Heartbeat | undefined;
+}
+
+const TICK_MS = 100;
+/** A tick that is this late means that this process stalled, not that the brokers were silent. */
+const STALL_MS = 200;
+const SESSIONS_MAX = 4_096;
+
+export class Controller implements LeadershipListener {
+  readonly #ports: Ports;
+  readonly #config: BrokerConfig;
+  readonly #loader: MetadataLoader;
+  readonly #log: () => MetadataLog;
+  readonly #liveness: BrokerLiveness;
+  readonly #changes: MetadataChanges;
+  readonly #moves: PartitionMoves;
+  readonly #requests: RequestHandler;
+  readonly #sessions = new Set<Session>();
+  readonly #timers: readonly Timer[];
+  #active: ActiveTerm | undefined;
+  #fencing: BrokerFencing | undefined;
+  /** Brokers are asked for test writes until this time. */
+  #probeUntilMs = Number.NEGATIVE_INFINITY;
+  #leaderId: BrokerId = NONE;
+  #term: Term = 0;
+  #lastTickMs: number;
+  /** No broker is fenced for silence before this time, because this process stalled. */
+  #graceUntilMs = Number.NEGATIVE_INFINITY;
+  #closed = false;
+
+  constructor(options: ControllerOptions) {
+    const { ports, config, loader } = options;
+    this.#ports = ports;
+    this.#config = config;
+    this.#loader = loader;
+    this.#log = options.log;
+    this.#liveness = new BrokerLiveness({
+      sessionTimeoutMs: config.sessionTimeoutMs,
+      reconnectMs: config.sessionReconnectMs,
+    });
+    const committedImage = () => loader.image;
+    const changes = new MetadataChanges(ports, { committedImage, isClosed: () => this.#closed });
+    this.#changes = changes;
+    this.#moves = new PartitionMoves(ports, {
+      config,
+      changes,
+      onMoved: (brokerId) => this.#sendStatusTo(new Set([brokerId])),
+    });
+    this.#requests = new RequestHandler(ports, {
+      config,
+      changes,
+      committedImage,
+      liveness: this.#liveness,
+      log: options.log,
+      active: () => this.#active,
+      fencing: () => this.#fencing,
+      fenceDeadBrokers: () => this.#fenceDeadBrokers(),
+    });
+    this.#lastTickMs = ports.clock.monotonicMs();
+    const balanceMs = config.leaderImbalanceCheckIntervalMs;
+    this.#timers = [
+      ports.timers.every(TICK_MS, () => this.#tick()),
+      ...(config.autoLeaderRebalanceEnable
+        ? [ports.timers.every(balanceMs, () => this.#moves.balance(this.#active))]
+        : []),
+    ];
+    loader.setLeadershipListener(this);
+    loader.subscribe((delta) => this.#sendStatusTo(delta.changedBrokers));
+    countNoElections(ports.meter);
+    ports.meter.onCollect((set) => {
+      const active = this.#active !== undefined;
+      set("kafka_controller_kafkacontroller_activecontrollercount", {}, active ? 1 : 0);
+      const { index } = loader.image;
+      set("kafka_controller_kafkacontroller_lastappliedrecordoffset", {}, index);
+      const { commitIndex } = this.#log().status();
+      set("kafka_controller_kafkacontroller_lastcommittedrecordoffset", {}, commitIndex);
+      if (!active) return;
+      set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
+      showCluster(set, loader.image);
+    });
+  }
+
+  /** Whether this node is the active controller. */
+  get active(): boolean {
+    return this.#active !== undefined;
+  }
+
+  /** Accepts a broker's session stream. */
+  accept(stream: Stream): void {
+    if (this.#closed || this.#sessions.size >= SESSIONS_MAX) {
+      stream.close();
+      return;
+    }
+    const session: Session = { stream, heartbeat: undefined };
+    this.#sessions.add(session);
+    stream.onMessage = (message) => this.#onMessage(session, message);
+    stream.onDrain = () => undefined;
+    stream.onEnd = () => this.#onEnd(session);
+  }
+
+  becomeActive(term: Term): void {
+    const { clock, logger, random } = this.#ports;
+    const active = new ActiveTerm({
+      term,
+      sinceMs: clock.monotonicMs(),
+      log: this.#log(),
+      committedImage: () => this.#loader.image,
+    });
+    this.#active = active;
+    this.#term = term;
+    this.#leaderId = this.#config.nodeId;
+    logger.info("became the active controller", { term });
+    const { clusterId, properties } = this.#config;
+    if (active.image.metadataVersion === 0) {
+      const records = decideFoundCluster(clusterId ?? uuidFrom(random.bytes(16)), properties);
+      this.#changes.start(active, "found the cluster", records);
+    }
+    this.#fencing = new BrokerFencing(this.#ports, {
+      config: this.#config,
+      active,
+      liveness: this.#liveness,
+      log: this.#log(),
+      committedImage: () => this.#loader.image,
+      heartbeats: () => [...this.#sessions].flatMap(({ heartbeat }) => heartbeat ?? []),
+      change: (purpose, records, outcomes) =>
+        this.#changes.start(active, purpose, records, outcomes),
+    });
+    this.#fencing.settle();
+    this.#fenceDeadBrokers();
+    for (const session of this.#sessions) this.#sendStatus(session);
+  }
+
+  resign(): void {
+    if (this.#active === undefined) return;
+    this.#active.end();
+    this.#active = undefined;
+    this.#fencing = undefined;
+    this.#ports.logger.info("this node is no longer the active controller", { term: this.#term });
+    if (this.#closed) return;
+    for (const session of this.#sessions) this.#sendStatus(session);
+  }
+
+  leaderChanged(leaderId: BrokerId, term: Term): void {
+    this.#leaderId = leaderId;
+    this.#term = term;
+  }
+
+  /** Ends all sessions. Idempotent. */
+  close(): void {
+    this.#closed = true;
+    for (const timer of this.#timers) timer.cancel();
+    for (const { stream } of this.#sessions) stream.close();
+    this.#sessions.clear();
+    this.#active?.end();
+  }
+
+  #onMessage(session: Session, message: ControllerUp): void {
+    if (this.#closed || !this.#sessions.has(session)) return;
+    try {
+      if (message.type === "heartbeat") {
+        this.#onHeartbeat(session, HEARTBEAT(message, "heartbeat"));
+        return;
+      }
+      const { id } = REQUEST_ENVELOPE(message, "request");
+      const send = (reply: ControllerDown): void => {
+        if (this.#sessions.has(session)) session.stream.send(reply);
+      };
+      this.#requests.answer(id, message, send).catch((error: unknown) => {
+        this.#ports.fatal("failed to answer a controller request", error);
+      });
+    } catch (thrown) {
+      if (!(thrown instanceof OttlaError)) throw thrown;
+      this.#ports.logger.warn("closed a broker session after an invalid message", {
+        broker: session.heartbeat?.brokerId,
+        reason: thrown.message,
+      });
+      session.stream.close();
+      this.#onEnd(session);
+    }
+  }
+
+  #onEnd(session: Session): void {
+    if (!this.#sessions.delete(session)) return;
+    const { clock, timers } = this.#ports;
+    this.#liveness.ended(session, clock.monotonicMs());
+    if (session.heartbeat === undefined) return;
+    timers.after(this.#config.sessionReconnectMs, () => this.#fenceDeadBrokers());
+  }
+
+  #onHeartbeat(session: Session, heartbeat: Heartbeat): void {
+    const { brokerId, incarnationId } = heartbeat;
+    const earlier = session.heartbeat;
+    if (earlier !== undefined && earlier.incarnationId !== incarnationId) {
+      throw new OttlaError("INVALID_REQUEST", "the incarnation id cannot change within a session", {
+        field: "incarnationId",
+      });
+    }
+    session.heartbeat = heartbeat;
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#liveness.heard(session, brokerId, incarnationId, nowMs);
+    if ((heartbeat.disk?.pendingMs ?? 0) > PROBE_FROM_MS && this.#sessions.size > 1) {
+      this.#probeUntilMs = nowMs + 2 * this.#config.heartbeatIntervalMs;
+    }
+    if (earlier === undefined) this.#endOlder(incarnationId);
+    if (!this.#sessions.has(session)) return;
+    const active = this.#active;
+    if (active?.accepting === true && this.#fencing?.onHeartbeat(heartbeat) === true) {
+      this.#moves.shutDown(active, brokerId);
+    }
+    this.#sendStatus(session);
+  }
+
+  /**
+   * Closes an incarnation's older sessions. A broker that opens a session has abandoned the
+   * previous one and resends its unanswered requests. A delayed copy on the old session could
+   * arrive after newer requests and undo them. The session that was opened last wins, even if an
+   * older one delivers its heartbeat later.
+   */
+  #endOlder(incarnationId: IncarnationId): void {
+    const sameIncarnation = [...this.#sessions].filter(
+      ({ heartbeat }) => heartbeat?.incarnationId === incarnationId,
+    );
+    for (const older of sameIncarnation.slice(0, -1)) {
+      older.stream.close();
+      this.#onEnd(older);
+    }
+  }
+
+  #tick(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#noticeStall(nowMs);
+    this.#lastTickMs = nowMs;
+    this.#fenceDeadBrokers();
+    if (this.#active?.accepting === true) this.#fencing?.settle();
+    if (this.#active?.accepting === true) this.#moves.advanceJob(this.#active);
+    if (this.#moves.isBalancing) this.#moves.balance(this.#active);
+    const { brokers } = this.#loader.image;
+    this.#liveness.forget(
+      nowMs,
+      (id, incarnation) => brokers.get(id)?.incarnationId === incarnation,
+    );
+  }
+
+  /**
+   * After a process stall, timers fire before sockets are read, so every broker would appear dead.
+   * Fencing is suspended until the pending input is read and one more heartbeat interval has
+   * passed.
+   */
+  #noticeStall(nowMs: number): void {
+    const lateMs = nowMs - this.#lastTickMs - TICK_MS;
+    if (lateMs <= STALL_MS) return;
+    this.#ports.logger.warn("the event loop was stalled", { lateMs });
+    this.#liveness.stalled(lateMs, nowMs);
+    this.#graceUntilMs = Number.POSITIVE_INFINITY;
+    this.#drainInput().catch((error: unknown) => this.#changes.failed("drain", error));
+  }
+
+  async #drainInput(): Promise<void> {
+    const { timers, clock } = this.#ports;
+    await timers.yield();
+    await timers.yield();
+    this.#graceUntilMs = clock.monotonicMs() + this.#config.heartbeatIntervalMs;
+  }
+
+  #fenceDeadBrokers(): void {
+    if (this.#active?.accepting !== true || this.#closed) return;
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#noticeStall(nowMs);
+    if (nowMs < this.#graceUntilMs) return;
+    this.#fencing?.fenceDead();
+  }
+
+  #sendStatusTo(brokers: ReadonlySet<BrokerId>): void {
+    if (brokers.size === 0) return;
+    for (const session of this.#sessions) {
+      const { heartbeat } = session;
+      if (heartbeat !== undefined && brokers.has(heartbeat.brokerId)) this.#sendStatus(session);
+    }
+  }
+
+  #sendStatus({ stream, heartbeat }: Session): void {
+    if (heartbeat === undefined) return;
+    const active = this.#active;
+    const { clock } = this.#ports;
+    const status = {
+      type: "status",
+      leaderId: this.#leaderId,
+      term: this.#term,
+      wallMs: clock.wallMs(),
+      ...(clock.monotonicMs() < this.#probeUntilMs ? { probeDisk: true } : {}),
+    } as const;
+    if (active === undefined) {
+      const nothing = { fenced: false, registered: false, mayShutDown: false };
+      stream.send({ active: false, ...nothing, ...status });
+      return;
+    }
+    const broker = this.#loader.image.brokers.get(heartbeat.brokerId);
+    const registered = broker?.incarnationId === heartbeat.incarnationId;
+    const fenced = registered && broker.fenced;
+    const stopped =
+      registered &&
+      !this.#moves.isMovingLeadersOf(heartbeat.brokerId) &&
+      (fenced ||
+        (broker.inControlledShutdown && !hasLeadersToMove(active.image, heartbeat.brokerId)));
+    const mayShutDown = heartbeat.wantShutdown && stopped;
+    stream.send({ active: true, registered, fenced, mayShutDown, ...status });
+  }
+}

@@ -1,0 +1,61 @@
+/** Maps each request to the function that decides it. */
+
+import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
+import { decideAlterConfigs } from "../../core/metadata/decide/alter-configs.ts";
+import { decideReplicasFailed } from "../../core/metadata/decide/brokers/replica-reports.ts";
+import { decideUnregisterBroker } from "../../core/metadata/decide/brokers/unregister-broker.ts";
+import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
+import { decideAlterPartition } from "../../core/metadata/decide/partitions/alter-partition.ts";
+import { decideElectLeaders } from "../../core/metadata/decide/partitions/elect-leaders.ts";
+import { decideReassignPartitions } from "../../core/metadata/decide/partitions/reassign-partitions.ts";
+import {
+  decideCancelReassignment,
+  decideDescribeReassignment,
+  decideStartReassignment,
+  decideThrottleReassignment,
+} from "../../core/metadata/decide/partitions/reassignment-job.ts";
+import { decideAllocateProducerIds } from "../../core/metadata/decide/producer-ids.ts";
+import { decideCreateAcls, decideDeleteAcls } from "../../core/metadata/decide/security/acls.ts";
+import { decideAlterClientQuotas } from "../../core/metadata/decide/security/client-quotas.ts";
+import { decideAlterUserScramCredentials } from "../../core/metadata/decide/security/scram-credentials.ts";
+import { decideCreatePartitions } from "../../core/metadata/decide/topics/create-partitions.ts";
+import { decideCreateTopics } from "../../core/metadata/decide/topics/create-topics.ts";
+import { decideDeleteTopics } from "../../core/metadata/decide/topics/delete-topics.ts";
+import { decideUpgradeCluster } from "../../core/metadata/decide/upgrade-cluster.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+
+/** Requests whose answer is a decision's reply and nothing else. */
+export type DecidedRequestName = Exclude<
+  ControllerRequestName,
+  "register-broker" | "assign-directories" | "describe-quorum"
+>;
+
+export const DECISIONS: {
+  readonly [Name in DecidedRequestName]: (
+    image: MetadataImage,
+    request: ControllerRequests[Name]["request"],
+    context: DecideContext,
+    /** The reply of the previous part, for a request that is decided in parts. */
+    previous?: ControllerRequests[Name]["reply"],
+  ) => Decision<ControllerRequests[Name]["reply"]>;
+} = {
+  "unregister-broker": decideUnregisterBroker,
+  "upgrade-cluster": decideUpgradeCluster,
+  "alter-partition": decideAlterPartition,
+  "create-topics": decideCreateTopics,
+  "delete-topics": decideDeleteTopics,
+  "create-partitions": decideCreatePartitions,
+  "alter-configs": decideAlterConfigs,
+  "reassign-partitions": decideReassignPartitions,
+  "start-reassignment": decideStartReassignment,
+  "describe-reassignment": decideDescribeReassignment,
+  "throttle-reassignment": decideThrottleReassignment,
+  "cancel-reassignment": decideCancelReassignment,
+  "elect-leaders": decideElectLeaders,
+  "allocate-producer-ids": decideAllocateProducerIds,
+  "replicas-failed": decideReplicasFailed,
+  "create-acls": decideCreateAcls,
+  "delete-acls": decideDeleteAcls,
+  "alter-user-scram-credentials": decideAlterUserScramCredentials,
+  "alter-client-quotas": decideAlterClientQuotas,
+};

@@ -1,0 +1,26 @@
+/** Compares the disk of a broker whose storage is stuck with those of the other brokers. */
+import type { Heartbeat } from "../../core/metadata/session-messages.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import { isMuchFaster, STUCK_MS } from "../../core/model/slow-disk.ts";
+
+/** From this age of an operation on, brokers make test writes, to have a result when it is stuck. */
+export const PROBE_FROM_MS = STUCK_MS / 4;
+
+export interface DiskComparison {
+  readonly faster: ReadonlySet<BrokerId>;
+  /** The other disks work, and none is much faster. False while there is no result to compare. */
+  readonly areAllSlow: boolean;
+}
+
+export function compareDisks(pendingMs: number, others: readonly Heartbeat[]): DiskComparison {
+  const faster = new Set<BrokerId>();
+  let isCompared = others.length === 0;
+  for (const { brokerId, disk, wantFence } of others) {
+    // A broker of 0.2.0 says only whether it is stuck itself.
+    const slowestMs = disk === undefined && !wantFence ? 0 : disk?.slowestMs;
+    if (slowestMs === undefined) continue;
+    isCompared = true;
+    if (isMuchFaster(slowestMs, pendingMs)) faster.add(brokerId);
+  }
+  return { faster, areAllSlow: isCompared && faster.size === 0 };
+}

@@ -1,0 +1,208 @@
+/** Answers the requests that brokers send to the controller: decide, await the commit, reply. */
+
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type {
+  ControllerRequestName,
+  ControllerRequests,
+  ItemError,
+} from "../../core/metadata/commands.ts";
+import { decideRegisterBroker } from "../../core/metadata/decide/brokers/register-broker.ts";
+import { decideAssignDirectories } from "../../core/metadata/decide/brokers/replica-reports.ts";
+import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import type { ControllerDown, ControllerUp } from "../../core/metadata/session-messages.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type LogIndex, uuidFrom } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { MetadataLog } from "../quorum/metadata-log.ts";
+import type { ActiveTerm } from "./active-term.ts";
+import { type BrokerFencing, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
+import type { BrokerLiveness } from "./broker-liveness.ts";
+import { DECISIONS, type DecidedRequestName } from "./decisions.ts";
+import type { MetadataChanges } from "./metadata-changes.ts";
+import { describeQuorum } from "./quorum.ts";
+import { isRequestName, REQUEST_SHAPES } from "./request-shapes.ts";
+
+export interface RequestHandlerOptions {
+  readonly config: BrokerConfig;
+  readonly changes: MetadataChanges;
+  readonly liveness: BrokerLiveness;
+  readonly log: () => MetadataLog;
+  readonly committedImage: () => MetadataImage;
+  /** Both are undefined unless this node is the active controller. */
+  readonly active: () => ActiveTerm | undefined;
+  readonly fencing: () => BrokerFencing | undefined;
+  readonly fenceDeadBrokers: () => void;
+}
+
+export class RequestHandler {
+  readonly #ports: Ports;
+  readonly #config: BrokerConfig;
+  readonly #options: RequestHandlerOptions;
+  #requestsInFlight = 0;
+
+  constructor(ports: Ports, options: RequestHandlerOptions) {
+    this.#ports = ports;
+    this.#config = options.config;
+    this.#options = options;
+  }
+
+  get pendingCount(): number {
+    return this.#requestsInFlight;
+  }
+
+  async answer(
+    id: number,
+    { name, body }: Extract<ControllerUp, { readonly type: "request" }>,
+    send: (reply: ControllerDown) => void,
+  ): Promise<void> {
+    this.#requestsInFlight++;
+    let reply: ControllerDown;
+    try {
+      reply = { type: "reply", id, body: await this.#handle(name, body), error: null };
+    } catch (thrown) {
+      reply = { type: "reply", id, body: null, error: this.#errorOf(name, thrown) };
+    } finally {
+      this.#requestsInFlight--;
+    }
+    send(reply);
+  }
+
+  #errorOf(name: string, thrown: unknown): ItemError {
+    const { code, message, field } = toOttlaError(thrown);
+    if (!(thrown instanceof OttlaError)) {
+      this.#ports.logger.error("a request failed", { request: name, reason: message });
+    }
+    return field === undefined ? { code, message } : { code, message, field };
+  }
+
+  async #handle(name: ControllerRequestName, body: unknown): Promise<unknown> {
+    if (!isRequestName(name)) {
+      throw new OttlaError("INVALID_REQUEST", `unknown controller request ${String(name)}`, {
+        field: "name",
+      });
+    }
+    const active = this.#options.active();
+    if (active?.accepting !== true) {
+      throw new OttlaError("NOT_CONTROLLER", `node ${this.#config.nodeId} is not active`);
+    }
+    if (this.#requestsInFlight > LIMITS.controllerPendingCount) {
+      throw new OttlaError(
+        "LIMIT_EXCEEDED",
+        `${LIMITS.controllerPendingCount} requests are already pending in the controller`,
+      );
+    }
+    switch (name) {
+      case "describe-quorum":
+        REQUEST_SHAPES[name](body, "");
+        return describeQuorum(this.#options.log().status());
+      case "register-broker":
+        return this.#register(active, REQUEST_SHAPES[name](body, ""));
+      case "assign-directories": {
+        const request = REQUEST_SHAPES[name](body, "");
+        const { index } = await this.#decided(active, (image) =>
+          decideAssignDirectories(image, request, this.#context(0)),
+        );
+        return { index };
+      }
+      default:
+        return this.#decide(active, name, body);
+    }
+  }
+
+  async #register(
+    active: ActiveTerm,
+    request: ControllerRequests["register-broker"]["request"],
+  ): Promise<ControllerRequests["register-broker"]["reply"]> {
+    const { brokerId } = request;
+    this.#options.fenceDeadBrokers();
+    if (this.#options.fencing()?.isAboutToFence(brokerId) === true) {
+      const message = "the controller is still finding out which brokers have restarted";
+      throw new OttlaError("BROKER_NOT_AVAILABLE", message);
+    }
+    const { reply, index } = await this.#decided(active, (image) => {
+      const known = image.brokers.get(brokerId)?.incarnationId;
+      const nowMs = this.#ports.clock.monotonicMs();
+      const alive =
+        known !== undefined && this.#options.liveness.verdict(brokerId, known, nowMs) === "alive";
+      return decideRegisterBroker(image, request, {
+        ...this.#context(0),
+        liveIncarnation: alive ? known : undefined,
+      });
+    });
+    if (active === this.#options.active()) this.#options.fencing()?.onRegistered(brokerId, index);
+    return { ...reply, index };
+  }
+
+  async #decide<Name extends DecidedRequestName>(
+    active: ActiveTerm,
+    name: Name,
+    body: unknown,
+  ): Promise<ControllerRequests[Name]["reply"]> {
+    const request = REQUEST_SHAPES[name](body, "");
+    const topicsCount =
+      name === "create-topics"
+        ? (request as ControllerRequests["create-topics"]["request"]).topics.length
+        : 0;
+    const context = this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount));
+    const { reply } = await this.#decided<ControllerRequests[Name]["reply"]>(
+      active,
+      (image, previous) => DECISIONS[name](image, request, context, previous),
+    );
+    return reply;
+  }
+
+  /** A reply depends on the speculative image, so it waits for the commit. So does a refusal. */
+  async #decided<Reply>(
+    active: ActiveTerm,
+    decide: (image: MetadataImage, previous?: Reply) => Decision<Reply>,
+    previous?: Reply,
+  ): Promise<{ readonly reply: Reply; readonly index: LogIndex }> {
+    let decision: Decision<Reply>;
+    try {
+      decision = decide(active.image, previous);
+    } catch (refusal) {
+      await active.committed();
+      throw refusal;
+    }
+    const { records, reply, isPart } = decision;
+    if (records.length > 0) {
+      const index = await this.#options.changes.commit(active, records);
+      return isPart === true ? await this.#decideNextPart(active, decide, reply) : { reply, index };
+    }
+    await active.committed();
+    return { reply, index: this.#options.committedImage().index };
+  }
+
+  /**
+   * Decides the next part of a request after one part was committed. NOT_CONTROLLER becomes
+   * REQUEST_TIMED_OUT, because it would make the broker resend the whole request, including that
+   * part.
+   */
+  async #decideNextPart<Reply>(
+    active: ActiveTerm,
+    decide: (image: MetadataImage, previous?: Reply) => Decision<Reply>,
+    previous: Reply,
+  ): Promise<{ readonly reply: Reply; readonly index: LogIndex }> {
+    try {
+      return await this.#decided(active, decide, previous);
+    } catch (thrown) {
+      const { code, message } = toOttlaError(thrown);
+      if (code !== "NOT_CONTROLLER") throw thrown;
+      throw new OttlaError("REQUEST_TIMED_OUT", `the request was partly applied: ${message}`);
+    }
+  }
+
+  #context(topicsCount: number): DecideContext {
+    const { random } = this.#ports;
+    return {
+      properties: this.#config.properties,
+      votersCount: this.#config.bootstrapServers?.length || this.#config.voters.length,
+      seed: random.below(2 ** 32),
+      topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),
+      limit: PARTITIONS_PER_DECISION,
+      wallMs: Math.floor(this.#ports.clock.wallMs()),
+    };
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * The group API that listeners call. Only a group's coordinator answers for it. Other brokers
+ * return NOT_COORDINATOR, and `findCoordinator` works on any broker. Errors are returned in the
+ * result, never thrown.
+ */
+import type {
+  AnyGroupState,
+  DeleteGroupResult,
+  DeleteOffsets,
+  DescribedGroup,
+  GroupError,
+  GroupType,
+  Heartbeat,
+  HeartbeatResult,
+  JoinGroup,
+  JoinGroupResult,
+  LeaveGroup,
+  LeaveGroupResult,
+  ListedGroup,
+  OffsetCommit,
+  OffsetFetch,
+  OffsetFetchResult,
+  PartitionsResult,
+  SyncGroup,
+  SyncGroupResult,
+} from "../../../core/group/calls.ts";
+import type {
+  ConsumerGroupHeartbeat,
+  ConsumerGroupHeartbeatResult,
+  DescribedConsumerGroup,
+} from "../../../core/group/consumer/calls.ts";
+import type { CoordinatorAddress } from "../runtime.ts";
+
+export interface FoundCoordinator {
+  readonly error: GroupError | undefined;
+  /** The leader of the partition that stores the group. */
+  readonly coordinator: CoordinatorAddress | undefined;
+}
+
+export interface ListGroups {
+  /** An empty list matches every state. */
+  readonly states: readonly AnyGroupState[];
+  /** An empty or missing list matches every type. */
+  readonly types?: readonly GroupType[] | undefined;
+}
+
+export interface ListedGroups {
+  /** COORDINATOR_LOAD_IN_PROGRESS: there may be more. */
+  readonly error: GroupError | undefined;
+  /** Those that this broker coordinates. */
+  readonly groups: readonly ListedGroup[];
+}
+
+export interface DeletedGroup extends DeleteGroupResult {
+  readonly groupId: string;
+}
+
+export interface GroupApi {
+  /** Creates `__consumer_offsets` on first use. */
+  findCoordinator(groupId: string): Promise<FoundCoordinator>;
+  /** Settles when all members have joined, at the latest after the rebalance timeout. */
+  joinGroup(request: Omit<JoinGroup, "unique">): Promise<JoinGroupResult>;
+  /** Settles when the leader has assigned. */
+  syncGroup(request: SyncGroup): Promise<SyncGroupResult>;
+  heartbeat(request: Heartbeat): Promise<HeartbeatResult>;
+  leaveGroup(request: LeaveGroup): Promise<LeaveGroupResult>;
+  /** KIP-848. Fails with UNSUPPORTED_VERSION below `metadata.version` 5. */
+  consumerGroupHeartbeat(request: ConsumerGroupHeartbeat): Promise<ConsumerGroupHeartbeatResult>;
+  consumerGroupDescribe(groupIds: readonly string[]): Promise<readonly DescribedConsumerGroup[]>;
+  /**
+   * Settles when the in-sync replicas have it. With `transaction`, it may also fail with the
+   * transaction coordinator's errors, such as INVALID_PRODUCER_EPOCH and TRANSACTION_ABORTABLE.
+   */
+  offsetCommit(request: OffsetCommit): Promise<PartitionsResult>;
+  offsetFetch(request: OffsetFetch): Promise<OffsetFetchResult>;
+  listGroups(request: ListGroups): ListedGroups;
+  describeGroups(groupIds: readonly string[]): Promise<readonly DescribedGroup[]>;
+  deleteGroups(groupIds: readonly string[]): Promise<readonly DeletedGroup[]>;
+  deleteOffsets(request: DeleteOffsets): Promise<PartitionsResult>;
+  /**
+   * Calls `listener` when the group begins to rebalance, so that members can rejoin before their
+   * next heartbeat. In a consumer group, that is at a new target and when partitions are released.
+   * This is only a hint: it may come late, twice or not at all. Returns a function
+   * that unsubscribes.
+   */
+  watchGroup(groupId: string, listener: () => void): () => void;
+}

@@ -1,0 +1,170 @@
+/**
+ * Runs the groups of one partition of `__consumer_offsets`. It adds to the generic shard what only
+ * groups need: offset expiry, cleanup after deleted topics, and rebalance notifications.
+ */
+import {
+  type DeleteOffsets,
+  type GroupCall,
+  type GroupResults,
+  type Now,
+  REFUSED,
+  type Token,
+} from "../../../core/group/calls.ts";
+import type { GroupShard } from "../../../core/group/shard.ts";
+import type { TopicId } from "../../../core/model/ids.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
+import { createGroups, type GroupKindsOptions } from "./group-kinds.ts";
+
+export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
+  readonly onRebalancing: (groupId: string) => void;
+  /** Returns undefined if the topic does not exist. */
+  readonly topicIdOf: (topic: string) => TopicId | undefined;
+}
+
+/** A scan over all groups yields to the event loop after this long. */
+const SLICE_MS = 2;
+/** How often background work checks whether the partition accepts writes again. */
+const WRITE_RETRY_MS = 100;
+
+export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
+  readonly #ports: Ports;
+  readonly #context: ShardContext;
+  readonly #options: GroupCoordinatorShardOptions;
+  /** The names, by id, of topics that were deleted during the load. */
+  readonly #deletedTopics = new Map<TopicId, string>();
+  #staleOffsets: DeleteOffsets[] = [];
+  #expiring = false;
+  #working = false;
+
+  constructor(ports: Ports, context: ShardContext, options: GroupCoordinatorShardOptions) {
+    const { config } = options;
+    super(ports, context, {
+      createMachine: () => createGroups(ports, options),
+      appendLingerMs: config.appendLingerMs,
+      compression: config.offsetsTopicCompression,
+      loadBufferBytes: config.offsetsLoadBufferBytes,
+    });
+    this.#ports = ports;
+    this.#context = context;
+    this.#options = options;
+  }
+
+  call<Call extends GroupCall>(
+    call: Call,
+    run: (groups: GroupShard, token: Token, now: Now) => void,
+  ): Promise<GroupResults[Call]> {
+    return this.submit<GroupResults[Call]>(run, REFUSED[call]);
+  }
+
+  get leader(): LeaderReplica {
+    return this.#context.leader;
+  }
+
+  onTopicDeleted(topic: string, topicId: TopicId): void {
+    if (!this.active) {
+      this.#deletedTopics.set(topicId, topic);
+      return;
+    }
+    this.machine.onTopicDeleted(topic, topicId);
+    this.afterChange();
+  }
+
+  /** A shard that is loading compares its groups with the metadata afterwards. */
+  onTopicsChanged(): void {
+    if (!this.active) return;
+    this.machine.onTopicsChanged(this.#context.now());
+    this.afterChange();
+  }
+
+  /** Deletes expired offsets and groups, and forgets expired producers. */
+  async expireOffsets(): Promise<void> {
+    if (!this.active || this.#expiring || this.writeRefusal !== undefined) return;
+    this.#expiring = true;
+    const { clock, timers } = this.#ports;
+    try {
+      const { producers } = this.leader.log;
+      this.machine.expireProducers((id) => producers.get(id) !== undefined);
+      let sliceMs = clock.monotonicMs();
+      for (const groupId of this.machine.groupIds()) {
+        this.machine.expire(groupId, this.#context.now());
+        if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
+        this.afterChange();
+        await timers.yield();
+        if (!this.active) return;
+        sliceMs = clock.monotonicMs();
+      }
+      this.afterChange();
+    } finally {
+      this.#expiring = false;
+    }
+  }
+
+  /**
+   * Finds offsets of topics that were deleted while the partition had no coordinator. The topic id
+   * reveals a topic that has since been recreated. This broker's metadata is at least as new as the
+   * record that made it leader, so it has every topic that an earlier coordinator accepted offsets for,
+   * unless that topic was deleted. Later deletions arrive through `onTopicDeleted`.
+   */
+  protected override async afterReplay(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    const { topicIdOf } = this.#options;
+    let sliceMs = clock.monotonicMs();
+    for (const groupId of this.machine.groupIds()) {
+      const found = this.machine.staleOffsets(groupId, (topic, topicId) => {
+        const current = topicIdOf(topic);
+        return current === undefined || (topicId !== undefined && topicId !== current);
+      });
+      if (found !== undefined) this.#staleOffsets.push(found);
+      if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
+      await timers.yield();
+      sliceMs = clock.monotonicMs();
+    }
+  }
+
+  protected override onLoaded({ durationMs, endOffset }: LoadSummary): void {
+    for (const stale of this.#staleOffsets) this.machine.dropOffsets(stale);
+    this.#staleOffsets = [];
+    for (const [id, topic] of this.#deletedTopics) this.machine.onTopicDeleted(topic, id);
+    this.#deletedTopics.clear();
+    if (endOffset === 0) return;
+    this.#ports.logger.info("groups were loaded", {
+      partition: this.partition,
+      leaderEpoch: this.#context.leader.leaderEpoch,
+      groups: this.machine.groupsCount,
+      offsets: endOffset,
+      durationMs,
+    });
+  }
+
+  protected override onChanged(): void {
+    for (const groupId of this.machine.takeRebalancing()) this.#options.onRebalancing(groupId);
+    const rebalancedCount = this.machine.takeRebalancedCount();
+    if (rebalancedCount > 0) {
+      const name = "kafka_server_group_coordinator_metrics_group_completed_rebalance_count";
+      this.#ports.meter.count(name, {}, rebalancedCount);
+    }
+    if (this.#working || !this.machine.hasWork) return;
+    this.#working = true;
+    this.#work().catch((error: unknown) =>
+      this.#ports.fatal("the background work of the group coordinator failed", error),
+    );
+  }
+
+  /** Runs the state machine's background work in slices, with the event loop in between. */
+  async #work(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    while (this.active && this.machine.hasWork) {
+      if (this.writeRefusal === undefined) await timers.yield();
+      else await timers.sleep(WRITE_RETRY_MS);
+      const sliceMs = clock.monotonicMs();
+      while (this.writeRefusal === undefined && this.machine.hasWork) {
+        this.machine.work(this.#context.now());
+        if (clock.monotonicMs() - sliceMs >= SLICE_MS) break;
+      }
+      this.afterChange();
+    }
+    this.#working = false;
+  }
+}

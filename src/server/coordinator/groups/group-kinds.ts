@@ -1,0 +1,67 @@
+/** Builds the state machine of one partition of `__consumer_offsets`, with every kind of group. */
+import type { GroupsConfig } from "../../../config/groups-config.ts";
+import { serverAssignors } from "../../../core/group/consumer/assignors/all.ts";
+import type { ConsumerEnvironment } from "../../../core/group/consumer/environment.ts";
+import type { KnownTopic, TopicCatalog } from "../../../core/group/kind.ts";
+import { GroupShard } from "../../../core/group/shard.ts";
+import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/share-groups.ts";
+import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import type { Ports } from "../../../ports/ports.ts";
+
+export interface GroupKindsOptions {
+  readonly self: BrokerId;
+  readonly config: GroupsConfig;
+  readonly image: () => MetadataImage;
+}
+
+export function createGroups(ports: Ports, options: GroupKindsOptions): GroupShard {
+  const { config } = options;
+  const shard = new GroupShard(
+    {
+      initialRebalanceDelayMs: config.initialRebalanceDelayMs,
+      minSessionTimeoutMs: config.minSessionTimeoutMs,
+      maxSessionTimeoutMs: config.maxSessionTimeoutMs,
+      maxSize: config.maxSize,
+      offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
+      offsetsRetentionMs: config.offsetsRetentionMs,
+      commitTimeoutMs: config.offsetsCommitTimeoutMs,
+    },
+    consumerEnvironment(ports, options),
+  );
+  const { image, self } = options;
+  const configs = new GroupConfigs({ nodeId: self, properties: config.properties });
+  const shares: ShareGroupsOptions = {
+    topics: topicCatalog(image),
+    settingsOf: (groupId) => configs.of(image(), groupId).share,
+    retentionMs: config.offsetsRetentionMs,
+  };
+  shard.addKind((context) => new ShareGroups(context, shares));
+  return shard;
+}
+
+export function consumerEnvironment(
+  { patterns }: Ports,
+  { config, image, self }: GroupKindsOptions,
+): ConsumerEnvironment {
+  const configs = new GroupConfigs({ nodeId: self, properties: config.properties });
+  return {
+    topics: topicCatalog(image),
+    settingsOf(groupId) {
+      const { consumer } = configs.of(image(), groupId);
+      return { ...consumer, assignors: serverAssignors(consumer.assignorNames) };
+    },
+    compilePattern: (pattern) => patterns.compile(pattern),
+  };
+}
+
+export function topicCatalog(image: () => MetadataImage): TopicCatalog {
+  const known = (topic: TopicImage | undefined): KnownTopic | undefined =>
+    topic && { id: topic.id, name: topic.name, partitionsCount: topic.partitions.length };
+  return {
+    byName: (name) => known(topicByName(image(), name)),
+    byId: (id) => known(image().topics.get(id)),
+    names: () => image().topicIds.keys(),
+  };
+}

@@ -1,0 +1,98 @@
+/**
+ * Runs the transactions of one partition of `__transaction_state`. It adds to the generic shard the
+ * markers of decided transactions.
+ */
+import type { LeaderEpoch } from "../../../core/model/ids.ts";
+import {
+  type Decision,
+  TransactionShard,
+  type TransactionShardOptions,
+} from "../../../core/transaction/shard.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
+import { MarkerSender, type MarkerSenderOptions } from "./marker-sender.ts";
+import { countDecision } from "./transaction-metrics.ts";
+
+export interface TransactionCoordinatorShardOptions
+  extends TransactionShardOptions,
+    MarkerSenderOptions {
+  readonly loadBufferBytes: number;
+}
+
+export class TransactionCoordinatorShard extends CoordinatorShard<TransactionShard> {
+  readonly coordinatorEpoch: LeaderEpoch;
+  readonly #ports: Ports;
+  readonly #context: ShardContext;
+  readonly #markers: MarkerSender;
+
+  constructor(ports: Ports, context: ShardContext, options: TransactionCoordinatorShardOptions) {
+    super(ports, context, {
+      createMachine: () => new TransactionShard(options),
+      appendLingerMs: 0,
+      compression: "none",
+      loadBufferBytes: options.loadBufferBytes,
+    });
+    this.coordinatorEpoch = context.leader.leaderEpoch;
+    this.#ports = ports;
+    this.#context = context;
+    this.#markers = new MarkerSender(ports, options);
+  }
+
+  onMetadata(): void {
+    this.#markers.onMetadata();
+  }
+
+  override close(): void {
+    this.#markers.close();
+    super.close();
+  }
+
+  protected override afterReplay(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  protected override onLoaded({ durationMs, endOffset }: LoadSummary): void {
+    if (endOffset === 0) return;
+    this.#ports.logger.info("transactions were loaded", {
+      partition: this.partition,
+      leaderEpoch: this.coordinatorEpoch,
+      transactionalIds: this.machine.idsCount,
+      open: this.machine.open.size,
+      offsets: endOffset,
+      durationMs,
+    });
+  }
+
+  protected override onChanged(): void {
+    for (const decision of this.machine.takeDecisions()) {
+      this.#report(decision);
+      this.#writeMarkers(decision);
+    }
+  }
+
+  #writeMarkers({ commit, marker, partitions, transactionalId }: Decision): void {
+    const { coordinatorEpoch } = this;
+    let missingCount = partitions.length;
+    if (missingCount === 0) this.#complete(transactionalId);
+    for (const one of partitions) {
+      const { partition, topicId } = one;
+      this.#markers.send({ topicId, partition, ...marker, commit, coordinatorEpoch }, () => {
+        this.machine.onMarkerWritten(transactionalId, one);
+        if (--missingCount === 0) this.#complete(transactionalId);
+      });
+    }
+  }
+
+  #complete(transactionalId: string): void {
+    this.machine.complete(transactionalId, this.#context.now());
+    this.afterChange();
+  }
+
+  #report(decision: Decision): void {
+    countDecision(this.#ports.meter, decision);
+    const { cause, marker, transactionalId } = decision;
+    if (cause === "producer" || cause === "failover") return;
+    const { producerId } = marker;
+    this.#ports.logger.info("aborting a transaction", { transactionalId, producerId, cause });
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * A broker's session stream to one voter. It reconnects automatically, carries heartbeats and
+ * requests, and keeps the voter's last status.
+ */
+
+import type { VoterAddress } from "../../config/broker-config.ts";
+import type { ControllerRequestName, ItemError } from "../../core/metadata/commands.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { PeerChannels, PeerStream } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+
+type ControllerUp = PeerChannels["controller"]["up"];
+type ControllerDown = PeerChannels["controller"]["down"];
+export type Heartbeat = Extract<ControllerUp, { readonly type: "heartbeat" }>;
+export type VoterStatus = Extract<ControllerDown, { readonly type: "status" }>;
+
+/** The outcome of one request attempt. `broken` means that the stream ended with no answer. */
+export type RequestOutcome =
+  | { readonly kind: "reply"; readonly body: unknown }
+  | { readonly kind: "error"; readonly error: ItemError }
+  | { readonly kind: "broken" }
+  | { readonly kind: "timeout" };
+
+interface PendingRequest {
+  readonly timer: Timer;
+  readonly settle: (outcome: RequestOutcome) => void;
+}
+
+export interface VoterLinkOptions {
+  readonly voter: VoterAddress;
+  readonly heartbeat: () => Heartbeat;
+  /** Called when a status arrives, or when the stream ends and the status is cleared. */
+  readonly onStatus: (link: VoterLink) => void;
+}
+
+/** The initial and maximum reconnect backoff. The delay doubles after each failure. */
+const RECONNECT_FIRST_MS = 50;
+const RECONNECT_LONGEST_MS = 500;
+
+export class VoterLink {
+  readonly voter: VoterAddress;
+  readonly #ports: Ports;
+  readonly #options: VoterLinkOptions;
+  readonly #pending = new Map<number, PendingRequest>();
+  #stream: PeerStream<ControllerUp, ControllerDown> | undefined;
+  #status: VoterStatus | undefined;
+  #clockAheadMs: number | undefined;
+  #lastHeardMs = 0;
+  #lastRequestId = 0;
+  #backOffMs = RECONNECT_FIRST_MS;
+  #reconnect: Timer | undefined;
+  #closed = false;
+
+  constructor(ports: Ports, options: VoterLinkOptions) {
+    this.voter = options.voter;
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  /** Undefined until the voter has sent a status on the current stream. */
+  get status(): VoterStatus | undefined {
+    return this.#status;
+  }
+
+  /**
+   * The voter's wall clock minus the local one, or undefined before the first reading. Network
+   * delay can only lower a reading, so the largest one is the most accurate.
+   */
+  get clockAheadMs(): number | undefined {
+    return this.#clockAheadMs;
+  }
+
+  open(): void {
+    if (this.#closed || this.#stream !== undefined) return;
+    const stream = this.#ports.network.open(this.voter, "controller");
+    this.#stream = stream;
+    this.#lastHeardMs = this.#ports.clock.monotonicMs();
+    stream.onMessage = (message) => {
+      if (this.#stream === stream) this.#onMessage(message);
+    };
+    stream.onEnd = () => {
+      if (this.#stream === stream) this.#onEnd();
+    };
+    stream.send(this.#options.heartbeat());
+  }
+
+  sendHeartbeat(): void {
+    this.#stream?.send(this.#options.heartbeat());
+  }
+
+  /**
+   * Drops the stream if it has been silent for `silenceMs`. A frozen peer keeps its sockets open,
+   * so the broker would otherwise never reach a replacement at the same address.
+   */
+  dropIfSilent(silenceMs: number): void {
+    if (this.#stream === undefined) return;
+    if (this.#ports.clock.monotonicMs() - this.#lastHeardMs < silenceMs) return;
+    this.#stream.close();
+    this.#onEnd();
+  }
+
+  /** Deducts `ms` from the time for which the voter has been silent. */
+  excuseSilence(ms: number): void {
+    this.#lastHeardMs = Math.min(this.#lastHeardMs + ms, this.#ports.clock.monotonicMs());
+  }
+
+  /** Marks the voter as inactive after it refused a request, until its next status arrives. */
+  demote(): void {
+    if (this.#status?.active === true) this.#status = { ...this.#status, active: false };
+  }
+
+  request(name: ControllerRequestName, body: unknown, timeoutMs: number): Promise<RequestOutcome> {
+    const stream = this.#stream;
+    if (stream === undefined) return Promise.resolve({ kind: "broken" });
+    const id = ++this.#lastRequestId;
+    return new Promise((settle) => {
+      const timer = this.#ports.timers.after(timeoutMs, () => {
+        this.#pending.delete(id);
+        settle({ kind: "timeout" });
+      });
+      this.#pending.set(id, { timer, settle });
+      // The remaining time may be fractional, and the wire format takes an integer.
+      stream.send({ type: "request", id, name, body, timeoutMs: Math.ceil(timeoutMs) });
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#reconnect?.cancel();
+    this.#stream?.close();
+    this.#stream = undefined;
+    this.#status = undefined;
+    this.#failPending();
+  }
+
+  #onMessage(message: ControllerDown): void {
+    this.#lastHeardMs = this.#ports.clock.monotonicMs();
+    this.#backOffMs = RECONNECT_FIRST_MS;
+    if (message.type === "status") {
+      this.#status = message;
+      if (message.wallMs > 0) {
+        const aheadMs = message.wallMs - this.#ports.clock.wallMs();
+        this.#clockAheadMs = Math.max(aheadMs, this.#clockAheadMs ?? aheadMs);
+      }
+      this.#options.onStatus(this);
+      return;
+    }
+    const pending = this.#pending.get(message.id);
+    if (pending === undefined) return;
+    this.#pending.delete(message.id);
+    pending.timer.cancel();
+    pending.settle(
+      message.error === null
+        ? { kind: "reply", body: message.body }
+        : { kind: "error", error: message.error },
+    );
+  }
+
+  #onEnd(): void {
+    this.#stream = undefined;
+    this.#status = undefined;
+    this.#failPending();
+    if (this.#closed) return;
+    const jitterMs = this.#ports.random.below(Math.ceil(this.#backOffMs / 4));
+    this.#reconnect = this.#ports.timers.after(this.#backOffMs + jitterMs, () => this.open());
+    this.#backOffMs = Math.min(this.#backOffMs * 2, RECONNECT_LONGEST_MS);
+    this.#options.onStatus(this);
+  }
+
+  #failPending(): void {
+    const pending = [...this.#pending.values()];
+    this.#pending.clear();
+    for (const { timer, settle } of pending) {
+      timer.cancel();
+      settle({ kind: "broken" });
+    }
+  }
+}

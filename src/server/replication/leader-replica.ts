@@ -1,0 +1,392 @@
+/**
+ * A partition that this broker leads in one leader epoch. It appends batches, tracks follower
+ * progress, and notifies waiting producers, follower feeds and consumers when offsets advance.
+ */
+
+import type { TopicConfig } from "../../config/topic-config.ts";
+import { effectiveMinIsr } from "../../core/metadata/image-configs.ts";
+import type { PartitionState } from "../../core/metadata/records.ts";
+import type { ErrorCode } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
+import { type Batch, placeBatch } from "../../core/record/batch.ts";
+import { FollowersCleaned } from "../../core/replica/cleaned-offsets.ts";
+import {
+  type FollowerProgress,
+  type IsrMember,
+  PartitionLeader,
+} from "../../core/replica/partition-leader.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
+import { AckQueue, type AckWaiter } from "./ack-queue.ts";
+import type { LeaderTap } from "./leader-tap.ts";
+import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
+
+export interface FollowerListener extends LeaderListener {
+  onAppended(): void;
+}
+
+export interface LeaderReplicaOptions {
+  readonly self: BrokerId;
+  readonly name: ReplicaName;
+  readonly log: PartitionLog;
+  readonly state: PartitionState;
+  readonly config: TopicConfig;
+  readonly highWatermark: Offset;
+  readonly lagTimeMaxMs: number;
+  /** Called when a follower outside the ISR may have caught up. */
+  readonly onIsrDue: (replica: LeaderReplica) => void;
+  /** Called when the log refuses an append because the disk is full. */
+  readonly onDiskFull: () => void;
+}
+
+/** A follower leaves the ISR if its fetch stream stays broken for this long. */
+const BROKEN_STREAM_MS = 2_000;
+
+function directoryOf({ replicas, directories }: PartitionState, id: BrokerId): string | undefined {
+  return directories[replicas.indexOf(id)];
+}
+
+export class LeaderReplica implements ReadableReplica {
+  readonly name: ReplicaName;
+  readonly log: PartitionLog;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly #ports: Ports;
+  readonly #core: PartitionLeader;
+  readonly #cleaned: FollowersCleaned;
+  readonly #onIsrDue: (replica: LeaderReplica) => void;
+  readonly #onDiskFull: () => void;
+  readonly #feeds = new Map<BrokerId, FollowerListener>();
+  readonly #readers = new Set<LeaderListener>();
+  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for the disk. */
+  readonly #replicated = new AckQueue();
+  readonly #durable = new AckQueue();
+  /** DeleteRecords requests, which wait for the low watermark. */
+  readonly #deleting = new AckQueue();
+  #config: TopicConfig;
+  #state: PartitionState;
+  #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
+  /** Runs while the high watermark waits for a follower that is about to join the ISR. */
+  #joining: Timer | undefined;
+  #closed = false;
+  /** When the local disk last made progress. Initially, when this replica became leader. */
+  diskMovedMs: number;
+  /** Backoff after a refused ISR proposal. Without it every progress report would cause a retry. */
+  isrNotBeforeMs = 0;
+  /** Set only while a record is traced. */
+  tap: LeaderTap | undefined;
+
+  constructor(ports: Ports, options: LeaderReplicaOptions) {
+    const { log, state, config } = options;
+    this.#ports = ports;
+    this.name = options.name;
+    this.log = log;
+    this.leaderEpoch = state.leaderEpoch;
+    this.#config = config;
+    this.#state = state;
+    this.#onIsrDue = options.onIsrDue;
+    this.#onDiskFull = options.onDiskFull;
+    this.diskMovedMs = ports.clock.monotonicMs();
+    this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
+    this.#core = new PartitionLeader({
+      self: options.self,
+      leaderEpoch: state.leaderEpoch,
+      state,
+      minIsr: effectiveMinIsr(config.minInsyncReplicas, state),
+      logStartOffset: log.logStartOffset,
+      logEndOffset: log.logEndOffset,
+      durableEndOffset: log.durableEndOffset,
+      highWatermark: options.highWatermark,
+      nowMs: ports.clock.monotonicMs(),
+      lagTimeMaxMs: options.lagTimeMaxMs,
+      brokenStreamMs: BROKEN_STREAM_MS,
+    });
+    log.saveHighWatermark(this.#core.highWatermark);
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+  get config(): TopicConfig {
+    return this.#config;
+  }
+  get highWatermark(): Offset {
+    return this.#core.highWatermark;
+  }
+  get allCleanedOffset(): Offset {
+    return this.#cleaned.allCleanedOffset;
+  }
+  get underMinIsr(): boolean {
+    return this.#core.underMinIsr;
+  }
+  get isr(): readonly BrokerId[] {
+    return this.#core.isr;
+  }
+  /** False while a previous leader may have exposed records above this leader's high watermark. */
+  get settled(): boolean {
+    return this.#core.settled;
+  }
+  get partitionEpoch(): number {
+    return this.#core.partitionEpoch;
+  }
+  followers(): ReturnType<PartitionLeader["followers"]> {
+    return this.#core.followers();
+  }
+  /** The numbers of produce and DeleteRecords requests that are waiting for a response. */
+  get waiting(): { readonly producesCount: number; readonly deletesCount: number } {
+    return {
+      producesCount: this.#replicated.size + this.#durable.size,
+      deletesCount: this.#deleting.size,
+    };
+  }
+
+  /** Assigns the batch its offsets and leader epoch, appends it and returns its base offset. */
+  append(batch: Batch): Offset {
+    const baseOffset = this.log.logEndOffset;
+    try {
+      this.log.append([placeBatch(batch, { baseOffset, leaderEpoch: this.leaderEpoch })]);
+    } catch (thrown) {
+      if (toOttlaError(thrown).code === "DISK_FULL") this.#onDiskFull();
+      throw thrown;
+    }
+    this.tap?.onAppended(baseOffset, this.log.logEndOffset);
+    this.#core.onAppend(this.log.logEndOffset, this.#ports.clock.monotonicMs());
+    for (const feed of this.#feeds.values()) feed.onAppended();
+    return baseOffset;
+  }
+
+  /**
+   * Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end.
+   */
+  wait(acks: -1 | 1, given: AckWaiter): void {
+    const waiter = this.tap?.watch(given) ?? given;
+    const reached = acks === 1 ? this.log.durableEndOffset : this.#core.highWatermark;
+    if (waiter.endOffset <= reached) {
+      waiter.settle(undefined);
+      return;
+    }
+    (acks === 1 ? this.#durable : this.#replicated).push(waiter);
+    this.#armExpiry(waiter.deadlineMs);
+  }
+
+  /** Called when the local durable end offset has advanced. */
+  onDurable(): void {
+    this.tap?.onReached("durable", this.log.durableEndOffset);
+    this.diskMovedMs = this.#ports.clock.monotonicMs();
+    this.#durable.release(this.log.durableEndOffset);
+    if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
+  }
+
+  onMetadata(state: PartitionState, config: TopicConfig): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const before = this.#core.isr;
+    this.#config = config;
+    const rose = this.#core.onMetadata(
+      state,
+      effectiveMinIsr(config.minInsyncReplicas, state),
+      nowMs,
+    );
+    this.#countIsrChange(before, state.isr);
+    this.#dropOutdated(this.#state, state);
+    this.#state = state;
+    if (!this.#closed) this.#cleaned.onReplicas(state.replicas);
+    if (rose) this.#onHighWatermark();
+    this.#onLowWatermark();
+  }
+
+  /**
+   * Ends the fetches of followers whose reported progress may no longer be valid, so that they
+   * restart.
+   *
+   * - The controller clears the directory of a replica whose storage failed, and that log may come
+   *   back shorter.
+   * - If partition epochs were skipped, they may have contained both a failure and the recovery.
+   * - A removed replica may be assigned again before it learns of its removal.
+   */
+  #dropOutdated(before: PartitionState, after: PartitionState): void {
+    const skipped = after.partitionEpoch > before.partitionEpoch + 1;
+    for (const [id, feed] of [...this.#feeds]) {
+      const failed = directoryOf(before, id) !== "" && directoryOf(after, id) === "";
+      if (!after.replicas.includes(id)) feed.onLeaderGone("NOT_LEADER_OR_FOLLOWER");
+      else if (failed || (skipped && !after.isr.includes(id))) {
+        feed.onLeaderGone("KAFKA_STORAGE_ERROR");
+      }
+    }
+  }
+
+  /** Starts a follower's fetch, replacing any earlier fetch of the same follower. */
+  attachFollower(
+    id: BrokerId,
+    start: { readonly brokerEpoch: BrokerEpoch; readonly fetchOffset: Offset },
+    feed: FollowerListener,
+  ): void {
+    this.#feeds.set(id, feed);
+    // The follower may have lost its log since its last report.
+    if (!this.#closed) this.#cleaned.onReport(id, 0);
+    this.#core.onStreamStarted(id, start, this.#ports.clock.monotonicMs());
+  }
+
+  detachFollower(id: BrokerId, feed: FollowerListener): void {
+    if (this.#feeds.get(id) !== feed) return;
+    this.#feeds.delete(id);
+    if (this.#core.onStreamBroken(id, this.#ports.clock.monotonicMs())) this.#onHighWatermark();
+  }
+
+  onFollowerProgress(
+    id: BrokerId,
+    feed: FollowerListener,
+    progress: FollowerProgress,
+    cleanedOffset: Offset = 0,
+  ): void {
+    if (this.#closed || this.#feeds.get(id) !== feed) return;
+    this.tap?.onReached("replicated", progress.durableEnd, id);
+    this.#cleaned.onReport(id, cleanedOffset);
+    if (this.#core.onProgress(id, progress, this.#ports.clock.monotonicMs())) {
+      this.#onHighWatermark();
+    }
+    this.#onLowWatermark();
+    if (this.#core.isr.includes(id)) return;
+    this.#onIsrDue(this);
+    this.#armJoining();
+  }
+
+  addReader(reader: LeaderListener): void {
+    this.#readers.add(reader);
+  }
+
+  removeReader(reader: LeaderListener): void {
+    this.#readers.delete(reader);
+  }
+
+  proposeIsr(epochOf: (id: BrokerId) => BrokerEpoch | undefined): readonly IsrMember[] | undefined {
+    return this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf);
+  }
+
+  onProposalRefused(): void {
+    if (!this.#closed && this.#core.onProposalRefused()) this.#onHighWatermark();
+  }
+
+  onProposalLost(): void {
+    this.#core.onProposalLost();
+  }
+
+  /** The smallest log start offset among the replicas that could become the next leader. */
+  get lowWatermark(): Offset {
+    return this.#core.lowWatermark;
+  }
+
+  /**
+   * Implements DeleteRecords. Resolves once the low watermark reaches `offset`, so that no cleanly
+   * elected leader serves records below it. Rejects with OFFSET_OUT_OF_RANGE if `offset` is above
+   * the high watermark. After REQUEST_TIMED_OUT the deletion still continues.
+   */
+  async deleteBefore(offset: Offset, deadlineMs: number): Promise<void> {
+    await this.raiseLogStart(offset);
+    if (this.#closed)
+      throw new OttlaError("NOT_LEADER_OR_FOLLOWER", "this replica is no longer the leader");
+    if (this.lowWatermark >= offset) return;
+    await new Promise<void>((resolve, reject) => {
+      const settle = (error: ErrorCode | undefined): void => {
+        if (error === undefined) resolve();
+        else
+          reject(
+            new OttlaError(error, `not all eligible replicas have deleted records below ${offset}`),
+          );
+      };
+      this.#deleting.push({ endOffset: offset, deadlineMs, settle });
+      this.#armExpiry(deadlineMs);
+    });
+  }
+
+  /** Resolves once the new log start is durable locally. Followers learn it from the next frame. */
+  async raiseLogStart(offset: Offset): Promise<void> {
+    if (offset > this.#core.highWatermark) {
+      throw new OttlaError(
+        "OFFSET_OUT_OF_RANGE",
+        `offset ${offset} is above the high watermark ${this.#core.highWatermark}`,
+      );
+    }
+    await this.log.raiseLogStart(offset);
+    this.onLogStartRaised();
+  }
+
+  onLogStartRaised(): void {
+    if (this.#closed) return;
+    this.#core.onLogStartRaised(this.log.logStartOffset);
+    for (const feed of this.#feeds.values()) feed.onWatermark();
+  }
+
+  /** Fails all waiters with `error`. Their appended records may or may not survive. */
+  close(error: ErrorCode): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#cleaned.close();
+    this.#expiry?.timer.cancel();
+    this.#joining?.cancel();
+    this.#replicated.failAll(error);
+    this.#durable.failAll(error);
+    this.#deleting.failAll(error);
+    const listeners = [...this.#feeds.values(), ...this.#readers];
+    this.#feeds.clear();
+    this.#readers.clear();
+    for (const listener of listeners) listener.onLeaderGone(error);
+  }
+
+  #onHighWatermark(): void {
+    this.tap?.onReached("committed", this.#core.highWatermark);
+    const { highWatermark } = this.#core;
+    this.#replicated.release(highWatermark);
+    this.log.saveHighWatermark(highWatermark);
+    for (const feed of this.#feeds.values()) feed.onWatermark();
+    for (const reader of this.#readers) reader.onWatermark();
+  }
+
+  #armJoining(): void {
+    const atMs = this.#core.joiningUntilMs;
+    if (this.#joining !== undefined || atMs === Number.POSITIVE_INFINITY) return;
+    const delayMs = Math.max(0, atMs - this.#ports.clock.monotonicMs());
+    this.#joining = this.#ports.timers.after(delayMs, () => {
+      this.#joining = undefined;
+      if (this.#core.endJoining(this.#ports.clock.monotonicMs())) this.#onHighWatermark();
+      this.#armJoining();
+    });
+  }
+
+  #onLowWatermark(): void {
+    if (this.#deleting.size > 0) this.#deleting.release(this.lowWatermark);
+  }
+
+  #countIsrChange(before: readonly BrokerId[], after: readonly BrokerId[]): void {
+    if (before === after) return;
+    if (before.some((id) => !after.includes(id))) {
+      this.#ports.meter.count("kafka_server_replicamanager_isrshrinks_total", {}, 1);
+    }
+    if (after.some((id) => !before.includes(id))) {
+      this.#ports.meter.count("kafka_server_replicamanager_isrexpands_total", {}, 1);
+    }
+  }
+
+  /** All waiters share one timer, set to the earliest deadline. It is not cancelled on success. */
+  #armExpiry(atMs: number): void {
+    if (this.#expiry !== undefined && this.#expiry.atMs <= atMs) return;
+    this.#expiry?.timer.cancel();
+    const delayMs = Math.max(0, atMs - this.#ports.clock.monotonicMs());
+    this.#expiry = { atMs, timer: this.#ports.timers.after(delayMs, () => this.#expire()) };
+  }
+
+  #expire(): void {
+    this.#expiry = undefined;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const late = this.#core.underMinIsr ? "NOT_ENOUGH_REPLICAS_AFTER_APPEND" : "REQUEST_TIMED_OUT";
+    this.#replicated.expire(nowMs, late);
+    this.#durable.expire(nowMs, "REQUEST_TIMED_OUT");
+    this.#deleting.expire(nowMs, "REQUEST_TIMED_OUT");
+    const next = Math.min(
+      this.#replicated.earliestDeadlineMs(),
+      this.#durable.earliestDeadlineMs(),
+      this.#deleting.earliestDeadlineMs(),
+    );
+    if (next !== Number.POSITIVE_INFINITY) this.#armExpiry(next);
+  }
+}

@@ -1,0 +1,478 @@
+/**
+ * Creates and removes this broker's replicas and assigns their roles according to the metadata. It
+ * starts only when the metadata contains this incarnation's registration, because earlier decisions
+ * were made for a previous incarnation.
+ */
+
+import type { TopicConfig } from "../../config/topic-config.ts";
+import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
+import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
+import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import {
+  type BrokerEpoch,
+  type BrokerId,
+  type IncarnationId,
+  type LogIndex,
+  NONE,
+  type PartitionIndex,
+  type ProducerId,
+  partitionKey,
+  type TopicId,
+  type TopicPartition,
+} from "../../core/model/ids.ts";
+import type { ReplicationDown, ReplicationUp } from "../../core/replica/messages.ts";
+import { ProducerHistory } from "../../core/replica/producer-history.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { PeerStream } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { Logs, ReplicaName } from "../storage/log-api.ts";
+import { ReplicationFetchers } from "./fetchers.ts";
+import type { FollowerReplica } from "./follower-replica.ts";
+import type { Lookup } from "./follower-stream.ts";
+import { IsrProposals } from "./isr-proposals.ts";
+import { JobThrottle } from "./job-throttle.ts";
+import type { LeaderReplica } from "./leader-replica.ts";
+import { isListed, ReplicationQuotas } from "./quotas.ts";
+import { type Assignment, ReplicaHost, type ReplicaOwner } from "./replica-host.ts";
+import { ReplicaReports } from "./replica-reports.ts";
+import { ReplicationServer } from "./server.ts";
+
+export interface ReplicaManagerOptions {
+  readonly self: BrokerId;
+  readonly incarnationId: IncarnationId;
+  readonly logs: Logs;
+  readonly interBrokerListenerName: string;
+  readonly lagTimeMaxMs: number;
+  readonly retentionCheckIntervalMs: number;
+  readonly producerIdExpirationMs: number;
+  readonly brokerEpoch: () => BrokerEpoch;
+  /** Whether the metadata has ever assigned a replica on disk to this broker. Default: true. */
+  readonly wasAssigned?: (replica: TopicPartition) => boolean;
+  readonly topicConfig: (image: MetadataImage, topic: string) => TopicConfig;
+  /** `leader.` or `follower.replication.throttled.rate`, in bytes per second. */
+  readonly replicationRate: (side: "leader" | "follower", brokerId: BrokerId) => number;
+  readonly request: <Name extends ControllerRequestName>(
+    name: Name,
+    body: ControllerRequests[Name]["request"],
+  ) => Promise<ControllerRequests[Name]["reply"]>;
+  /** Called when every replica that was assigned at startup has opened or failed to open. */
+  readonly onStarted: () => void;
+  /** Called when a local replica becomes leader. Its own listeners learn when that ends. */
+  readonly onLeaderStarted?: (leader: LeaderReplica) => void;
+}
+
+const ISR_CHECK_MS = 500;
+/** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
+const FULL_DISK_CHECK_MS = 5_000;
+
+export class ReplicaManager implements ReplicaOwner {
+  readonly self: BrokerId;
+  readonly logs: Logs;
+  readonly lagTimeMaxMs: number;
+  readonly #ports: Ports;
+  readonly #options: ReplicaManagerOptions;
+  readonly #hosts = new Map<TopicId, Map<PartitionIndex, ReplicaHost>>();
+  readonly #removals = new Map<string, Promise<void>>();
+  /** The replicas whose directory is not reported until their disk has space. */
+  readonly #waitingForSpace = new Set<ReplicaHost>();
+  readonly #fetchers: ReplicationFetchers;
+  readonly #server: ReplicationServer;
+  readonly #proposals: IsrProposals;
+  readonly #reports: ReplicaReports;
+  readonly #timers: Timer[] = [];
+  #image: MetadataImage | undefined;
+  #producerHistory = new ProducerHistory(EMPTY_IMAGE);
+  /** The number of throttling leaders per follower, cached for the image in `#throttledOf`. */
+  readonly #throttledLeaders = new Map<BrokerId, number>();
+  #throttledOf: MetadataImage | undefined;
+  readonly #jobThrottle = new JobThrottle();
+  #lastCheckMs = 0;
+  #retaining = false;
+  #closed = false;
+
+  constructor(ports: Ports, options: ReplicaManagerOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.self = options.self;
+    this.logs = options.logs;
+    this.lagTimeMaxMs = options.lagTimeMaxMs;
+    const { self, interBrokerListenerName, brokerEpoch, request } = options;
+    this.#fetchers = new ReplicationFetchers(ports, { self, interBrokerListenerName });
+    this.#server = new ReplicationServer(ports, {
+      image: () => this.#image,
+      lookup: (partition) => this.#lookup(partition),
+      quotas: new ReplicationQuotas(ports, {
+        self,
+        leaderRate: () => options.replicationRate("leader", self),
+        followerShare: (follower) =>
+          options.replicationRate("follower", follower) / this.#throttledLeadersOf(follower),
+        jobRates: (partition, follower) =>
+          this.#jobThrottle.ratesOf(this.#image, partition, follower),
+      }),
+    });
+    this.#proposals = new IsrProposals(ports, {
+      self,
+      brokerEpoch,
+      epochOf: (id) => this.#isrEpochOf(id),
+      send: (body) => request("alter-partition", body),
+      onFenced: (leader) => this.get(leader.name.topicId, leader.name.partition)?.resign(leader),
+    });
+    this.#reports = new ReplicaReports(ports, {
+      self,
+      brokerEpoch,
+      request,
+      onLossReported: ({ topicId, partition }, index) =>
+        this.get(topicId, partition)?.onLossReported(index),
+    });
+  }
+
+  get(topicId: TopicId, partition: PartitionIndex): ReplicaHost | undefined {
+    return this.#hosts.get(topicId)?.get(partition);
+  }
+
+  *hosts(): IterableIterator<ReplicaHost> {
+    for (const partitions of this.#hosts.values()) yield* partitions.values();
+  }
+
+  /** Whether any replica has failed without the controller knowing yet. */
+  get hasUnreportedFailures(): boolean {
+    return this.#reports.hasUnreportedFailures;
+  }
+
+  /** Returns the leaders that this broker follows and whose stream has just broken. */
+  justLostLeaders(): ReadonlySet<BrokerId> {
+    return this.#fetchers.justLost();
+  }
+
+  /** Accepts a replication stream from a follower. */
+  accept(stream: PeerStream<ReplicationDown, ReplicationUp>): void {
+    this.#server.accept(stream);
+  }
+
+  onMetadata(image: MetadataImage): void {
+    if (this.#closed) return;
+    const before = this.#image;
+    if (before === undefined) {
+      if (image.brokers.get(this.self)?.incarnationId !== this.#options.incarnationId) return;
+      this.#begin(image);
+      return;
+    }
+    if (isRecoveryBetween(before, image)) {
+      // The new image may lack topics that were never deleted, and roles cannot move backwards.
+      const message = "the cluster was recovered while this broker ran; start the broker again";
+      this.#ports.fatal(message, new OttlaError("STALE_BROKER_EPOCH", message));
+      return;
+    }
+    this.#image = image;
+    this.#producerHistory.onMetadata(before, image);
+    if (image.topics !== before.topics) {
+      for (const topicId of [...this.#hosts.keys()]) {
+        const topic = image.topics.get(topicId);
+        if (topic !== before.topics.get(topicId)) this.#removeUnassigned(topicId, topic);
+      }
+    }
+    // Unchanged topics are the same objects from image to image.
+    const all = image.configs !== before.configs;
+    if (all || image.topics !== before.topics) {
+      for (const topic of image.topics.values()) {
+        if (all || before.topics.get(topic.id) !== topic) this.#sync(topic, NONE);
+      }
+    }
+    this.#fetchers.onMetadata(image);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (const timer of this.#timers) timer.cancel();
+    this.#proposals.close();
+    this.#reports.close();
+    this.#server.close();
+    const hosts = [...this.hosts()];
+    this.#hosts.clear();
+    await Promise.all(
+      hosts.map((host) => host.close({ remove: false, error: "NOT_LEADER_OR_FOLLOWER" })),
+    );
+    this.#fetchers.close();
+    await Promise.all(this.#removals.values());
+  }
+
+  // ---- ReplicaOwner ----
+
+  follow(replica: FollowerReplica): void {
+    this.#fetchers.add(replica);
+  }
+
+  unfollow(replica: FollowerReplica): void {
+    this.#fetchers.remove(replica);
+  }
+
+  onFollowerDurable(replica: FollowerReplica): void {
+    this.#fetchers.onDurable(replica);
+  }
+
+  onLeaderStarted(replica: LeaderReplica): void {
+    replica.log.producers.boundLostIds(
+      this.#producerHistory.lostBelow(replica.config.flushMessages === 1),
+      this.#image?.nextProducerId ?? 0,
+    );
+    this.#server.onLeaderStarted(replica.name);
+    this.#options.onLeaderStarted?.(replica);
+  }
+
+  onIsrDue(replica: LeaderReplica): void {
+    this.#proposals.check(replica);
+  }
+
+  inheritedProducersBelow(topic: string): ProducerId {
+    return this.#producerHistory.inheritedBelow(topic);
+  }
+
+  onOnline(host: ReplicaHost): void {
+    this.#reportDirectory(host);
+  }
+
+  onOffline(host: ReplicaHost, error: OttlaError): void {
+    const { topic, partition } = host.name;
+    this.#ports.meter.count("ottla_storage_errors_total", {}, 1);
+    this.#ports.logger.error("a storage error took a replica offline", {
+      topic,
+      partition,
+      code: error.code,
+      cause: error.message,
+    });
+    this.#reports.failed(host.name);
+  }
+
+  onDiskFull(host: ReplicaHost): void {
+    const { topic, partition } = host.name;
+    this.#ports.logger.warn("replica is leaving the ISR because its disk is full", {
+      topic,
+      partition,
+    });
+    this.#reports.failed(host.name);
+  }
+
+  onPaused(host: ReplicaHost): void {
+    this.#reports.failed(host.name);
+  }
+
+  mayLoseCommitted(host: ReplicaHost): boolean {
+    const { config, state } = host.assignment;
+    // A broker that returns after a recovery may hold the only copy of what the survivor lacked.
+    if (isRecoveryBetweenEpochs(host.log?.epochs.latest ?? NONE, state.leaderEpoch)) {
+      return config.uncleanLeaderElectionEnable;
+    }
+    const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;
+    return unclean || config.uncleanLeaderElectionEnable || config.flushMessages !== 1;
+  }
+
+  /** Handles the first image that contains this incarnation's registration. */
+  #begin(image: MetadataImage): void {
+    this.#image = image;
+    this.#producerHistory = new ProducerHistory(image);
+    this.#fetchers.onMetadata(image);
+    for (const topic of image.topics.values()) this.#sync(topic, undefined);
+    this.#removeStrays();
+    const { retentionCheckIntervalMs } = this.#options;
+    this.#lastCheckMs = this.#ports.clock.monotonicMs();
+    this.#timers.push(
+      this.#ports.timers.every(ISR_CHECK_MS, () => this.#checkIsrs()),
+      this.#ports.timers.every(retentionCheckIntervalMs, () => this.#startRetention()),
+      this.#ports.timers.every(FULL_DISK_CHECK_MS, () => this.#checkFullDisks()),
+    );
+    Promise.all([...this.hosts()].map((host) => host.firstOpened))
+      .then(() => this.#options.onStarted())
+      .catch((error: unknown) => this.#ports.fatal("failed to start replicas", error));
+  }
+
+  /**
+   * Updates a topic's hosts to match its image. If `inherited` is undefined, the image's leader
+   * epochs belong to a previous incarnation. No epoch meant for this incarnation is skipped,
+   * because the controller elects a broker only after its heartbeats show that it has applied its
+   * own registration.
+   */
+  #sync(topic: TopicImage, inherited: typeof NONE | undefined): void {
+    let config: TopicConfig | undefined;
+    for (const [partition, state] of topic.partitions.entries()) {
+      if (!state.replicas.includes(this.self)) continue;
+      config ??= this.#options.topicConfig(this.#image as MetadataImage, topic.name);
+      const assignment: Assignment = { state, config };
+      const host = this.get(topic.id, partition);
+      if (host !== undefined) {
+        host.assign(assignment);
+        this.#reportDirectory(host);
+        continue;
+      }
+      const name: ReplicaName = { topicId: topic.id, topic: topic.name, partition };
+      const after = this.#removals.get(partitionKey(topic.id, partition)) ?? Promise.resolve();
+      const inheritedEpoch = inherited ?? state.leaderEpoch;
+      const created = new ReplicaHost(this.#ports, this, {
+        name,
+        assignment,
+        inheritedEpoch,
+        after,
+      });
+      const partitions = this.#hosts.get(topic.id) ?? new Map<PartitionIndex, ReplicaHost>();
+      partitions.set(partition, created);
+      this.#hosts.set(topic.id, partitions);
+    }
+  }
+
+  get metadataIndex(): LogIndex {
+    return this.#image?.index ?? 0;
+  }
+
+  /** The controller clears the directory of a failed replica, so it must be reported again. */
+  #reportDirectory(host: ReplicaHost): void {
+    const { log, name, assignment, lossUnreported: lost } = host;
+    if (log === undefined) return;
+    if (host.waitsForSpace) {
+      this.#waitingForSpace.add(host);
+      return;
+    }
+    const directoryId = this.logs.directoryOf(name);
+    const { replicas, directories } = assignment.state;
+    const known = directories[replicas.indexOf(this.self)];
+    if (directoryId !== undefined && (directoryId !== known || lost)) {
+      this.#reports.assigned(name, { directoryId, lost });
+    }
+  }
+
+  #removeUnassigned(topicId: TopicId, topic: TopicImage | undefined): void {
+    const partitions = this.#hosts.get(topicId);
+    for (const [partition, host] of partitions ?? []) {
+      if (topic?.partitions[partition]?.replicas.includes(this.self) === true) continue;
+      partitions?.delete(partition);
+      const error = topic === undefined ? "UNKNOWN_TOPIC_OR_PARTITION" : "NOT_LEADER_OR_FOLLOWER";
+      this.#remove(host.name, host.close({ remove: true, error }));
+    }
+    if (partitions?.size === 0) this.#hosts.delete(topicId);
+  }
+
+  /** Deletes logs that were unassigned while this broker was down, or whose deletion failed. */
+  #removeStrays(): void {
+    for (const name of this.logs.replicas) {
+      const { topic, partition, topicId } = name;
+      if (this.get(topicId, partition) !== undefined) continue;
+      if (this.#removals.has(partitionKey(topicId, partition))) continue;
+      if (this.#options.wasAssigned?.(name) === false) {
+        this.#ports.logger.warn("keeping a replica that the metadata does not know", {
+          topic,
+          partition,
+          topicId,
+          directory: this.logs.pathOf(name),
+        });
+        continue;
+      }
+      this.#ports.logger.info("deleting a replica that is not assigned to this broker", {
+        topic,
+        partition,
+        topicId,
+      });
+      this.#remove(name, this.logs.delete(name));
+    }
+  }
+
+  #remove({ topicId, partition }: TopicPartition, removal: Promise<void>): void {
+    const key = partitionKey(topicId, partition);
+    const settled = removal
+      .catch((thrown: unknown) => {
+        // The log is now a stray, so `#removeStrays` will retry.
+        const { code, message } = toOttlaError(thrown);
+        this.#ports.logger.warn("failed to delete a replica", { key, code, message });
+      })
+      .then(() => {
+        if (this.#removals.get(key) === settled) this.#removals.delete(key);
+      });
+    this.#removals.set(key, settled);
+  }
+
+  /** Counts the leaders that throttle their traffic to the follower. Returns at least 1. */
+  #throttledLeadersOf(follower: BrokerId): number {
+    const image = this.#image;
+    if (image === undefined) return 1;
+    if (this.#throttledOf !== image) {
+      this.#throttledOf = image;
+      this.#throttledLeaders.clear();
+    }
+    const known = this.#throttledLeaders.get(follower);
+    if (known !== undefined) return known;
+    const leaders = new Set<BrokerId>();
+    for (const topic of image.topics.values()) {
+      const { throttledReplicas } = this.#options.topicConfig(image, topic.name);
+      if (throttledReplicas.follower.length === 0) continue;
+      for (const [partition, { isr, leader, replicas }] of topic.partitions.entries()) {
+        const building = replicas.includes(follower) && !isr.includes(follower) && leader !== NONE;
+        if (building && isListed(throttledReplicas.follower, partition, follower)) {
+          leaders.add(leader);
+        }
+      }
+    }
+    const count = Math.max(1, leaders.size);
+    this.#throttledLeaders.set(follower, count);
+    return count;
+  }
+
+  #lookup({ topicId, partition }: TopicPartition): Lookup {
+    const host = this.get(topicId, partition);
+    const state = this.#image?.topics.get(topicId)?.partitions[partition];
+    return {
+      leader: host?.leader,
+      leaderEpoch: state?.leaderEpoch ?? NONE,
+      isReplica: (id) => state?.replicas.includes(id) === true,
+    };
+  }
+
+  #isrEpochOf(id: BrokerId): BrokerEpoch | undefined {
+    const broker = this.#image?.brokers.get(id);
+    if (broker === undefined || broker.fenced || broker.inControlledShutdown) return undefined;
+    return broker.epoch;
+  }
+
+  #checkIsrs(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    // After a process stall, timers fire before the followers' progress is read. The check is
+    // skipped so that the stall does not count as follower lag.
+    const stalled = nowMs - this.#lastCheckMs > 2 * ISR_CHECK_MS;
+    this.#lastCheckMs = nowMs;
+    if (stalled) return;
+    for (const { leader, assignment } of this.hosts()) {
+      if (leader !== undefined && assignment.state.replicas.length > 1) {
+        this.#proposals.check(leader);
+      }
+    }
+  }
+
+  #checkFullDisks(): void {
+    if (this.logs.fullDirectories.length > 0) this.#startRetention();
+    const waiting = [...this.#waitingForSpace];
+    this.#waitingForSpace.clear();
+    for (const host of waiting) this.#reportDirectory(host);
+  }
+
+  #startRetention(): void {
+    this.#removeStrays();
+    if (this.#retaining) return;
+    this.#retaining = true;
+    this.#retain()
+      .finally(() => {
+        this.#retaining = false;
+      })
+      .catch((error: unknown) => this.#ports.fatal("retention failed", error));
+  }
+
+  async #retain(): Promise<void> {
+    for (const host of [...this.hosts()]) {
+      if (this.#closed) return;
+      const nowMs = this.#ports.clock.wallMs();
+      try {
+        await host.applyRetention(nowMs, nowMs - this.#options.producerIdExpirationMs);
+      } catch (thrown) {
+        const { code, message } = toOttlaError(thrown);
+        const { topic, partition } = host.name;
+        this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
+      }
+    }
+  }
+}

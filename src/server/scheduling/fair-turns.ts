@@ -1,0 +1,95 @@
+/** `Turns` by the clock. One instance must serve everything that runs on an event loop. */
+import type { Ports } from "../../ports/ports.ts";
+import type { Turns } from "../../ports/turns.ts";
+
+const TURN_MS = 30;
+/** As many requests as a producer has in flight. */
+const ADMITTED_COUNT = 5;
+/** Waiters that one turn may start. */
+const STARTS_COUNT = 256;
+
+export class FairTurns implements Turns {
+  readonly #ports: Pick<Ports, "clock" | "timers">;
+  readonly #waiting = { small: new Waiters(), large: new Waiters() };
+  readonly #admitted = new Map<unknown, number>();
+  /** When the first work of this turn began. */
+  #sinceMs: number | undefined;
+  #isScheduled = false;
+
+  constructor(ports: Pick<Ports, "clock" | "timers">) {
+    this.#ports = ports;
+  }
+
+  get isSpent(): boolean {
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (this.#sinceMs === undefined) {
+      this.#sinceMs = nowMs;
+      void this.#ports.timers.yield().then(this.#endTurn);
+    }
+    return nowMs - this.#sinceMs >= TURN_MS;
+  }
+
+  admits(client: unknown): boolean {
+    if (!this.isSpent) return true;
+    const count = this.#admitted.get(client) ?? 0;
+    this.#admitted.set(client, count + 1);
+    return count < ADMITTED_COUNT;
+  }
+
+  next(size: "small" | "large", owner?: unknown): Promise<void> {
+    return new Promise((start) => {
+      this.#waiting[size].add(start, owner ?? start);
+      this.#schedule();
+    });
+  }
+
+  readonly #endTurn = (): void => {
+    this.#sinceMs = undefined;
+    if (this.#admitted.size > 0) this.#admitted.clear();
+  };
+
+  /** Each start has its own callback, so that the clock has seen the work of the previous one. */
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    const { timers } = this.#ports;
+    const { small, large } = this.#waiting;
+    let hadLarge = false;
+    const startOne = (): void => {
+      if (this.isSpent) return;
+      if (!small.startNext()) hadLarge = large.startNext() || hadLarge;
+    };
+    void timers.yield().then(this.#endTurn);
+    const count = Math.min(STARTS_COUNT, small.size + large.size);
+    for (let index = 0; index < count; index++) void timers.yield().then(startOne);
+    void timers.yield().then(() => {
+      if (!hadLarge) large.startNext();
+      this.#isScheduled = false;
+      if (small.size + large.size > 0) this.#schedule();
+    });
+  }
+}
+
+class Waiters {
+  /** By owner, in the order of their turns. No queue is empty. */
+  readonly #queues = new Map<unknown, (() => void)[]>();
+  size = 0;
+
+  add(start: () => void, owner: unknown): void {
+    const queue = this.#queues.get(owner);
+    if (queue === undefined) this.#queues.set(owner, [start]);
+    else queue.push(start);
+    this.size++;
+  }
+
+  startNext(): boolean {
+    const [first] = this.#queues;
+    if (first === undefined) return false;
+    const [owner, queue] = first;
+    this.#queues.delete(owner);
+    queue.shift()?.();
+    if (queue.length > 0) this.#queues.set(owner, queue);
+    this.size--;
+    return true;
+  }
+}

@@ -1,0 +1,64 @@
+/** Lists the replicas of a stopped broker's data directory, without reading their segments. */
+import {
+  type DirectoryId,
+  type LeaderEpoch,
+  type Offset,
+  partitionKey,
+} from "../../../core/model/ids.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import { JournalReader } from "../journal/replay.ts";
+import type { LocalReplica } from "../log-api.ts";
+import { PendingOperations } from "../pending-operations.ts";
+import { DurableMarks } from "./durable-marks.ts";
+import { parseDirectoryName } from "./replica-names.ts";
+import { ReplicaStates } from "./replica-states.ts";
+
+export interface StoredReplica extends LocalReplica {
+  readonly logStartOffset: Offset;
+  /** After a crash, the log may also hold the records of its last second. */
+  readonly logEndOffset: Offset;
+  /** The leader epoch at the durable mark, or -1. */
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export async function listStoredReplicas(
+  ports: Pick<Ports, "clock" | "codecs" | "files" | "stores">,
+  { path, directoryId }: { readonly path: string; readonly directoryId: DirectoryId },
+): Promise<readonly StoredReplica[]> {
+  const { clock, codecs, files, stores } = ports;
+  const { crc32c } = codecs;
+  const names = (await files.list(`${path}/logs`)).flatMap(
+    (name) => parseDirectoryName(name) ?? [],
+  );
+  if (names.length === 0) return [];
+  const marks = await DurableMarks.open({ files, crc32c, path: `${path}/marks` });
+  const states = await ReplicaStates.open({
+    stores,
+    crc32c,
+    pending: new PendingOperations(clock),
+    path: `${path}/broker`,
+    createIfMissing: false,
+  });
+  try {
+    const journalEnds = new Map<string, Offset>();
+    const journal = new JournalReader(ports, { states, marks });
+    for await (const { entries } of journal.read(`${path}/journal`)) {
+      for (const { replica, batch } of entries)
+        journalEnds.set(replica, lastOffset(batch.header) + 1);
+    }
+    return names.map((name) => {
+      const key = partitionKey(name.topicId, name.partition);
+      const { topic = name.topic, logStartOffset = 0, cleanEnd } = states.get(key).head ?? {};
+      const mark = marks.get(key);
+      const logEndOffset = Math.max(
+        logStartOffset,
+        cleanEnd ?? mark.end,
+        journalEnds.get(key) ?? 0,
+      );
+      return { ...name, topic, directoryId, logStartOffset, logEndOffset, leaderEpoch: mark.epoch };
+    });
+  } finally {
+    await states.close();
+  }
+}

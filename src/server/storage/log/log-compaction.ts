@@ -1,0 +1,108 @@
+/**
+ * A log's side of compaction: what the log cleaner may read and replace. One cleaning runs at a
+ * time, concurrently with the writer and only on sealed segments. Truncation, a storage error and
+ * closing abort it.
+ */
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Offset } from "../../../core/model/ids.ts";
+import type { CleanedOffsets } from "../../../core/replica/cleaned-offsets.ts";
+import { type Cleanable, cleanableOf } from "../cleaner/cleanable.ts";
+import type { CompactableLog } from "../cleaner/compaction-pass.ts";
+import type { LogParts, LogWriter } from "./write/log-writer.ts";
+
+export type CleaningWork<Result> = (log: CompactableLog, signal: AbortSignal) => Promise<Result>;
+
+export class LogCompaction implements CleanedOffsets {
+  othersCleanedOffset: Offset = 0;
+  readonly #parts: LogParts;
+  readonly #writer: LogWriter;
+  readonly #isTruncating: () => boolean;
+  #running: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
+
+  constructor(parts: LogParts, writer: LogWriter, isTruncating: () => boolean) {
+    this.#parts = parts;
+    this.#writer = writer;
+    this.#isTruncating = isTruncating;
+  }
+
+  get cleanedOffset(): Offset {
+    const { directory, key } = this.#parts.context;
+    return directory.states.get(key).cleanedOffset ?? 0;
+  }
+
+  /** Returns the segments that may be cleaned, after rolling an active segment that is old enough. */
+  cleanable(nowMs: number): Cleanable | undefined {
+    const { context, health, state } = this.#parts;
+    if (!health.isUsable || this.#isTruncating() || !state.isCompacted) return undefined;
+    this.#writer.rollIfDue(nowMs, false);
+    return cleanableOf(
+      {
+        config: state.config,
+        segments: state.layout.segments,
+        logStartOffset: state.logStartOffset,
+        lastStableOffset: state.lastStableOffset(state.savedHighWatermark),
+        cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
+      },
+      nowMs,
+    );
+  }
+
+  /**
+   * Runs one cleaning and settles as `work` does; the signal is aborted by then. Rejects with CLOSED
+   * during a truncation or another cleaning.
+   */
+  async clean<Result>(work: CleaningWork<Result>): Promise<Result> {
+    const { context, health } = this.#parts;
+    health.assertUsable();
+    if (this.#isTruncating() || this.#running !== undefined) {
+      throw new OttlaError("CLOSED", `${context.key} is being changed`);
+    }
+    const abort = new AbortController();
+    const result = work(this.#compactable(), abort.signal);
+    const release = (): void => {
+      this.#running = undefined;
+      abort.abort();
+    };
+    this.#running = { abort, ended: result.then(release, release) };
+    return await result;
+  }
+
+  abort(): void {
+    this.#running?.abort.abort();
+  }
+
+  /** Aborts the running cleaning, if any, and waits for it to end. */
+  async stop(): Promise<void> {
+    this.abort();
+    await this.#running?.ended;
+  }
+
+  #compactable(): CompactableLog {
+    const { context, health, state, reads } = this.#parts;
+    const { directory, key } = context;
+    return {
+      context,
+      config: state.config,
+      producers: state.producers,
+      allCleanedOffset: Math.min(this.cleanedOffset, this.othersCleanedOffset),
+      aborted: () => state.transactions.aborted,
+      logStartOffset: () => state.logStartOffset,
+      storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),
+      swapIn: async (replaced, cleaned, signal) => {
+        const { baseOffset, endOffset } = cleaned;
+        // A trimmed segment starts later, and no earlier checkpoint leads up to it.
+        const from = baseOffset === replaced[0]?.baseOffset ? baseOffset : -1;
+        const swapped = state.layout.swap(replaced, cleaned, {
+          changes: () => state.checkpoints.forgetting(from, endOffset),
+          isAborted: () => signal.aborted || health.failure !== undefined,
+          // The cache must not serve records that were removed from the segments.
+          onSwapped: () => state.cache.evictBelow(endOffset),
+        });
+        return await health.guarded(swapped);
+      },
+      cleanedState: () => health.guarded(directory.states.cleaned(key)),
+      saveCleaned: (cleaned) =>
+        health.guarded(directory.states.commit([{ type: "cleaned", replica: key, cleaned }])),
+    };
+  }
+}

@@ -1,0 +1,211 @@
+/** Advances a log's start offset, on request or by retention, and frees the space below it. */
+
+import type { TopicConfig } from "../../../config/topic-config.ts";
+import { AssertionError } from "../../../core/base/assert.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
+import type { Offset } from "../../../core/model/ids.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
+import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
+import type { Segment } from "../segments/segment.ts";
+import { Serial } from "../serial.ts";
+import type { LogCompaction } from "./log-compaction.ts";
+import { raiseEpochStart, removeDirectory } from "./log-loading.ts";
+import { expiredCount, isBatchExpired, isWorthTrimming } from "./retention-policy.ts";
+import { PrefixScan, trimSegment } from "./segment-trimmer.ts";
+import type { LogParts, LogWriter } from "./write/log-writer.ts";
+
+/** Sealing a segment writes a barrier, and up to 512 KiB of batches from the journal. */
+const SEAL_BYTES = 1024 * 1024;
+
+export class LogRetention {
+  readonly #parts: LogParts;
+  readonly #writer: LogWriter;
+  readonly #compaction: LogCompaction;
+  readonly #isTruncating: () => boolean;
+  readonly #trims = new Serial();
+  /** The part of the first segment that is below the log start. */
+  #deleted: PrefixScan | undefined;
+  /** The part that has expired. It is valid only for the retention that it was found with. */
+  #expired: { readonly scan: PrefixScan; readonly config: TopicConfig } | undefined;
+
+  constructor(
+    parts: LogParts,
+    writer: LogWriter,
+    compaction: LogCompaction,
+    isTruncating: () => boolean,
+  ) {
+    this.#parts = parts;
+    this.#writer = writer;
+    this.#compaction = compaction;
+    this.#isTruncating = isTruncating;
+  }
+
+  /** See `PartitionLog.raiseLogStart`. */
+  async raiseLogStart(offset: Offset): Promise<void> {
+    const { context, health, state } = this.#parts;
+    health.assertUsable();
+    if (offset <= state.logStartOffset) return;
+    await this.#raiseTo(offset);
+    this.#trim((first) => this.#freeDeleted(first, offset)).catch((error: unknown) =>
+      context.ports.fatal(`retention of ${context.key} failed`, error),
+    );
+  }
+
+  /** See `PartitionLog.applyRetention`. */
+  async apply(nowMs: number, highWatermark: Offset): Promise<void> {
+    const { health, state } = this.#parts;
+    const { layout } = state;
+    const writer = this.#writer;
+    health.assertUsable();
+    if (this.#isTruncating()) return;
+    const deletes = state.config.cleanupPolicy.includes("delete");
+    const { active } = layout;
+    const isUnneeded =
+      deletes &&
+      active.endOffset <= highWatermark &&
+      (active.endOffset <= state.logStartOffset ||
+        expiredCount([active], state.config, { nowMs, logBytes: 0 }) === 1);
+    if (isUnneeded) await this.#roll(active);
+    else if (writer.rollIfDue(nowMs, false)) await writer.flush();
+    if (!deletes) return;
+    await writer.exclusively(async () => {
+      // Under steady load the writer is never idle, and may not have sealed the rolled segment yet.
+      if (writer.isSealNext) await writer.writeNext();
+      const droppable = layout.segments.filter(
+        (segment) => segment.sealed && segment.endOffset <= highWatermark,
+      );
+      const count = expiredCount(droppable, state.config, { nowMs, logBytes: layout.sizeBytes });
+      // A segment that was active when the log start passed it is dropped here.
+      const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
+      const [first] = droppable;
+      if (first !== undefined && first.endOffset <= start) await this.#dropBelow(start);
+    });
+    await this.#trim(async (first) => {
+      await this.#expireWithin(first, nowMs, highWatermark);
+      await this.#freeDeleted(first, highWatermark);
+    });
+  }
+
+  async #raiseTo(offset: Offset): Promise<void> {
+    const { context, state } = this.#parts;
+    const writer = this.#writer;
+    state.assertInRange(offset);
+    const writes = offset > Math.min(writer.flushedEnd, writer.storedEnd);
+    if (writes && context.directory.full) await context.reserve.makeRoom(SEAL_BYTES);
+    // After a crash, a log must never end below its start.
+    if (offset > writer.flushedEnd) await writer.flush();
+    await writer.exclusively(async () => {
+      if (offset <= state.logStartOffset) return;
+      state.assertInRange(offset);
+      if (offset > writer.storedEnd) await writer.storeJournaled();
+      await this.#dropBelow(offset);
+    });
+  }
+
+  /** Starts a new segment if `segment` is still the active one, and waits until it is sealed. */
+  async #roll(segment: Segment): Promise<void> {
+    const { context, health, state } = this.#parts;
+    const writer = this.#writer;
+    if (segment.isEmpty) return;
+    const writes = segment.endOffset > Math.min(writer.flushedEnd, writer.storedEnd);
+    if (writes && context.directory.full) await context.reserve.makeRoom(SEAL_BYTES);
+    health.assertUsable();
+    if (this.#isTruncating() || segment !== state.layout.active) return;
+    writer.rollIfDue(0, true);
+    await writer.flush();
+    await writer.exclusively(async () => {
+      if (writer.isSealNext) await writer.writeNext();
+    });
+  }
+
+  /** Runs `work` on the first segment if trimming it could be worthwhile. A failure loses nothing. */
+  async #trim(work: (first: Segment) => Promise<void>): Promise<void> {
+    const { context, health, state } = this.#parts;
+    const first = state.layout.segments[0] as Segment;
+    if (!this.#isWorth(first, first.sizeBytes, "deleted")) return;
+    try {
+      await this.#trims.run(async () => {
+        if (health.isUsable && !first.isGone && !this.#isTruncating()) await work(first);
+      });
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      const { code, message } = toOttlaError(error);
+      // CLOSED also means that the log is being truncated or cleaned. The others are logged already.
+      if (code === "CLOSED" || code === "DISK_FULL" || !health.isUsable) return;
+      const fields = { segment: first.path, code, message };
+      context.ports.logger.warn("the deleted start of a segment could not be freed", fields);
+    }
+  }
+
+  /** Moves the log start into the first segment if enough of that has expired. */
+  async #expireWithin(first: Segment, nowMs: number, highWatermark: Offset): Promise<void> {
+    const { state } = this.#parts;
+    const { config } = state;
+    const { retentionMs, retentionBytes } = config;
+    const moment = { nowMs, logBytes: state.layout.sizeBytes };
+    const mayExpireBySize =
+      retentionBytes >= 0 && this.#isWorth(first, moment.logBytes - retentionBytes, "expired");
+    if (retentionMs < 0 && !mayExpireBySize) return;
+    const known = this.#expired;
+    const isCurrent =
+      known?.scan.segment === first &&
+      known.config.retentionMs === retentionMs &&
+      known.config.retentionBytes === retentionBytes;
+    const scan = isCurrent ? known.scan : new PrefixScan(this.#parts, first);
+    this.#expired = { scan, config };
+    const { end, sizeBytes } = await scan.extend(
+      Math.min(highWatermark, this.#writer.storedEnd),
+      (header, prefixBytes) =>
+        lastOffset(header) < state.logStartOffset ||
+        isBatchExpired(header, prefixBytes, config, moment),
+    );
+    if (first.isGone || this.#isTruncating() || end <= state.logStartOffset) return;
+    if (state.config !== config || !this.#isWorth(first, sizeBytes, "expired")) return;
+    await this.#raiseTo(end);
+  }
+
+  /** Frees the part of the first segment that is below the log start, if it is large enough. */
+  async #freeDeleted(first: Segment, highWatermark: Offset): Promise<void> {
+    const { state } = this.#parts;
+    const start = state.logStartOffset;
+    if (first.isGone || start <= first.baseOffset) return;
+    if (start >= first.endOffset) {
+      await this.#roll(first);
+      // An append may have come before the roll.
+      if (start >= first.endOffset) {
+        return this.#writer.exclusively(async () => {
+          if (!first.isGone) await this.#dropBelow(state.logStartOffset);
+        });
+      }
+    }
+    if (this.#deleted?.segment !== first) this.#deleted = new PrefixScan(this.#parts, first);
+    const deleted = await this.#deleted.extend(start, () => true);
+    if (!this.#isWorth(first, deleted.sizeBytes, "deleted")) return;
+    await this.#roll(first);
+    // The copy has no checkpoints, so a truncation into it would forget the earlier producers.
+    const isCommitted = first.endOffset <= Math.max(highWatermark, state.savedHighWatermark);
+    if (!first.sealed || !isCommitted) return;
+    await trimSegment(this.#parts, this.#compaction, { segment: first, deleted });
+  }
+
+  #isWorth(first: Segment, bytes: number, why: "deleted" | "expired"): boolean {
+    const { context, state } = this.#parts;
+    const ofBytes = context.directory.full ? first.sizeBytes : state.layout.sizeBytes;
+    return isWorthTrimming(Math.min(bytes, first.sizeBytes), ofBytes, why);
+  }
+
+  async #dropBelow(offset: Offset): Promise<void> {
+    const { context, health, state } = this.#parts;
+    const head: ReplicaHead = { ...state.head, logStartOffset: offset };
+    const change: StateChange = { type: "head", replica: context.key, head };
+    // The new start becomes visible only once it is on disk. A deletion is acknowledged when all
+    // replicas report it, and a crash must not undo it.
+    const dropped = await state.layout.dropBelow(offset, change, () => {
+      state.head = head;
+    });
+    raiseEpochStart(state.epochs, offset, state.logEndOffset);
+    const aborts = state.droppingAborts();
+    if (aborts.length > 0) health.inBackground(context.directory.states.commit(aborts));
+    for (const { path } of dropped) health.inBackground(removeDirectory(context, path));
+  }
+}

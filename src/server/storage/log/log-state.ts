@@ -1,0 +1,171 @@
+/**
+ * A log as it is known in memory, including batches that are not written yet: its offsets, its
+ * segments, and the state that is derived from its batches.
+ */
+import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { Offset } from "../../../core/model/ids.ts";
+import type { Batch } from "../../../core/record/batch.ts";
+import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
+import type { ProducerStates } from "../../../core/replica/producer-states.ts";
+import type { TransactionIndex } from "../../../core/replica/transaction-index.ts";
+import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
+import { Segment } from "../segments/segment.ts";
+import { outOfRange } from "../storage-error.ts";
+import { type Checkpoint, emptySegmentSummary } from "./checkpoint.ts";
+import { CheckpointSchedule } from "./checkpoint-schedule.ts";
+import type { LogContext } from "./log-context.ts";
+import type { LoadedLog } from "./log-loading.ts";
+import { type TailBudget, TailCache } from "./read/tail-cache.ts";
+import { SegmentLayout } from "./segment-layout.ts";
+import { abortedFloor, checkpointOf, storingAborts } from "./stored-aborts.ts";
+
+export class LogState {
+  readonly epochs: LeaderEpochs;
+  readonly producers: ProducerStates;
+  readonly transactions: TransactionIndex;
+  readonly layout: SegmentLayout;
+  readonly cache: TailCache;
+  config: TopicConfig;
+  /** The log start and the clean flag. Code that replaces the head also commits it. */
+  head: ReplicaHead;
+
+  readonly #context: LogContext;
+  #checkpoints: CheckpointSchedule;
+  #logEndOffset: Offset;
+  #savedHighWatermark: Offset;
+  /** The aborts with markers below this offset are stored. */
+  #abortsStoredUpTo: Offset;
+
+  constructor(context: LogContext, loaded: LoadedLog, config: TopicConfig, budget: TailBudget) {
+    this.#context = context;
+    this.epochs = loaded.epochs;
+    this.producers = loaded.producers;
+    this.transactions = loaded.transactions;
+    this.#abortsStoredUpTo = loaded.storedEnd;
+    const { inheritedProducersBelow } = loaded.head;
+    if (inheritedProducersBelow !== undefined) this.producers.inherit(inheritedProducersBelow);
+    this.layout = new SegmentLayout(context, loaded.segments);
+    this.cache = new TailCache(budget);
+    this.cache.writtenUpTo(loaded.logEndOffset);
+    this.config = config;
+    this.head = loaded.head;
+    this.#checkpoints = this.#scheduleOf(loaded);
+    this.#logEndOffset = loaded.logEndOffset;
+    this.#savedHighWatermark = loaded.highWatermark;
+  }
+
+  get logStartOffset(): Offset {
+    return this.head.logStartOffset;
+  }
+
+  get logEndOffset(): Offset {
+    return this.#logEndOffset;
+  }
+
+  get savedHighWatermark(): Offset {
+    return this.#savedHighWatermark;
+  }
+
+  get checkpoints(): CheckpointSchedule {
+    return this.#checkpoints;
+  }
+
+  get isCompacted(): boolean {
+    return this.config.cleanupPolicy.includes("compact");
+  }
+
+  assertInRange(offset: Offset): void {
+    if (offset >= this.logStartOffset && offset <= this.#logEndOffset) return;
+    throw outOfRange(offset, this.logStartOffset, this.#logEndOffset);
+  }
+
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset {
+    const { firstUnstableOffset } = this.producers;
+    const stable = this.transactions.lastStableOffset(highWatermark, firstUnstableOffset);
+    return Math.min(highWatermark, Math.max(stable, this.logStartOffset));
+  }
+
+  /** Adds a batch to the active segment. Returns its time index entry, if it gets one. */
+  add(batch: Batch, nowMs: number): number | undefined {
+    const { header, bytes } = batch;
+    const { active } = this.layout;
+    this.epochs.assign(header.leaderEpoch, header.baseOffset);
+    const ended = this.producers.apply(batch, nowMs);
+    if (ended !== undefined) this.transactions.add(ended);
+    const timeIndex = active.add(batch, nowMs);
+    this.layout.grow(bytes.length);
+    this.#logEndOffset = active.endOffset;
+    this.cache.push(batch);
+    return timeIndex;
+  }
+
+  /** Starts a new active segment at the log end. */
+  startSegment(): void {
+    const summary = emptySegmentSummary(this.#logEndOffset);
+    this.layout.push(new Segment(this.#context.path, summary, false));
+  }
+
+  /** Returns a checkpoint at the log end and restarts the checkpoint interval. */
+  takeCheckpoint(): Checkpoint {
+    const { active } = this.layout;
+    this.#checkpoints.taken(active);
+    return {
+      offset: this.#logEndOffset,
+      segment: active.summary(),
+      epochs: [...this.epochs.starts],
+      producers: this.producers.entries(),
+      producerCoverage: this.producers.coverage(),
+      ...checkpointOf(this.transactions),
+    };
+  }
+
+  /** Returns the changes that store a checkpoint and the aborts below it. */
+  storing(checkpoint: Checkpoint): StateChange[] {
+    const dropped = this.droppingAborts();
+    const from = this.#abortsStoredUpTo;
+    this.#abortsStoredUpTo = checkpoint.offset;
+    const aborts = storingAborts(this.#context.key, this.transactions, from, checkpoint.offset);
+    return [...dropped, ...aborts, ...this.#checkpoints.storing(checkpoint)];
+  }
+
+  /** Forgets the aborts that have no records left, and returns the changes that delete them. */
+  droppingAborts(): StateChange[] {
+    const { directory, key: replica } = this.#context;
+    return this.transactions
+      .dropBelow(abortedFloor(this.logStartOffset, directory.states.get(replica)))
+      .map(({ markerOffset }) => ({ type: "drop-abort", replica, offset: markerOffset }));
+  }
+
+  saveHighWatermark(highWatermark: Offset): void {
+    this.#savedHighWatermark = highWatermark;
+    this.#context.directory.states.saveHighWatermark(this.#context.key, highWatermark);
+    if (this.transactions.recentMarkers.length === 0) return;
+    // After a restart, the high watermark falls back to the one on disk.
+    const stored = this.#context.directory.states.get(this.#context.key).highWatermark;
+    this.transactions.replicatedUpTo(Math.min(stored, highWatermark));
+  }
+
+  /** Adopts the log as it was reloaded after a truncation. The derived state changes in place. */
+  reload(loaded: LoadedLog): void {
+    this.head = loaded.head;
+    this.layout.replaceAll(loaded.segments);
+    this.#checkpoints = this.#scheduleOf(loaded);
+    this.epochs.clear();
+    for (const { epoch, startOffset } of loaded.epochs.starts) {
+      this.epochs.assign(epoch, startOffset);
+    }
+    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage());
+    const { aborted, recentMarkers } = loaded.transactions;
+    this.transactions.restore(aborted.entries, recentMarkers);
+    this.#abortsStoredUpTo = loaded.logEndOffset;
+    this.cache.truncateTo(loaded.logEndOffset);
+    this.cache.writtenUpTo(loaded.logEndOffset);
+    this.#logEndOffset = loaded.logEndOffset;
+    this.#savedHighWatermark = loaded.highWatermark;
+  }
+
+  #scheduleOf({ checkpointOffsets }: LoadedLog): CheckpointSchedule {
+    return new CheckpointSchedule(this.#context.key, checkpointOffsets, this.layout.active);
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * Reads ahead of consumers and followers that work through a backlog. A read that begins where an
+ * earlier one ended is sequential. The next batches are then loaded in a long run while the reader
+ * handles the response.
+ *
+ * Nothing here needs invalidation. The batches of a `Segment` never change: truncation and the log
+ * cleaner replace the object, and the caller checks that the segment is still present.
+ */
+import type { Offset } from "../../../../core/model/ids.ts";
+import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
+import { Semaphore } from "../../../scheduling/semaphore.ts";
+import type { ReadLimits } from "../../log-api.ts";
+import type { Segment } from "../../segments/segment.ts";
+import { cost } from "./tail-cache.ts";
+
+/** For all logs of a broker. A reader that finds it used up reads without read-ahead. */
+const BUDGET_BYTES = 24 * 1024 * 1024;
+/** A run holds this many reads, up to `RUN_BYTES_MAX`. */
+const RUN_READS_COUNT = 3;
+const RUN_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * Each run costs an iterator and several calls to the thread pool, so runs are this much longer
+ * while less than half of the budget is in use.
+ */
+const LONG_RUN_FACTOR = 2;
+/** What a cursor without batches counts against the budget. */
+const CURSOR_BYTES = 1_024;
+/**
+ * Disk reads for waiting readers at a time. Each returns at least one batch whatever its limit, so a
+ * thousand at once could take a gigabyte.
+ */
+const READS_COUNT = 32;
+/** The same for logs whose batches may be larger than `LARGE_BATCH_BYTES`, and have up to 15 MiB. */
+const LARGE_READS_COUNT = 6;
+const LARGE_BATCH_BYTES = 4 * 1024 * 1024;
+
+/** Both functions behave like `readSegment`. */
+export interface RunSource {
+  /** The topic's `max.message.bytes`. */
+  readonly maxBatchBytes?: number;
+  /** For a reader that waits. */
+  read(from: Offset, limits: ReadLimits, known: readonly Batch[]): Promise<readonly Batch[]>;
+  /** For read-ahead. A failure must not affect the log, because the batches may never be needed. */
+  readAhead(from: Offset, limits: ReadLimits): Promise<readonly Batch[]>;
+}
+
+/** The position of one reader. A read takes the cursor, so each batch is handed out once. */
+interface Cursor {
+  /** Contiguous from the reader's next offset. */
+  ready: readonly Batch[];
+  /** Adds a run to `ready`. Never rejects. */
+  loading: Promise<void> | undefined;
+  /** Reserved for that run. */
+  loadingBytes: number;
+  /** What the cursor counts against the budget while it is parked. */
+  heldBytes: number;
+  isIdle: boolean;
+}
+
+export class ReadAhead {
+  readonly #limitBytes: number;
+  /** By segment and the offset of the next read. */
+  readonly #parked = new Map<Segment, Map<Offset, Cursor>>();
+  readonly #reads = new Semaphore(READS_COUNT);
+  readonly #largeReads = new Semaphore(LARGE_READS_COUNT);
+  #bytes = 0;
+
+  constructor(limitBytes: number = BUDGET_BYTES) {
+    this.#limitBytes = limitBytes;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Like `PartitionLog.read`, but stops at the end of the segment. */
+  async read(
+    segment: Segment,
+    from: Offset,
+    limits: ReadLimits,
+    source: RunSource,
+  ): Promise<readonly Batch[]> {
+    const found = this.#take(segment, from);
+    const cursor = found ?? newCursor();
+    const end = Math.min(limits.upTo, segment.endOffset);
+    if (cursor.loading !== undefined && !suffices(cursor.ready, limits.maxBytes, end)) {
+      await cursor.loading;
+    }
+    if (!suffices(cursor.ready, limits.maxBytes, end)) {
+      const reads =
+        (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
+      cursor.ready = await reads.run(() => source.read(from, limits, cursor.ready));
+    }
+    const batches = cursor.ready.slice(0, countWithin(cursor.ready, limits));
+    cursor.ready = cursor.ready.slice(batches.length);
+    const next = endOf(batches);
+    if (next === undefined || next >= end || !this.#park(segment, next, cursor)) return batches;
+    const isLow = !suffices(cursor.ready, 2 * limits.maxBytes, end);
+    if (found !== undefined && isLow)
+      this.#load(cursor, endOf(cursor.ready) ?? next, limits, source);
+    return batches;
+  }
+
+  /** Drops the cursors that no read has used since the previous call. */
+  trimIdle(): void {
+    for (const [segment, cursors] of this.#parked) {
+      for (const [offset, cursor] of cursors) {
+        if (cursor.isIdle && cursor.loading === undefined) this.#take(segment, offset);
+        else cursor.isIdle = true;
+      }
+    }
+  }
+
+  #take(segment: Segment, offset: Offset): Cursor | undefined {
+    const cursors = this.#parked.get(segment);
+    const cursor = cursors?.get(offset);
+    if (cursors === undefined || cursor === undefined) return undefined;
+    cursors.delete(offset);
+    if (cursors.size === 0) this.#parked.delete(segment);
+    this.#hold(cursor, 0);
+    return cursor;
+  }
+
+  /** False if the budget is used up, or another reader is at the same offset. */
+  #park(segment: Segment, offset: Offset, cursor: Cursor): boolean {
+    const cursors = this.#parked.get(segment) ?? new Map<Offset, Cursor>();
+    const bytes = sizeOf(cursor);
+    if (cursors.has(offset) || this.#bytes + bytes > this.#limitBytes) return false;
+    this.#parked.set(segment, cursors.set(offset, cursor));
+    cursor.isIdle = false;
+    this.#hold(cursor, bytes);
+    return true;
+  }
+
+  #load(cursor: Cursor, from: Offset, limits: ReadLimits, source: RunSource): void {
+    const runBytes = Math.min(RUN_READS_COUNT * limits.maxBytes, RUN_BYTES_MAX);
+    const maxBytes = 2 * this.#bytes < this.#limitBytes ? LONG_RUN_FACTOR * runBytes : runBytes;
+    // A run has at least one batch, which may be larger than the limit.
+    const reserved = Math.max(maxBytes, cursor.ready.at(-1)?.bytes.length ?? 0);
+    if (cursor.loading !== undefined || this.#bytes + reserved > this.#limitBytes) return;
+    cursor.loadingBytes = reserved;
+    this.#hold(cursor, sizeOf(cursor));
+    const loaded = (run: readonly Batch[]): void => {
+      cursor.loading = undefined;
+      cursor.loadingBytes = 0;
+      const isParked = cursor.heldBytes > 0;
+      const fits = this.#bytes - reserved + costOf(run) <= this.#limitBytes;
+      if (run[0]?.header.baseOffset === from && (fits || !isParked)) {
+        cursor.ready = [...cursor.ready, ...run];
+      }
+      if (isParked) this.#hold(cursor, sizeOf(cursor));
+    };
+    // After a failure the reader reads these batches itself, and gets the error if it persists.
+    cursor.loading = source
+      .readAhead(from, { maxBytes, upTo: limits.upTo })
+      .then(loaded, () => loaded([]));
+  }
+
+  #hold(cursor: Cursor, bytes: number): void {
+    this.#bytes += bytes - cursor.heldBytes;
+    cursor.heldBytes = bytes;
+  }
+}
+
+function newCursor(): Cursor {
+  return { ready: [], loading: undefined, loadingBytes: 0, heldBytes: 0, isIdle: false };
+}
+
+function sizeOf({ ready, loadingBytes }: Cursor): number {
+  return CURSOR_BYTES + costOf(ready) + loadingBytes;
+}
+
+function costOf(batches: readonly Batch[]): number {
+  return batches.reduce((sum, batch) => sum + cost(batch), 0);
+}
+
+function endOf(batches: readonly Batch[]): Offset | undefined {
+  const last = batches.at(-1);
+  return last === undefined ? undefined : lastOffset(last.header) + 1;
+}
+
+/** Whether no batch after these could belong to a read of `maxBytes` below `end`. */
+function suffices(batches: readonly Batch[], maxBytes: number, end: Offset): boolean {
+  const reached = endOf(batches);
+  if (reached === undefined) return false;
+  return reached >= end || batches.reduce((sum, { bytes }) => sum + bytes.length, 0) >= maxBytes;
+}
+
+/** The first batch is exempt from `maxBytes`. */
+function countWithin(batches: readonly Batch[], { maxBytes, upTo }: ReadLimits): number {
+  let bytes = 0;
+  const beyond = batches.findIndex((batch, index) => {
+    bytes += batch.bytes.length;
+    return lastOffset(batch.header) >= upTo || (index > 0 && bytes > maxBytes);
+  });
+  return beyond < 0 ? batches.length : beyond;
+}

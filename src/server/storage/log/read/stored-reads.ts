@@ -1,0 +1,181 @@
+/**
+ * Reads a log's batches from disk. Retention, truncation or the log cleaner may remove a segment
+ * during a read. The result is then stale, and an error does not mean that the disk failed. A read
+ * by offset is retried, and a read of that specific segment rejects with SegmentGone.
+ */
+import { assert } from "../../../../core/base/assert.ts";
+import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
+import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
+import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
+import type { KeyValueStore } from "../../../../ports/key-value-store.ts";
+import type { ReadLimits } from "../../log-api.ts";
+import { readSegment } from "../../segments/batch-reader.ts";
+import { batchKey, isBatchKey } from "../../segments/keys.ts";
+import { parseStoredBatch, type Segment, SegmentGone } from "../../segments/segment.ts";
+import type { StoreUse } from "../../segments/store-pool.ts";
+import type { LogContext } from "../log-context.ts";
+import type { ReadAhead } from "./read-ahead.ts";
+
+const CHUNK_ENTRIES_COUNT = 4_096;
+
+export interface StoredReadsSource {
+  readonly context: LogContext;
+  readonly readAhead: ReadAhead;
+  readonly segments: () => readonly Segment[];
+  readonly maxBatchBytes: () => number;
+  /** Throws the error for the reader if the log is closed or offline. */
+  readonly assertUsable: () => void;
+  /** Takes the log offline after a database error and returns the error for the reader. */
+  readonly onFailed: (thrown: unknown) => unknown;
+  /** The leader epoch that wrote the offset; -1 below the log's start. */
+  readonly epochAt: (offset: Offset) => LeaderEpoch;
+  /** Resolves when the running truncation ends, even if it fails. Undefined if none is running. */
+  readonly truncationEnded: () => Promise<void> | undefined;
+}
+
+export class StoredReads {
+  readonly #source: StoredReadsSource;
+
+  constructor(source: StoredReadsSource) {
+    this.#source = source;
+  }
+
+  /** Like `PartitionLog.read`, for an offset that is on disk. May also reject with SegmentGone. */
+  read(from: Offset, limits: ReadLimits): Promise<readonly Batch[]> {
+    const segment = this.#source.segments().findLast(({ baseOffset }) => baseOffset <= from);
+    assert(segment !== undefined, `a segment holds offset ${from}`);
+    return this.#checkEpochs(this.#readFrom(segment, from, limits));
+  }
+
+  async #readFrom(segment: Segment, offset: Offset, wanted: ReadLimits): Promise<readonly Batch[]> {
+    const { context, readAhead } = this.#source;
+    const { crc32c } = context.ports.codecs;
+    const batches = await readAhead.read(segment, offset, wanted, {
+      maxBatchBytes: this.#source.maxBatchBytes(),
+      read: (from, limits, known) =>
+        this.search(segment, (store) => readSegment(store, from, limits, crc32c, known)),
+      readAhead: (from, limits) =>
+        context.pool.use(segment.path, useOf(segment), (store) =>
+          readSegment(store, from, limits, crc32c),
+        ),
+    });
+    segment.assertPresent();
+    return batches;
+  }
+
+  /** Runs `work` after any running truncation, and again if a segment leaves the log during it. */
+  async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      await this.#source.truncationEnded();
+      this.#source.assertUsable();
+      try {
+        return await work();
+      } catch (error) {
+        if (!(error instanceof SegmentGone)) throw error;
+      }
+    }
+  }
+
+  /** Runs `work` on the segment's database. Storage errors take the log offline. */
+  async search<Result>(
+    segment: Segment,
+    work: (store: KeyValueStore) => Promise<Result>,
+  ): Promise<Result> {
+    const { context, assertUsable, onFailed } = this.#source;
+    let result: Result;
+    try {
+      result = await context.pool.use(segment.path, useOf(segment), work);
+    } catch (error) {
+      segment.assertPresent();
+      assertUsable();
+      // LevelDB writes a little on opening. The data is intact and can be read once there is space.
+      if (toOttlaError(error).code === "DISK_FULL") throw error;
+      throw onFailed(error);
+    }
+    segment.assertPresent();
+    return result;
+  }
+
+  /** Whether the last batch below `end` is on disk. Also true if its segment has left the log. */
+  async reach(end: Offset): Promise<boolean> {
+    const { context, segments } = this.#source;
+    const segment = segments().findLast(({ baseOffset }) => baseOffset < end);
+    if (segment === undefined) return true;
+    try {
+      const last = await context.pool.use(segment.path, useOf(segment), (store) =>
+        store.get(batchKey(end - 1)),
+      );
+      return last !== undefined || segment.isGone;
+    } catch (error) {
+      if (segment.isGone) return true;
+      throw error;
+    }
+  }
+
+  /** The segment's next batches, from the one that holds `from` on; see `CompactableLog`. */
+  async batches(segment: Segment, from: Offset, maxBytes: number): Promise<readonly Batch[]> {
+    const { crc32c } = this.#source.context.ports.codecs;
+    const read = this.search(segment, async (store) => {
+      const iterator = store.iterate({ gte: batchKey(from) });
+      try {
+        for (;;) {
+          const entries = await iterator.next(CHUNK_ENTRIES_COUNT, maxBytes);
+          const batches = entries
+            .filter(({ key }) => isBatchKey(key))
+            .map((entry) => parseStoredBatch(entry, crc32c));
+          if (batches.length > 0 || entries.length === 0) return batches;
+        }
+      } finally {
+        await iterator.close();
+      }
+    });
+    return await this.#checkEpochs(read);
+  }
+
+  /**
+   * Reads about `maxBytes` of a segment for background work. It checks the batches as `read` does,
+   * but fills no cache, and an error leaves the log online. May reject with SegmentGone.
+   */
+  async inspect(segment: Segment, from: Offset, maxBytes: number): Promise<readonly Batch[]> {
+    const { pool, ports } = this.#source.context;
+    const limits = { maxBytes, upTo: segment.endOffset };
+    try {
+      const batches = await pool.use(segment.path, useOf(segment), (store) =>
+        readSegment(store, from, limits, ports.codecs.crc32c),
+      );
+      const error = this.#epochError(batches);
+      if (error !== undefined) throw error;
+      return batches;
+    } finally {
+      segment.assertPresent();
+    }
+  }
+
+  async #checkEpochs(read: Promise<readonly Batch[]>): Promise<readonly Batch[]> {
+    const batches = await read;
+    const error = this.#epochError(batches);
+    if (error !== undefined) throw this.#source.onFailed(error);
+    return batches;
+  }
+
+  /**
+   * Checks each batch's leader epoch against the log's epoch history, because the CRC does not
+   * cover it. A wrong epoch would make a follower's log diverge, and would stop its replication for
+   * good at the next batch with a lower epoch.
+   */
+  #epochError(batches: readonly Batch[]): OttlaError | undefined {
+    const { epochAt } = this.#source;
+    for (const { header } of batches) {
+      const last = lastOffset(header);
+      const epoch = epochAt(last);
+      if (epoch < 0 || header.leaderEpoch === epoch) continue;
+      const message = `stored batch up to offset ${last} has leader epoch ${header.leaderEpoch}, expected ${epoch}`;
+      return new OttlaError("CORRUPT_MESSAGE", message);
+    }
+    return undefined;
+  }
+}
+
+function useOf(segment: Segment): StoreUse {
+  return { active: !segment.sealed, create: false, isGone: () => segment.isGone };
+}

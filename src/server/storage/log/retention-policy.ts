@@ -1,0 +1,77 @@
+import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { BatchHeader } from "../../../core/record/batch.ts";
+import type { Segment } from "../segments/segment.ts";
+
+const TRIM_BYTES_MIN = 1024 * 1024;
+
+export interface RetentionMoment {
+  readonly nowMs: number;
+  /** Size of the whole log. */
+  readonly logBytes: number;
+}
+
+/**
+ * Returns how many of the oldest `segments` have expired by `retention.ms` or `retention.bytes` (-1
+ * means unlimited). As in Kafka, expiry by time stops at the first unexpired segment, and expiry by
+ * size never takes the log below the configured size.
+ */
+export function expiredCount(
+  segments: readonly Segment[],
+  config: TopicConfig,
+  { nowMs, logBytes }: RetentionMoment,
+): number {
+  const { retentionMs, retentionBytes, segmentMs } = config;
+  let byTime = 0;
+  if (retentionMs >= 0) {
+    for (const [index, segment] of segments.entries()) {
+      if (segment.isEmpty) break;
+      let { maxTimestamp } = segment;
+      if (maxTimestamp < 0) {
+        // Records without timestamps age from the last append, as they do on Kafka by the file's
+        // modification time. That append came before the segment was rolled.
+        const nextMs = segments[index + 1]?.createdMs ?? -1;
+        const rolledMs = nextMs < 0 ? segment.createdMs + segmentMs : nextMs;
+        maxTimestamp = segment.lastAppendBound(Math.min(nowMs, rolledMs));
+      }
+      if (maxTimestamp >= nowMs - retentionMs) break;
+      byTime++;
+    }
+  }
+  let bySize = 0;
+  if (retentionBytes >= 0) {
+    let excess = logBytes - retentionBytes;
+    for (const { sizeBytes } of segments) {
+      excess -= sizeBytes;
+      if (excess < 0) break;
+      bySize++;
+    }
+  }
+  return Math.max(byTime, bySize);
+}
+
+/**
+ * The same rules for one batch of the first segment. `prefixBytes` is the size of the segment up to
+ * and including the batch. A batch without timestamps expires only with its segment.
+ */
+export function isBatchExpired(
+  { maxTimestamp }: BatchHeader,
+  prefixBytes: number,
+  { retentionMs, retentionBytes }: TopicConfig,
+  { nowMs, logBytes }: RetentionMoment,
+): boolean {
+  const isOld = retentionMs >= 0 && maxTimestamp >= 0 && maxTimestamp < nowMs - retentionMs;
+  return isOld || (retentionBytes >= 0 && logBytes - prefixBytes >= retentionBytes);
+}
+
+/**
+ * Whether freeing `bytes` of `ofBytes` is worth a copy of the segment's other batches. A log that
+ * spans several segments never has half of it expired in one, so steady load causes no copies.
+ * Deleted records are freed sooner.
+ */
+export function isWorthTrimming(
+  bytes: number,
+  ofBytes: number,
+  why: "deleted" | "expired",
+): boolean {
+  return bytes >= TRIM_BYTES_MIN && bytes * (why === "expired" ? 2 : 3) >= ofBytes;
+}

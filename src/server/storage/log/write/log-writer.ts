@@ -1,0 +1,492 @@
+/**
+ * Gets a log's batches to disk: queues appends, rolls and seals segments, writes with group commit
+ * and maintains the clean flag. These inequalities always hold:
+ *
+ *   logStartOffset <= flushedEnd <= writtenEnd <= logEndOffset, durableEndOffset <= writtenEnd
+ *
+ * A small write goes to the directory's journal, and counts as written and fsynced then. The next
+ * write to the segment takes the journaled batches along, so they always follow the segments' end
+ * (`storedEnd`) without a gap, and belong to one segment.
+ *
+ * Disk operations run one at a time: a write, or a truncation, a change of the log start or closing
+ * (see `exclusively`). Batches that are appended during an operation go into the next write.
+ */
+import { AssertionError, assert } from "../../../../core/base/assert.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
+import type { Offset } from "../../../../core/model/ids.ts";
+import {
+  JOURNAL_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+} from "../../../../core/model/metadata-version.ts";
+import { type Batch, isTransactional, lastOffset } from "../../../../core/record/batch.ts";
+import { rollAfterMs } from "../../cleaner/cleanable.ts";
+import type { ReplicaHead } from "../../directory/replica-states.ts";
+import { barrier, type Segment } from "../../segments/segment.ts";
+import { Serial } from "../../serial.ts";
+import type { Checkpoint } from "../checkpoint.ts";
+import type { LogContext, SharedResources } from "../log-context.ts";
+import type { LogHealth } from "../log-health.ts";
+import type { LogState } from "../log-state.ts";
+import type { StoredReads } from "../read/stored-reads.ts";
+import { unpinned } from "../read/tail-cache.ts";
+import { AppendQueue, assertCapacity, type QueuedBatch, writeOf } from "./append-queue.ts";
+import { FlushPolicy, isStrict } from "./flush-policy.ts";
+import { observeWrite } from "./write-times.ts";
+
+/** The largest single write. LevelDB copies a write whole, so a larger one only costs memory. */
+const WRITE_BYTES = 2 * 1024 * 1024;
+/** From this size on, a write is worth its own fsync, and the journal would write it twice. */
+const JOURNAL_WRITE_BYTES = 64 * 1024;
+/** With this much memory in the journal, a log's next write goes to its segment. */
+const JOURNALED_BYTES_MAX = 512 * 1024;
+/** The same for this many batches, because building that write blocks the event loop. */
+const JOURNALED_BATCHES_MAX = 384;
+/** After this long without an append, a log is marked clean and its cache is released. */
+const IDLE_MS = 60_000;
+
+/** The parts of a log that its writer, truncation, retention and compaction all use. */
+export interface LogParts {
+  readonly context: LogContext;
+  readonly health: LogHealth;
+  readonly state: LogState;
+  readonly reads: StoredReads;
+}
+
+export class LogWriter {
+  readonly #context: LogContext;
+  readonly #health: LogHealth;
+  readonly #state: LogState;
+  readonly #reads: StoredReads;
+  readonly #shared: SharedResources;
+  readonly #onDurable: () => void;
+  readonly #flushes: FlushPolicy;
+  readonly #queue = new AppendQueue();
+  readonly #serial = new Serial();
+  #writtenEnd: Offset;
+  #durableEndOffset: Offset;
+  /** Settles when the write loop has nothing left to do. Undefined while the writer is idle. */
+  #draining: Promise<void> | undefined;
+  #lastAppendMs: number;
+  #hasTransactions = false;
+
+  /** `onDurable` is called after `durableEndOffset` has advanced. */
+  constructor(parts: LogParts, shared: SharedResources, onDurable: () => void) {
+    const { context, state } = parts;
+    this.#context = context;
+    this.#health = parts.health;
+    this.#state = state;
+    this.#reads = parts.reads;
+    this.#shared = shared;
+    this.#onDurable = onDurable;
+    const end = state.logEndOffset;
+    this.#flushes = new FlushPolicy(context.ports.timers, end, () => this.requestFlush());
+    this.#writtenEnd = end;
+    this.#durableEndOffset = end;
+    this.#lastAppendMs = context.ports.clock.monotonicMs();
+    this.#raiseMark();
+  }
+
+  get flushedEnd(): Offset {
+    return this.#flushes.flushedEnd;
+  }
+
+  get durableEndOffset(): Offset {
+    return this.#durableEndOffset;
+  }
+
+  /** The end of the batches in the segments. Those from here to the written end are journaled. */
+  get storedEnd(): Offset {
+    const { directory, key } = this.#context;
+    return directory.journal.startOf(key) ?? this.#writtenEnd;
+  }
+
+  get queuedBytes(): number {
+    return this.#queue.bytes;
+  }
+
+  /** Whether the next queued item seals a segment. */
+  get isSealNext(): boolean {
+    return this.#queue.peek()?.type === "seal";
+  }
+
+  append(batches: readonly Batch[]): void {
+    assertCapacity(this.#context, this.#queue, batches);
+    const { clock } = this.#context.ports;
+    for (const batch of unpinned(batches)) this.#enqueue(batch, clock.wallMs());
+    this.#lastAppendMs = clock.monotonicMs();
+    this.#wake();
+  }
+
+  /** Rolls a non-empty active segment if it is old enough or `force` is set. True if it rolled. */
+  rollIfDue(nowMs: number, force: boolean): boolean {
+    const { isEmpty, createdMs } = this.#state.layout.active;
+    if (isEmpty || (!force && nowMs - createdMs < rollAfterMs(this.#state.config))) return false;
+    this.#roll();
+    this.#wake();
+    return true;
+  }
+
+  async flush(): Promise<void> {
+    this.#health.assertUsable();
+    const target = this.#state.logEndOffset;
+    if (this.flushedEnd >= target) return;
+    const flushed = this.#flushes.until(target);
+    this.requestFlush();
+    await flushed;
+  }
+
+  /** Has everything appended so far fsynced, without waiting for it. */
+  requestFlush(): void {
+    if (!this.#health.isUsable) return;
+    this.#flushes.request(this.#state.logEndOffset);
+    if (this.#flushes.isDue) this.#wake();
+  }
+
+  /** Runs `work` between two writes. A disk error in it takes the log offline. */
+  async exclusively(work: () => Promise<void>): Promise<void> {
+    await this.#health.guarded(
+      this.#serial.run(() => {
+        this.#health.assertUsable();
+        return work();
+      }),
+    );
+  }
+
+  /** Carries out the next queued item. Other parts may call this only within `exclusively`. */
+  async writeNext(): Promise<void> {
+    if (!this.#health.isUsable) return;
+    const next = this.#queue.peek();
+    if (next === undefined) return this.#writeBarrier();
+    if (next.type === "checkpoint") {
+      this.#queue.shift();
+      // A checkpoint asserts that everything below it is fsynced in the segments.
+      await this.storeJournaled();
+      await this.#writeBarrier();
+      const { states } = this.#context.directory;
+      this.#health.inBackground(states.commit(this.#state.storing(next.checkpoint)));
+      return;
+    }
+    if (next.type === "seal") {
+      this.#queue.shift();
+      return this.#seal(next.segment, next.checkpoint);
+    }
+    if (this.#fitsJournal()) return this.#writeToJournal();
+    const isOpen = this.#context.pool.has(next.segment.path);
+    return isOpen ? this.#writeToSegment(WRITE_BYTES) : this.#writeToClosedSegment();
+  }
+
+  /** Writes the journaled batches to their segment. Other parts call this within `exclusively`. */
+  async storeJournaled(): Promise<void> {
+    if (this.storedEnd < this.#writtenEnd) await this.#writeToSegment(0);
+  }
+
+  /**
+   * Stores the journaled batches because the journal needs the space. A log that was not using its
+   * database is then marked clean and closes it again, so that memory and recovery time do not grow
+   * with the number of logs.
+   */
+  leaveJournal(): Promise<void> {
+    return this.exclusively(async () => {
+      const wasClean = this.#state.head.cleanEnd !== null;
+      await this.storeJournaled();
+      if (!wasClean) return;
+      await this.#becomeClean();
+      void this.#context.pool.close(this.#state.layout.active.path);
+    });
+  }
+
+  /** Resolves when the writer is idle, which includes after a failure. */
+  async drained(): Promise<void> {
+    while (this.#draining !== undefined) await this.#draining;
+  }
+
+  /** Marks an idle log as clean, so that crash recovery need not verify it. */
+  async settleIfIdle(): Promise<void> {
+    const idleMs = this.#context.ports.clock.monotonicMs() - this.#lastAppendMs;
+    if (!this.#health.isUsable || this.#draining || idleMs < IDLE_MS) return;
+    this.#state.cache.clear();
+    if (this.#state.head.cleanEnd !== null) return;
+    await this.markClean();
+  }
+
+  /** Fsyncs the log and stores its clean flag, unless more work is queued. */
+  markClean(): Promise<void> {
+    return this.exclusively(() => this.#becomeClean());
+  }
+
+  /** After a truncation, the log ends at `end` and is fully fsynced. */
+  restartAt(end: Offset): void {
+    this.#writtenEnd = end;
+    this.#durableEndOffset = end;
+    this.#flushes.restartAt(end);
+  }
+
+  /** After a failed truncation, the disk may hold nothing at or above `end`. */
+  limitDurableEnd(end: Offset): void {
+    this.#durableEndOffset = Math.min(this.#durableEndOffset, end);
+  }
+
+  /** Drops the queued work and rejects pending flushes with `error`. */
+  stop(error: OttlaError): void {
+    this.#queue.clear();
+    this.#flushes.stop(error);
+  }
+
+  /** After `stop`, resolves when no disk operation is in progress. */
+  async stopped(): Promise<void> {
+    await this.#draining;
+    await this.#serial.run(() => Promise.resolve());
+  }
+
+  #enqueue(batch: Batch, nowMs: number): void {
+    const state = this.#state;
+    const { header, bytes } = batch;
+    assert(
+      header.baseOffset === state.logEndOffset,
+      `batch at ${header.baseOffset} does not continue the log at ${state.logEndOffset}`,
+    );
+    const { isEmpty, sizeBytes } = state.layout.active;
+    if (!isEmpty && bytes.length > state.config.segmentBytes - sizeBytes) this.#roll();
+    const segment = state.layout.active;
+    if (state.checkpoints.isDue(segment)) {
+      this.#queue.push({ type: "checkpoint", checkpoint: state.takeCheckpoint() });
+    }
+    this.#hasTransactions ||= isTransactional(header);
+    const timeIndex = state.add(batch, nowMs);
+    if (state.isCompacted) this.#shared.onDirtied(bytes.length);
+    this.#queue.push({ type: "batch", batch, segment, timeIndex });
+  }
+
+  /** Starts a new segment. The old one is sealed once its batches are written. */
+  #roll(): void {
+    const segment = this.#state.layout.active;
+    this.#state.startSegment();
+    this.#queue.push({ type: "seal", segment, checkpoint: this.#state.takeCheckpoint() });
+  }
+
+  #wake(): void {
+    if (this.#draining !== undefined || !this.#health.isUsable) return;
+    const draining = this.#drain();
+    this.#draining = draining;
+    draining.catch((error: unknown) => {
+      // The loop handles storage errors, so this is a bug in a listener or in the writer.
+      this.#context.ports.fatal(`log writer of ${this.#context.key} failed`, error);
+    });
+  }
+
+  async #drain(): Promise<void> {
+    while (!this.#queue.isEmpty || this.#flushes.isDue) {
+      if (!this.#health.isUsable) break;
+      const waitMs = this.#fitsJournal() ? 0 : this.#shared.pacer.waitMs(this.#queue.bytes);
+      try {
+        if (waitMs > 0) await this.#context.ports.timers.sleep(waitMs);
+        await this.#serial.run(() => this.writeNext());
+      } catch (error) {
+        if (error instanceof AssertionError) throw error;
+        this.#health.fail(error);
+      }
+    }
+    this.#draining = undefined;
+  }
+
+  #fitsJournal(): boolean {
+    const { directory, key } = this.#context;
+    const { journal } = directory;
+    return (
+      directory.formatVersion >= JOURNAL_METADATA_VERSION &&
+      isStrict(this.#state.config) &&
+      // The journal's sync does not cover earlier writes to the segment.
+      this.flushedEnd === this.#writtenEnd &&
+      this.#queue.bytes < JOURNAL_WRITE_BYTES &&
+      journal.memoryBytesOf(key) < JOURNALED_BYTES_MAX &&
+      journal.batchesOf(key).length < JOURNALED_BATCHES_MAX &&
+      journal.hasSpace
+    );
+  }
+
+  async #writeToJournal(): Promise<void> {
+    const { directory, key } = this.#context;
+    const state = this.#state;
+    const journalId = state.head.journalId ?? directory.journal.newId();
+    const inheritedProducersBelow = state.producers.inheritedBelow;
+    if (
+      journalId !== state.head.journalId ||
+      inheritedProducersBelow !== state.head.inheritedProducersBelow
+    ) {
+      state.head = { ...state.head, journalId, inheritedProducersBelow };
+      await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
+      if (!this.#health.isUsable) return;
+    }
+    const run = this.#queue.takeRun(JOURNAL_WRITE_BYTES);
+    await directory.journal.append(key, journalId, run);
+    if (!this.#health.isUsable) return;
+    this.#queue.settled(bytesOf(run));
+    this.#advance(lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1, true);
+  }
+
+  /**
+   * When the journal is full, thousands of logs may get here at once. Each one that opens its segment
+   * frees space in the journal, so those that waited try the journal again.
+   */
+  async #writeToClosedSegment(): Promise<void> {
+    const fitsJournal = await this.#context.directory.openingWrites.run(async () => {
+      if (!this.#health.isUsable) return false;
+      if (this.#fitsJournal()) return true;
+      await this.#writeToSegment(WRITE_BYTES);
+      return false;
+    });
+    if (fitsJournal && this.#health.isUsable) await this.#writeToJournal();
+  }
+
+  /** Writes the journaled batches, and about `queuedBytes` of the queued ones. */
+  async #writeToSegment(queuedBytes: number): Promise<void> {
+    if (this.#state.head.cleanEnd !== null) await this.#becomeDirty();
+    const { ports, pool, directory, key } = this.#context;
+    // An older release would write checkpoints without the open transactions. The cluster's level
+    // does not tell when to raise the format, because a follower's metadata may lag behind its log.
+    if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_METADATA_VERSION) {
+      await directory.raiseFormat(TRANSACTIONS_METADATA_VERSION);
+    }
+    // The configuration may change during any await, but this write must agree with the head.
+    const syncsAlways = isStrict(this.#state.config);
+    if (!syncsAlways && this.#state.head.syncsEveryWrite === true) {
+      this.#state.head = { ...this.#state.head, syncsEveryWrite: undefined };
+      await directory.states.commit([{ type: "head", replica: key, head: this.#state.head }]);
+    }
+    this.#health.assertUsable();
+    const journaled = directory.journal.batchesOf(key);
+    const run = queuedBytes > 0 ? this.#queue.takeRun(queuedBytes) : [];
+    const segment = run[0]?.segment ?? this.#state.layout.before(this.#writtenEnd);
+    assert(segment !== undefined, "journaled batches belong to a segment");
+    if (!segment.onDisk) {
+      await ports.files.makeDirectory(segment.path);
+      segment.onDisk = true;
+    }
+    const { operations, bytes, messages } = writeOf([...journaled, ...run]);
+    const sync =
+      syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
+    const startedMs = ports.clock.monotonicMs();
+    await pool.use(segment.path, { active: true, create: true }, (store) =>
+      store.write(operations, { sync }),
+    );
+    directory.journal.release(key);
+    if (this.#health.failure !== undefined) return;
+    observeWrite(ports, startedMs, sync);
+    directory.noteWritten(bytes);
+    const last = run.at(-1);
+    if (last === undefined) return;
+    this.#queue.settled(bytesOf(run));
+    const end = lastOffset(last.batch.header) + 1;
+    if (!sync) this.#flushes.written(end, messages, this.#state.config);
+    this.#advance(end, sync);
+  }
+
+  /** Fsyncs the batches that the relaxed profile wrote without fsync. */
+  async #writeBarrier(): Promise<void> {
+    if (this.flushedEnd >= this.#writtenEnd) return;
+    const end = this.#writtenEnd;
+    const segment = this.#state.layout.before(end);
+    assert(segment !== undefined, "written batches belong to a segment");
+    await this.#writeBarrierAt(segment, end);
+    this.#advance(end, true);
+  }
+
+  async #writeBarrierAt(segment: Segment, end: Offset): Promise<void> {
+    const { ports, pool } = this.#context;
+    const startedMs = ports.clock.monotonicMs();
+    await pool.use(segment.path, { active: true, create: false }, (store) =>
+      store.write([barrier(end)], { sync: true }),
+    );
+    observeWrite(ports, startedMs, true);
+  }
+
+  async #seal(segment: Segment, checkpoint: Checkpoint): Promise<void> {
+    await this.storeJournaled();
+    if (this.flushedEnd < segment.endOffset) {
+      await this.#writeBarrierAt(segment, segment.endOffset);
+      this.#advance(segment.endOffset, true);
+    }
+    const { directory, key, pool } = this.#context;
+    await directory.states.commit([
+      { type: "segment", replica: key, segment: segment.summary() },
+      ...this.#state.storing(checkpoint),
+    ]);
+    segment.sealed = true;
+    // Closing releases the write buffers at once. A reader reopens the segment with small ones.
+    void pool.close(segment.path);
+  }
+
+  /** Records that every batch below `writtenEnd` is written. */
+  #advance(writtenEnd: Offset, synced: boolean): void {
+    this.#writtenEnd = writtenEnd;
+    this.#state.cache.writtenUpTo(writtenEnd);
+    if (synced) {
+      this.#flushes.synced(writtenEnd);
+      this.#raiseMark();
+    }
+    const durableEnd = isStrict(this.#state.config) ? this.flushedEnd : writtenEnd;
+    if (durableEnd > this.#durableEndOffset) {
+      this.#durableEndOffset = durableEnd;
+      this.#notifyDurable();
+    }
+    if (synced) this.#flushes.resolveWaiters();
+  }
+
+  #notifyDurable(): void {
+    try {
+      this.#onDurable();
+    } catch (error) {
+      // A bug in the listener must not be mistaken for a storage error.
+      this.#context.ports.fatal(`listener of ${this.#context.key} failed`, error);
+    }
+  }
+
+  /** A replica that lost its tail keeps the old mark until it has refetched past it. */
+  #raiseMark(): void {
+    const { marks } = this.#context.directory;
+    const end = this.flushedEnd;
+    if (end === 0 || end < marks.get(this.#context.key).end) return;
+    marks.set(this.#context.key, { end, epoch: this.#state.epochs.epochAt(end - 1) });
+  }
+
+  /**
+   * Durably clears the clean flag before the first write to a clean log. The store must still end
+   * where the flag says, because appending above a hole would hide the hole. The flag goes first, so
+   * that damage found during a shutdown has the log verified at the next start.
+   */
+  async #becomeDirty(): Promise<void> {
+    const { directory, key } = this.#context;
+    const state = this.#state;
+    const inheritedProducersBelow = state.producers.inheritedBelow;
+    const syncsEveryWrite = isStrict(state.config) || undefined;
+    state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow, syncsEveryWrite };
+    await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
+    const end = this.storedEnd;
+    if (!(await this.#reads.reach(end))) {
+      const message = `the log closed at offset ${end} lost its last batch`;
+      throw new OttlaError("KAFKA_STORAGE_ERROR", message);
+    }
+  }
+
+  async #becomeClean(): Promise<void> {
+    const state = this.#state;
+    if (state.head.cleanEnd !== null || !this.#queue.isEmpty) return;
+    await this.storeJournaled();
+    await this.#writeBarrier();
+    // The checkpoint is taken in the same turn that finds the queue empty and the log fsynced.
+    if (!this.#queue.isEmpty || this.flushedEnd !== state.logEndOffset) return;
+    const { directory, key } = this.#context;
+    const head: ReplicaHead = {
+      ...state.head,
+      cleanEnd: state.logEndOffset,
+      syncsEveryWrite: undefined,
+    };
+    const changes = state.storing(state.takeCheckpoint());
+    state.head = head;
+    await directory.states.commit([...changes, { type: "head", replica: key, head }]);
+  }
+}
+
+function bytesOf(run: readonly QueuedBatch[]): number {
+  return run.reduce((sum, { batch }) => sum + batch.bytes.length, 0);
+}

@@ -1,0 +1,155 @@
+/**
+ * The periodic work on all logs: probes the drives, writes marks and high watermarks, keeps space
+ * free in the journals, and closes idle databases.
+ */
+
+import type { Timer } from "../../../ports/clock.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { DataDirectory } from "../directory/data-directory.ts";
+import type { DiskReserves } from "../directory/disk-reserves.ts";
+import type { Quarantine } from "../directory/quarantine.ts";
+import { inParallel } from "../in-parallel.ts";
+import type { SharedResources } from "../log/log-context.ts";
+import type { PendingOperations } from "../pending-operations.ts";
+import type { StorePool } from "../segments/store-pool.ts";
+import type { LogManagerParts } from "./manager-parts.ts";
+import type { ReplicaSlots } from "./replica-slots.ts";
+
+const TICK_MS = 1_000;
+/** Idle logs and databases are checked once in this many ticks. */
+const SLOW_TICKS_COUNT = 5;
+/**
+ * How many idle logs are marked clean at once. Each has its own fsync, and they share one for the
+ * states.
+ */
+const SETTLING_AT_ONCE_COUNT = 32;
+/** Few, so that the thread pool stays free for the writes that clients wait for. */
+const LEAVING_JOURNAL_AT_ONCE_COUNT = 2;
+/** How long a graceful shutdown drains the journals. The next start reads what is left. */
+const DRAIN_MS = 1_000;
+const DRAINING_AT_ONCE_COUNT = 8;
+
+export class LogMaintenance {
+  readonly #ports: Ports;
+  readonly #reserves: DiskReserves;
+  readonly #directories: readonly DataDirectory[];
+  readonly #pool: StorePool;
+  readonly #pending: PendingOperations;
+  readonly #quarantine: Quarantine;
+  readonly #slots: ReplicaSlots;
+  readonly #shared: SharedResources;
+  #tickTimer: Timer | undefined;
+  #ticksCount = 0;
+  #isTicking = false;
+  #closed = false;
+  /** The latest tick. */
+  ticking: Promise<void> = Promise.resolve();
+  /** Defined while logs move their batches out of a journal. */
+  relieving: Promise<void> | undefined;
+
+  constructor(parts: LogManagerParts) {
+    this.#ports = parts.ports;
+    this.#reserves = parts.reserves;
+    this.#directories = parts.directories;
+    this.#pool = parts.pool;
+    this.#pending = parts.pending;
+    this.#quarantine = parts.quarantine;
+    this.#slots = parts.slots;
+    this.#shared = parts.shared;
+  }
+
+  start(): void {
+    this.#tickTimer = this.#ports.timers.every(TICK_MS, () => this.#tick());
+  }
+
+  /** Starts no more work. `ticking` and `relieving` may still be in progress. */
+  stop(): void {
+    this.#closed = true;
+    this.#tickTimer?.cancel();
+  }
+
+  async drainJournals(): Promise<void> {
+    const { clock } = this.#ports;
+    const deadlineMs = clock.monotonicMs() + DRAIN_MS;
+    const keys = this.#directories.flatMap(({ full, journal }) => (full ? [] : journal.replicas()));
+    await inParallel(keys, DRAINING_AT_ONCE_COUNT, async (key) => {
+      if (clock.monotonicMs() < deadlineMs) await this.#leaveJournal(key);
+    });
+  }
+
+  #tick(): void {
+    if (this.#isTicking || this.#closed) return;
+    this.#isTicking = true;
+    this.ticking = this.#work().finally(() => {
+      this.#isTicking = false;
+    });
+  }
+
+  async #work(): Promise<void> {
+    const slow = this.#ticksCount++ % SLOW_TICKS_COUNT === 0;
+    this.#shared.tailBudget.trimIdle();
+    this.#shared.readAhead.trimIdle();
+    for (const directory of this.#directories) {
+      try {
+        const { drive, states } = directory;
+        const isDue = slow || (drive.failure ?? states.failure) !== undefined;
+        if (isDue && this.#directories.length > 1) await this.#pending.watch(drive.probe());
+        if (drive.failure !== undefined) throw drive.failure;
+        if (directory.states.failure !== undefined) throw directory.states.failure;
+        await this.#pending.watch(directory.measure());
+        const marked = this.#pending.watch(directory.marks.write());
+        // If this fails for lack of space, the next tick retries. Each failed write of the states
+        // would force a reopening.
+        await (directory.full ? marked.catch(() => undefined) : marked);
+        if (!directory.full) await directory.states.flushHighWatermarks();
+      } catch (error) {
+        this.#failDirectory(directory, error);
+      }
+    }
+    this.relieving ??= this.#relieveJournals().finally(() => {
+      this.relieving = undefined;
+    });
+    if (!slow) return;
+    this.#reserves.grow();
+    await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
+      // A failure has already taken the log offline.
+      await log?.settleIfIdle().catch(() => undefined);
+    });
+    await this.#pool.closeIdle();
+    this.#quarantine.tidy({
+      isReplaced: (key, { marks }) =>
+        (this.#slots.get(key)?.log?.durableEndOffset ?? 0) >= marks.get(key).end,
+      isRebuildable: (key) => this.#slots.get(key)?.isRebuildable() === true,
+    });
+  }
+
+  /** Keeps space free in the journals. It may take longer than a tick, so no tick waits for it. */
+  async #relieveJournals(): Promise<void> {
+    for (const directory of this.#directories) {
+      const overdue = directory.journal.overdue();
+      const worker = async (): Promise<void> => {
+        for (const key of overdue) {
+          if (this.#closed || directory.full) return;
+          await this.#leaveJournal(key);
+        }
+      };
+      await Promise.all(Array.from({ length: LEAVING_JOURNAL_AT_ONCE_COUNT }, worker));
+    }
+  }
+
+  /** The batches of a log that is offline or not open stay in the journal until it is loaded. */
+  async #leaveJournal(key: string): Promise<void> {
+    // A failure has already taken the log offline.
+    await this.#slots
+      .get(key)
+      ?.log?.leaveJournal()
+      .catch(() => undefined);
+  }
+
+  /** Takes all logs of a directory offline, because its states or marks cannot be written. */
+  #failDirectory(directory: DataDirectory, error: unknown): void {
+    for (const slot of this.#slots.values()) {
+      if (slot.directory === directory) slot.log?.fail(error);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/** Decompresses stored batches for the few parts of a broker that need their records. */
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { type Batch, compressionOf, recordsSection } from "../../core/record/batch.ts";
+import { RecordCursor } from "../../core/record/record-cursor.ts";
+import type { Timers } from "../../ports/clock.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { Ports } from "../../ports/ports.ts";
+
+/** Records visited between two looks at the clock. */
+const STEP_RECORDS_COUNT = 16_384;
+
+export type WalkPorts = Pick<Ports, "codecs" | "memory" | "turns">;
+
+/**
+ * Returns the uncompressed records section. Rejects with CORRUPT_MESSAGE, or with LIMIT_EXCEEDED
+ * for a decompression bomb.
+ */
+export async function openBatch(
+  batch: Batch,
+  codecs: Codecs,
+  maxBytes: number = LIMITS.decompressedBatchBytes,
+): Promise<Uint8Array> {
+  const codec = compressionOf(batch.header);
+  if (codec === "none") return recordsSection(batch);
+  if (codec === undefined) {
+    const { baseOffset } = batch.header;
+    throw new OttlaError("CORRUPT_MESSAGE", `batch at ${baseOffset} has no known codec`);
+  }
+  return codecs.decompress(codec, recordsSection(batch), maxBytes);
+}
+
+/**
+ * Calls `visit` for each record until it returns true. A batch may decompress to 64 MiB and ten million
+ * records, so this waits for the broker's work memory and pauses between steps. `visit` must copy the
+ * bytes that it keeps. Rejects as `openBatch` does.
+ */
+export async function walkRecords(
+  { codecs, memory, turns }: WalkPorts,
+  batch: Batch,
+  visit: (record: RecordCursor) => boolean,
+): Promise<void> {
+  const walk = async (maxBytes?: number): Promise<void> => {
+    if (turns.isSpent) await turns.next("large");
+    const cursor = new RecordCursor(batch.header, await openBatch(batch, codecs, maxBytes));
+    for (let count = 1; cursor.next() && !visit(cursor); count++) {
+      if (count % STEP_RECORDS_COUNT === 0 && turns.isSpent) await turns.next("large");
+    }
+  };
+  const isPlain = compressionOf(batch.header) === "none";
+  await (isPlain ? walk() : memory.inflate(batch.bytes.length, walk));
+}
+
+/** Offset of the last record that is left in the batch; -1 if there is none. */
+export async function lastRecordOffset(
+  batch: Batch,
+  codecs: Codecs,
+  timers: Timers,
+): Promise<Offset> {
+  if (batch.header.recordsCount === 0) return -1;
+  const cursor = new RecordCursor(batch.header, await openBatch(batch, codecs));
+  for (let count = 1; cursor.next(); count++) {
+    if (count % STEP_RECORDS_COUNT === 0) await timers.yield();
+  }
+  return cursor.offset;
+}

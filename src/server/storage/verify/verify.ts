@@ -1,0 +1,367 @@
+/**
+ * Offline checks of a stopped broker's data: every batch of every replica, and whether two replicas
+ * agree. The checks write nothing, although LevelDB may turn its write-ahead log into a table on
+ * opening. No broker may be running on the directory; `files.lock` enforces that.
+ */
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
+import { type Batch, hasValidCrc, lastOffset } from "../../../core/record/batch.ts";
+import { type EpochStart, LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
+import type { Entry } from "../../../ports/key-value-store.ts";
+import { decodeMarks } from "../directory/durable-marks.ts";
+import { parseDirectoryName } from "../directory/replica-names.ts";
+import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts";
+import { JournalReader } from "../journal/replay.ts";
+import type { ReplicaName } from "../log-api.ts";
+import { PendingOperations } from "../pending-operations.ts";
+import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
+import { readStoredBatch } from "../segments/segment.ts";
+import { CLEANED_SUFFIX } from "../segments/swap.ts";
+import { compareTwo, type ReplicaComparison } from "./compare-replicas.ts";
+import {
+  CHUNK_BYTES,
+  CHUNK_ENTRIES_COUNT,
+  type Defect,
+  type ReplicaOnDisk,
+  type SegmentOnDisk,
+  type VerifyPorts,
+} from "./replica-on-disk.ts";
+
+export type { Defect, ReplicaComparison, VerifyPorts };
+
+export interface ReplicaFindings {
+  readonly path: string;
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly segmentsCount: number;
+  readonly batchesCount: number;
+  readonly recordsCount: number;
+  readonly sizeBytes: number;
+  readonly logStartOffset: Offset;
+  readonly logEndOffset: Offset;
+  /** The last saved high watermark. */
+  readonly highWatermark: Offset;
+  /** The offset that the broker knew to be fsynced when it last wrote its marks. */
+  readonly durableMark: Offset;
+  /** The log was closed cleanly and not written since. */
+  readonly clean: boolean;
+  readonly epochs: readonly EpochStart[];
+  readonly defects: readonly Defect[];
+}
+
+export interface DirectoryComparison {
+  readonly compared: readonly ReplicaComparison[];
+  readonly onlyInFirst: readonly ReplicaName[];
+  readonly onlyInSecond: readonly ReplicaName[];
+}
+
+/** The most defects that are listed for one replica. One damaged table can hold thousands. */
+const DEFECTS_COUNT_MAX = 100;
+
+/**
+ * Checks every replica under `path`, which is a data directory or one replica's directory. Rejects
+ * with INVALID_ARGUMENT if it is neither, DIRECTORY_LOCKED if a broker uses it, or
+ * DIRECTORY_DAMAGED if the replica states cannot be opened.
+ */
+export async function* verifyDirectory(
+  ports: VerifyPorts,
+  path: string,
+): AsyncGenerator<ReplicaFindings, void, undefined> {
+  const { replicas, release } = await openDirectory(ports, path);
+  try {
+    for (const replica of replicas) yield await verifyReplica(ports, replica);
+  } finally {
+    await release();
+  }
+}
+
+/**
+ * Compares two data directories, or two replicas' directories, batch by batch: from the larger log
+ * start up to the smaller log end. Rejects as `verifyDirectory`.
+ */
+export async function compareReplicas(
+  ports: VerifyPorts,
+  first: string,
+  second: string,
+): Promise<DirectoryComparison> {
+  const left = await openDirectory(ports, first);
+  try {
+    const right = await openDirectory(ports, second);
+    try {
+      return await compareAll(ports, left.replicas, right.replicas);
+    } finally {
+      await right.release();
+    }
+  } finally {
+    await left.release();
+  }
+}
+
+async function compareAll(
+  ports: VerifyPorts,
+  left: readonly ReplicaOnDisk[],
+  right: readonly ReplicaOnDisk[],
+): Promise<DirectoryComparison> {
+  const compared: ReplicaComparison[] = [];
+  const twins = new Map(right.map((replica) => [keyOf(replica.name), replica]));
+  const onlyInFirst: ReplicaName[] = [];
+  for (const replica of left) {
+    const twin = twins.get(keyOf(replica.name));
+    if (twin === undefined) onlyInFirst.push(replica.name);
+    else compared.push(await compareTwo(ports, replica, twin));
+    twins.delete(keyOf(replica.name));
+  }
+  return { compared, onlyInFirst, onlyInSecond: [...twins.values()].map(({ name }) => name) };
+}
+
+function keyOf({ topicId, partition }: ReplicaName): string {
+  return `${topicId}-${partition}`;
+}
+
+async function openDirectory(
+  ports: VerifyPorts,
+  path: string,
+): Promise<{ readonly replicas: readonly ReplicaOnDisk[]; release(): Promise<void> }> {
+  const { files } = ports;
+  const trimmed = path.replace(/\/+$/, "");
+  const own = parseDirectoryName(trimmed.slice(trimmed.lastIndexOf("/") + 1));
+  const isData = (await files.read(`${trimmed}/meta.json`)) !== undefined;
+  if (!isData && own === undefined) {
+    throw new OttlaError(
+      "INVALID_ARGUMENT",
+      `${path} is neither a data directory (with meta.json) nor that of a replica (<topic>-<partition>.<topicId>)`,
+    );
+  }
+  // A replica's directory is in <data>/logs.
+  const root = isData ? trimmed : trimmed.split("/").slice(0, -2).join("/");
+  const known = (await files.read(`${root}/meta.json`)) !== undefined;
+  const lock = known ? await files.lock(root) : undefined;
+  try {
+    const names = isData
+      ? await files.list(`${root}/logs`)
+      : [trimmed.slice(trimmed.lastIndexOf("/") + 1)];
+    const parent = isData ? `${root}/logs` : trimmed.slice(0, trimmed.lastIndexOf("/"));
+    const replicas = await describeReplicas(ports, {
+      root: known ? root : undefined,
+      parent,
+      names,
+    });
+    return { replicas, release: async () => lock?.release() };
+  } catch (error) {
+    await lock?.release();
+    throw error;
+  }
+}
+
+interface Place {
+  /** The data directory. Undefined if the replica is not inside one. */
+  readonly root: string | undefined;
+  readonly parent: string;
+  readonly names: readonly string[];
+}
+
+async function describeReplicas(
+  ports: VerifyPorts,
+  { root, parent, names }: Place,
+): Promise<readonly ReplicaOnDisk[]> {
+  const { files, codecs, stores, clock } = ports;
+  const marksBytes = root === undefined ? undefined : await files.read(`${root}/marks`);
+  const marks = marksBytes === undefined ? new Map() : decodeMarks(marksBytes, codecs.crc32c);
+  const hasStates = root !== undefined && (await files.list(`${root}/broker`)).length > 0;
+  const states = hasStates
+    ? await ReplicaStates.open({
+        stores,
+        crc32c: codecs.crc32c,
+        pending: new PendingOperations(clock),
+        path: `${root}/broker`,
+        createIfMissing: false,
+      })
+    : undefined;
+  const journaled = new Map<string, Batch[]>();
+  const reader = states && new JournalReader(ports, { states, marks: marks ?? new Map() });
+  if (reader !== undefined) {
+    for await (const { entries } of reader.read(`${root}/journal`)) {
+      for (const { replica, batch } of entries) {
+        if (!journaled.has(replica)) journaled.set(replica, []);
+        journaled.get(replica)?.push(batch);
+      }
+    }
+  }
+  const out: ReplicaOnDisk[] = [];
+  for (const directory of names) {
+    const name = parseDirectoryName(directory);
+    if (name === undefined) continue;
+    const path = `${parent}/${directory}`;
+    const state = states?.get(keyOf(name));
+    const segments = segmentsOnDisk(path, await files.list(path), state?.swap);
+    const defects: Defect[] = [];
+    const stateDefect = (message: string): void => {
+      defects.push({ kind: "state", offset: segments[0]?.base ?? 0, message });
+    };
+    if (state?.damaged === true) stateDefect("the replica's stored state fails its CRC");
+    if (marks === undefined) stateDefect("the durable marks fail their CRC");
+    if (reader?.doubted.has(keyOf(name)) === true) {
+      const message = "a damaged frame of the journal may have held the replica's last batches";
+      defects.push({ kind: "lost-tail", offset: marks?.get(keyOf(name))?.end ?? 0, message });
+    }
+    out.push({
+      path,
+      name: { ...name, topic: state?.head?.topic ?? name.topic },
+      segments,
+      journaled: journaled.get(keyOf(name)) ?? [],
+      logStartOffset: state?.head?.logStartOffset ?? segments[0]?.base ?? 0,
+      highWatermark: state?.highWatermark ?? 0,
+      durableMark: marks?.get(keyOf(name))?.end ?? 0,
+      clean: typeof state?.head?.cleanEnd === "number" && !journaled.has(keyOf(name)),
+      cutOffset: state?.head?.cut?.offset ?? Number.POSITIVE_INFINITY,
+      defects,
+    });
+  }
+  await states?.close();
+  return out;
+}
+
+/** Lists the segments as recovery would find them. During a swap, the cleaned segment counts. */
+function segmentsOnDisk(
+  path: string,
+  names: readonly string[],
+  swap: SegmentSwap | undefined,
+): SegmentOnDisk[] {
+  const cleaned = swap === undefined ? "" : segmentName(swap.base) + CLEANED_SUFFIX;
+  const swapping = swap !== undefined && names.includes(cleaned);
+  const segments: SegmentOnDisk[] = [];
+  if (swapping) segments.push({ base: swap.base, path: `${path}/${cleaned}` });
+  for (const name of names) {
+    const base = segmentBase(name);
+    if (base === undefined || (swapping && swap.replaced.includes(base))) continue;
+    segments.push({ base, path: `${path}/${name}` });
+  }
+  return segments.sort((left, right) => left.base - right.base);
+}
+
+async function verifyReplica(ports: VerifyPorts, replica: ReplicaOnDisk): Promise<ReplicaFindings> {
+  const check = new ReplicaCheck(ports, replica);
+  return check.run();
+}
+
+class ReplicaCheck {
+  readonly #ports: VerifyPorts;
+  readonly #replica: ReplicaOnDisk;
+  readonly #defects: Defect[];
+  readonly #epochs = new LeaderEpochs();
+  #expected: Offset;
+  #batchesCount = 0;
+  #recordsCount = 0;
+  #sizeBytes = 0;
+
+  constructor(ports: VerifyPorts, replica: ReplicaOnDisk) {
+    this.#ports = ports;
+    this.#replica = replica;
+    this.#defects = [...replica.defects];
+    this.#expected = Math.min(
+      replica.segments[0]?.base ?? replica.logStartOffset,
+      replica.logStartOffset,
+    );
+  }
+
+  async run(): Promise<ReplicaFindings> {
+    const { path, name, segments, durableMark, cutOffset } = this.#replica;
+    for (const segment of segments) {
+      const { base } = segment;
+      if (base > this.#expected) {
+        this.#defect("hole", `offsets ${this.#expected} to ${base - 1} are missing`);
+        this.#expected = base;
+      }
+      try {
+        await this.#segment(segment.path);
+      } catch (error) {
+        this.#defect("database", toOttlaError(error).message);
+      }
+    }
+    for (const batch of this.#replica.journaled) {
+      if (lastOffset(batch.header) >= this.#expected) this.#batch(batch);
+    }
+    if (this.#expected < Math.min(durableMark, cutOffset)) {
+      const message = `the log ends at ${this.#expected}, below its durable mark ${durableMark}`;
+      this.#defect("lost-tail", message);
+    }
+    return {
+      path,
+      topic: name.topic,
+      topicId: name.topicId,
+      partition: name.partition,
+      segmentsCount: segments.length,
+      batchesCount: this.#batchesCount,
+      recordsCount: this.#recordsCount,
+      sizeBytes: this.#sizeBytes,
+      logStartOffset: this.#replica.logStartOffset,
+      logEndOffset: this.#expected,
+      highWatermark: this.#replica.highWatermark,
+      durableMark,
+      clean: this.#replica.clean,
+      epochs: this.#epochs.starts,
+      defects: this.#defects,
+    };
+  }
+
+  async #segment(path: string): Promise<void> {
+    const store = await this.#ports.stores.open(path, { createIfMissing: false });
+    try {
+      const iterator = store.iterate({});
+      try {
+        for (;;) {
+          const entries = await iterator.next(CHUNK_ENTRIES_COUNT, CHUNK_BYTES);
+          if (entries.length === 0) return;
+          for (const entry of entries) if (isBatchKey(entry.key)) this.#entry(entry);
+        }
+      } finally {
+        await iterator.close();
+      }
+    } finally {
+      await store.close();
+    }
+  }
+
+  #entry(entry: Entry): void {
+    let batch: Batch;
+    try {
+      batch = readStoredBatch(entry);
+    } catch (error) {
+      this.#defect("malformed", toOttlaError(error).message);
+      return;
+    }
+    this.#batch(batch);
+  }
+
+  #batch(batch: Batch): void {
+    const { header } = batch;
+    if (!hasValidCrc(batch, this.#ports.codecs.crc32c)) {
+      this.#defect("crc", `the batch up to offset ${lastOffset(header)} fails its CRC`);
+    }
+    if (lastOffset(header) >= this.#replica.cutOffset) return;
+    if (header.baseOffset !== this.#expected) {
+      this.#defect(
+        "hole",
+        `offset ${this.#expected} is missing, a batch starts at ${header.baseOffset}`,
+      );
+    }
+    if (header.leaderEpoch < this.#epochs.latest) {
+      this.#defect(
+        "epoch",
+        `leader epoch ${header.leaderEpoch} at offset ${header.baseOffset} follows ${this.#epochs.latest}`,
+      );
+    } else if (header.baseOffset >= this.#expected) {
+      this.#epochs.assign(header.leaderEpoch, header.baseOffset);
+    }
+    this.#expected = lastOffset(header) + 1;
+    this.#batchesCount++;
+    this.#recordsCount += header.recordsCount;
+    this.#sizeBytes += batch.bytes.length;
+  }
+
+  #defect(kind: Defect["kind"], message: string): void {
+    if (this.#defects.length >= DEFECTS_COUNT_MAX) return;
+    this.#defects.push({ kind, offset: this.#expected, message });
+  }
+}

@@ -1,0 +1,32 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { expect, test } from "vitest";
+import { PACKAGE_ROOT } from "../../../../src/adapters/system/package-root.ts";
+
+const THREADS = pathToFileURL(
+  join(PACKAGE_ROOT, "dist", "adapters", "workers", "cleaner-threads.js"),
+);
+
+/** In a process of its own: V8 forgets only once, and a test runner has long made it. */
+const SCRIPT = `import(${JSON.stringify(THREADS)}).then(async ({ cleanerThreads }) => {
+  const first = (bytes) => bytes[0];
+  const hashKey = new Uint8Array(16);
+  %PrepareFunctionForOptimization(first);
+  first(hashKey);
+  %OptimizeFunctionOnNextCall(first);
+  first(hashKey);
+  const compiled = %GetOptimizationStatus(first);
+  const options = { bytes: 65536, loadFactor: 0.9, entriesCountMax: 10, hashKey };
+  const over = new AbortController();
+  await cleanerThreads.open(options, over.signal, () => true).map([], 0);
+  over.abort();
+  console.log(%GetOptimizationStatus(first) === compiled ? "kept" : "thrown away");
+})`;
+
+test("a cleaning leaves the broker's compiled code as it is", async () => {
+  const words = ["--allow-natives-syntax", "--eval", SCRIPT];
+  const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: 60_000 });
+  expect(stdout).toBe("kept\n");
+});

@@ -1,0 +1,52 @@
+/** The memory limit of Send and SendStream, with a gateway whose writes complete on request. */
+import { expect, test, vi } from "vitest";
+import type { RecordsCall } from "../../../../src/api/grpc/records/call.ts";
+import { RECORDS_LIMITS } from "../../../../src/api/grpc/records/limits.ts";
+import { SendMemory, serveSend, serveSendStream } from "../../../../src/api/grpc/records/send.ts";
+import { ottla } from "../../../../src/gen/ottla.js";
+
+const REQUEST = Buffer.from(
+  ottla.v1.SendRequest.encode({
+    topic: "t",
+    records: [{ value: Buffer.alloc(RECORDS_LIMITS.sendBytes - 1_000) }],
+  }).finish(),
+);
+const FITTING_COUNT = RECORDS_LIMITS.sendingBytes / RECORDS_LIMITS.sendBytes;
+
+test("at the memory limit Send is refused and SendStream waits, and every share is returned", async () => {
+  const memory = new SendMemory();
+  const writes: (() => void)[] = [];
+  const producer = { send: () => new Promise((resolve) => writes.push(() => resolve({}))) };
+  const gateway = {
+    ports: { turns: { isSpent: false } },
+    topic: async () => ({ partitions: [{}] }),
+    withProducer: (_caller: unknown, _acks: unknown, work: (each: object) => unknown) =>
+      work(producer),
+  };
+  const start = (serve: typeof serveSend) => {
+    const ended = new AbortController();
+    const [write, fail, pause, resume, drained] = Array.from({ length: 5 }, () => vi.fn());
+    const stream = { write, fail, pause, resume, drained };
+    const call = { gateway, stream, signal: ended.signal } as unknown as RecordsCall;
+    const handlers = serve(call, memory);
+    void handlers.onMessage(REQUEST);
+    return { ...stream, ended, answered: () => handlers.answered?.() };
+  };
+  const admitted = Array.from({ length: FITTING_COUNT }, () => start(serveSend));
+  const refused = start(serveSend);
+  const [abandoned, waiting] = [start(serveSendStream), start(serveSendStream)];
+  await refused.answered();
+  expect(refused.fail?.mock.lastCall?.[0].code).toBe("THROTTLING_QUOTA_EXCEEDED");
+  await vi.waitFor(() => expect(writes).toHaveLength(FITTING_COUNT));
+  expect(waiting.resume).not.toHaveBeenCalled();
+
+  abandoned.ended.abort();
+  for (const complete of writes.splice(0)) complete();
+  await Promise.all([...admitted, abandoned].map((each) => each.answered()));
+  await vi.waitFor(() => expect(waiting.resume).toHaveBeenCalled());
+  expect(writes).toHaveLength(1);
+  writes[0]?.();
+  await waiting.answered();
+  expect(waiting.write).toHaveBeenCalledOnce();
+  expect(memory.take(RECORDS_LIMITS.sendingBytes)).toBe(true);
+});

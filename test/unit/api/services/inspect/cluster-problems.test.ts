@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { clusterProblems } from "../../../../../src/api/services/inspect/cluster-problems.ts";
+
+const broker = (id: number, fenced = false) => ({ id, fenced, inControlledShutdown: false });
+const topic = (name: string, leader: number, isr: number[], replicas = [1, 2, 3]) => ({
+  name,
+  partitions: [{ leader, isr, replicas }],
+});
+
+test("a single replica is no problem, whatever min.insync.replicas says", () => {
+  const state = { hasController: true, brokers: [broker(1)], topics: [topic("t", 1, [1], [1])] };
+  expect(clusterProblems({ ...state, minIsrOf: () => 2 })).toEqual([]);
+});
+
+test("errors come before warnings, and many topics are counted instead of named", () => {
+  const behind = [..."abcdef"].map((name) => topic(name, 1, [1, 2]));
+  const problems = clusterProblems({
+    hasController: false,
+    brokers: [broker(1), broker(3, true)],
+    topics: [topic("lost", -1, []), topic("thin", 1, [1]), ...behind],
+    minIsrOf: () => 2,
+  });
+  expect(problems.map(({ sentence }) => sentence.replace(/[:,] (?![b-e]\b).*/, ""))).toEqual([
+    "There is no active controller",
+    "1 partition of lost has no leader",
+    "1 partition of thin has fewer in-sync replicas than min.insync.replicas",
+    "Broker 3 is fenced",
+    "7 partitions of a, b, c, d, e and 2 more topics have replicas that are out of sync",
+  ]);
+});
+
+test("diverged replicas and a full disk are named before the problems that they cause", () => {
+  const problems = clusterProblems({
+    hasController: true,
+    brokers: [broker(1), broker(2), broker(3)],
+    topics: [topic("t", 1, [1, 3])],
+    minIsrOf: () => 2,
+    reports: new Map([
+      [1, { divergedCount: 2 }],
+      [2, { fullDirectories: ["/data"] }],
+    ]),
+  });
+  expect(problems).toMatchObject([
+    { kind: "diverged-replicas", sentence: expect.stringMatching(/^Broker 1 .* 2 partitions /) },
+    { kind: "disk-full", sentence: expect.stringContaining("/data on broker 2 is full") },
+    { kind: "under-replicated" },
+  ]);
+});

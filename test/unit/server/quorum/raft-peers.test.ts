@@ -1,0 +1,59 @@
+import { expect, test } from "vitest";
+import type { RaftNode, RaftStreamMessage } from "../../../../src/core/raft/messages.ts";
+import type { RaftHello } from "../../../../src/server/quorum/cluster-formation.ts";
+import { RaftPeers, type RaftStream } from "../../../../src/server/quorum/raft-peers.ts";
+import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
+
+const SELF = { id: 1, directoryId: "a" };
+const PEER = { id: 2, directoryId: "b" };
+
+function hello(node: RaftNode): RaftHello {
+  return {
+    type: "hello",
+    node,
+    clusterId: "cluster",
+    empty: false,
+    formation: [],
+    observer: false,
+  };
+}
+
+test("a piece of a snapshot, which is sent again anyway, does not queue behind a full stream", () => {
+  const { ports } = createMemoryPorts({ auto: false });
+  const peers = new RaftPeers(ports, {
+    self: SELF,
+    voters: [],
+    hello: () => hello(SELF),
+    onHello: () => undefined,
+    onMessage: () => undefined,
+    onLost: () => undefined,
+  });
+  const sent: string[] = [];
+  let full = false;
+  const stream: RaftStream = {
+    send: ({ type }: RaftStreamMessage) => {
+      sent.push(type);
+      return !full;
+    },
+    close: () => undefined,
+    onMessage: () => undefined,
+    onDrain: () => undefined,
+    onEnd: () => undefined,
+  };
+  peers.accept(stream);
+  stream.onMessage(hello(PEER));
+  sent.length = 0;
+  const piece = (): void => {
+    const head = { index: 7, term: 2, voters: [], sizeBytes: 20 };
+    const bytes = new Uint8Array(10);
+    const envelope = { from: SELF, to: PEER, term: 2 };
+    peers.send({ type: "snapshot-request", ...envelope, head, offset: 0, bytes });
+  };
+  full = true;
+  piece();
+  piece();
+  expect(sent).toEqual(["snapshot-request"]);
+  stream.onDrain();
+  piece();
+  expect(sent).toEqual(["snapshot-request", "snapshot-request"]);
+});

@@ -1,0 +1,58 @@
+import { Buffer } from "node:buffer";
+import { expect, test } from "vitest";
+import {
+  decodeReplicationDown,
+  encodeReplicationDown,
+} from "../../../../src/adapters/peers/replication-frames.ts";
+import { image, partition } from "./cluster-image.ts";
+import { ReplicaCluster } from "./replica-cluster.ts";
+
+test("each replica learns the smallest cleaned offset, also of replicas that are away", async () => {
+  const cluster = await ReplicaCluster.start();
+  const known = (): number[] => [1, 2].map((id) => cluster.log(id).compaction.othersCleanedOffset);
+  let end = 0;
+  const exchange = async (): Promise<void> => {
+    for (let round = 0; round < 2; round++) {
+      cluster.append(1, "a");
+      end++;
+      await cluster.until(() => cluster.leader(1)?.highWatermark === end);
+    }
+  };
+  await cluster.begin(image([partition()]));
+  for (const [id, offset] of [
+    [1, 20],
+    [2, 30],
+    [3, 10],
+  ] as const) {
+    cluster.log(id).compaction.cleanedOffset = offset;
+  }
+  await exchange();
+  expect(known()).toEqual([10, 10]);
+
+  // Broker 3 does not learn of the new leader epoch, so it reports nothing in it.
+  const away = { isr: [1, 2], leaderEpoch: 2, partitionEpoch: 2 };
+  for (const id of [1, 2]) cluster.publish(image([partition(away)]), id);
+  await cluster.until(() => cluster.leader(1)?.leaderEpoch === 2);
+  await exchange();
+  expect(known()).toEqual([0, 0]);
+
+  const removed = image([partition({ ...away, replicas: [1, 2], partitionEpoch: 3 })]);
+  for (const id of [1, 2]) cluster.publish(removed, id);
+  await exchange();
+  expect(known()).toEqual([30, 20]);
+});
+
+test.each([undefined, 2 ** 40])("a frame carries the cleaned offset %s", (allCleanedOffset) => {
+  const fetched = {
+    handle: 1,
+    highWatermark: 5,
+    logStartOffset: 0,
+    batches: Uint8Array.of(1, 2),
+    allCleanedOffset,
+  };
+  const frame = { type: "frame", partitions: [fetched, fetched] } as const;
+  const encoded = encodeReplicationDown(frame);
+  const bytes = Buffer.alloc(encoded.length);
+  expect(encoded.copy(bytes, 0)).toBe(encoded.length);
+  expect(decodeReplicationDown(bytes)).toEqual(frame);
+});

@@ -1,0 +1,132 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import { defaultJournalBytes } from "../../../../src/server/storage/journal/default-size.ts";
+import { Journal } from "../../../../src/server/storage/journal/journal.ts";
+import type { ReplicaName } from "../../../../src/server/storage/log-api.ts";
+import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
+import { PendingOperations } from "../../../../src/server/storage/pending-operations.ts";
+import { StorePool } from "../../../../src/server/storage/segments/store-pool.ts";
+import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
+import { appendRecords, baseOffsets, readAll, TOPIC_CONFIG } from "../../../support/storage.ts";
+
+let memory: MemoryPorts;
+beforeEach(() => {
+  memory = createMemoryPorts();
+});
+afterEach(() => memory.dispose());
+
+function replica(partition: number): ReplicaName {
+  return { topic: "events", topicId: "AAAAAAAAAAAAAAAAAAAAAA", partition };
+}
+
+function upTo(end: number): number[] {
+  return Array.from({ length: end }, (_, index) => index);
+}
+
+async function start(logDirs: readonly string[], journalMaxBytes?: number): Promise<LevelLogs> {
+  const logs = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs, journalMaxBytes });
+  await logs.raiseFormat(JOURNAL_METADATA_VERSION);
+  await logs.recover();
+  return logs;
+}
+
+test("2,000 databases that are needed at once are not all open at once", async () => {
+  const { ports } = memory;
+  await ports.files.makeDirectory("/data");
+  const pool = new StorePool(ports, new PendingOperations(ports.clock));
+  const counts = await Promise.all(
+    upTo(2_000).map((index) =>
+      pool.use(`/data/${index}`, { active: true, create: true }, async (store) => {
+        await store.get(Uint8Array.of(1));
+        return pool.openCount;
+      }),
+    ),
+  );
+  expect(Math.max(...counts)).toBeGreaterThan(900);
+  expect(Math.max(...counts)).toBeLessThan(1_100);
+});
+
+test("logs that find the journal full use it again once others have made space", async () => {
+  const journalMaxBytes = 1024 * 1024;
+  const partitions = upTo(200);
+  const logs = await start(["/data"], journalMaxBytes);
+  const all = await Promise.all(partitions.map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  let roundsCount = 0;
+  for (; logs.openDatabasesCount() < 10; roundsCount++) {
+    for (const log of all) appendRecords(log, 1);
+    await Promise.all(all.map((log) => log.flush()));
+  }
+  expect(roundsCount).toBeGreaterThan(5);
+  expect(logs.openDatabasesCount()).toBeLessThan(70);
+
+  memory.restart("power loss");
+  const again = await start(["/data"], journalMaxBytes);
+  for (const partition of partitions) {
+    const log = await again.open(replica(partition), TOPIC_CONFIG);
+    expect(baseOffsets(await readAll(log))).toEqual(upTo(roundsCount));
+  }
+});
+
+test("a replica that waits to open its segment can be deleted", async () => {
+  const logs = await start(["/data"], 0);
+  const all = await Promise.all(upTo(100).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  for (const log of all) appendRecords(log, 1);
+  const flushes = Promise.allSettled(all.map((log) => log.flush()));
+  await memory.ports.timers.yield();
+  await logs.delete(replica(99));
+  const statuses = (await flushes).map(({ status }) => status);
+  expect(statuses).toEqual([...Array(99).fill("fulfilled"), "rejected"]);
+  expect(memory.node.disk.list("/data/logs")).toHaveLength(99);
+  expect(memory.fatals).toEqual([]);
+});
+
+test("a large topic's directories are not all made at once", async () => {
+  const logs = await start(["/data"]);
+  const { files } = memory.ports;
+  const makeDirectory = files.makeDirectory.bind(files);
+  let runningCount = 0;
+  let mostCount = 0;
+  vi.spyOn(files, "makeDirectory").mockImplementation(async (path) => {
+    mostCount = Math.max(mostCount, ++runningCount);
+    await makeDirectory(path);
+    runningCount--;
+  });
+  await Promise.all(upTo(300).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  expect(memory.node.disk.list("/data/logs")).toHaveLength(300);
+  expect(mostCount).toBe(128);
+});
+
+test("new replicas go to the directory that deletions have emptied", async () => {
+  const logs = await start(["/a", "/b"]);
+  for (const partition of upTo(6)) await logs.open(replica(partition), TOPIC_CONFIG);
+  const [, emptied] = logs.directories;
+  for (const one of logs.replicas) if (one.directoryId === emptied) await logs.delete(one);
+  for (const partition of [6, 7, 8]) {
+    await logs.open(replica(partition), TOPIC_CONFIG);
+    expect(logs.directoryOf(replica(partition))).toBe(emptied);
+  }
+});
+
+test("the default journal grows with the replicas, from 64 to 256 MiB", () => {
+  const mebibytes = [0, 2_000, 4_096, 50_000].map((count) => defaultJournalBytes(count) / 2 ** 20);
+  expect(mebibytes).toEqual([64, 64, 96, 256]);
+});
+
+test("a journal follows its directory's replicas, unless its limit is set", async () => {
+  const resize = vi.spyOn(Journal.prototype, "resize");
+  const limited = await start(["/limited"], defaultJournalBytes(0));
+  await limited.open(replica(0), TOPIC_CONFIG);
+  expect(resize).not.toHaveBeenCalled();
+
+  const logs = await start(["/data"]);
+  await Promise.all(upTo(2_800).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  expect(resize).toHaveBeenLastCalledWith(2_800 * 24 * 1024);
+  await logs.delete(replica(0));
+  expect(resize).toHaveBeenLastCalledWith(2_799 * 24 * 1024);
+
+  const journal = resize.mock.contexts.at(-1) as Journal;
+  expect(journal.hasSpace).toBe(true);
+  journal.resize(0);
+  expect(journal.hasSpace).toBe(false);
+  resize.mockRestore();
+});

@@ -1,0 +1,154 @@
+import fc from "fast-check";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
+import { ReadAhead, type RunSource } from "../../../../src/server/storage/log/read/read-ahead.ts";
+import type { PartitionLog, ReadLimits } from "../../../../src/server/storage/log-api.ts";
+import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
+import { Segment } from "../../../../src/server/storage/segments/segment.ts";
+import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
+import { appendRecords, baseOffsets, makeBatch, TOPIC_CONFIG } from "../../../support/storage.ts";
+
+/** What `PartitionLog.read` returns, for batches of one record each. */
+function expected(all: readonly Batch[], from: number, { maxBytes, upTo }: ReadLimits): Batch[] {
+  let bytes = 0;
+  return all.slice(from, upTo).filter((batch, index) => {
+    bytes += batch.bytes.length;
+    return index === 0 || bytes <= maxBytes;
+  });
+}
+
+function stored(sizes: readonly number[]) {
+  const all = sizes.map((valueBytes, baseOffset) => makeBatch({ baseOffset, valueBytes }));
+  const summary = { baseOffset: 0, endOffset: all.length, sizeBytes: 0 };
+  const segment = new Segment("/log", { ...summary, maxTimestamp: 0, createdMs: 0 }, true);
+  const counts = { reads: 0, runs: 0 };
+  const source: RunSource = {
+    async read(from, limits) {
+      counts.reads++;
+      return expected(all, from, limits);
+    },
+    async readAhead(from, limits) {
+      counts.runs++;
+      return expected(all, from, limits);
+    },
+  };
+  return { all, segment, source, counts };
+}
+
+describe("ReadAhead", () => {
+  const even = Array.from({ length: 60 }, () => 1_000);
+  const limits = { maxBytes: 2_500, upTo: 60 };
+
+  test("returns what a plain read would, within its budget, for any mix of readers", async () => {
+    const sizes = fc.array(fc.nat(3_000), { minLength: 30, maxLength: 60 });
+    const step = fc.record({
+      reader: fc.nat(2),
+      maxBytes: fc.integer({ min: 1, max: 6_000 }),
+      upTo: fc.integer({ min: 20, max: 200 }),
+      fails: fc.boolean(),
+    });
+    const steps = fc.array(step, { minLength: 20, maxLength: 60 });
+    const property = fc.asyncProperty(sizes, steps, fc.nat(60_000), async (each, plan, budget) => {
+      const { all, segment, source } = stored(each);
+      const failing = { ...source, readAhead: () => Promise.reject(new Error("disk")) };
+      const readAhead = new ReadAhead(budget);
+      const offsets = [0, 0, 7];
+      for (const { reader, fails, ...wanted } of plan) {
+        const from = (offsets[reader] as number) % all.length;
+        const batches = await readAhead.read(segment, from, wanted, fails ? failing : source);
+        expect(baseOffsets(batches)).toEqual(baseOffsets(expected(all, from, wanted)));
+        expect(readAhead.bytes).toBeLessThanOrEqual(budget);
+        offsets[reader] = from + batches.length;
+      }
+    });
+    await fc.assert(property, { seed: 27, numRuns: 60 });
+  });
+
+  test("a sequential reader is served from long runs", async () => {
+    const { segment, source, counts } = stored(even);
+    const readAhead = new ReadAhead();
+    for (let from = 0; from < 60; from += 2) await readAhead.read(segment, from, limits, source);
+    expect(counts.reads).toBe(2);
+    expect(counts.runs).toBeLessThanOrEqual(10);
+    expect(readAhead.bytes).toBe(0);
+  });
+
+  test("runs are longer while the budget is mostly free", async () => {
+    const runsWith = async (readAhead: ReadAhead): Promise<number> => {
+      const { segment, source, counts } = stored(even);
+      for (let from = 0; from < 60; from += 2) await readAhead.read(segment, from, limits, source);
+      return counts.runs;
+    };
+    const crowded = new ReadAhead(200_000);
+    // Each reader that stops leaves a cursor.
+    while (crowded.bytes < 100_000) {
+      const { segment, source } = stored(even);
+      await crowded.read(segment, 0, limits, source);
+    }
+    expect(await runsWith(new ReadAhead(200_000))).toBeLessThan(await runsWith(crowded));
+  });
+
+  test("scattered reads cause no read-ahead", async () => {
+    const { segment, source, counts } = stored(even);
+    const readAhead = new ReadAhead();
+    for (const from of [40, 0, 20, 10]) await readAhead.read(segment, from, limits, source);
+    expect(counts).toEqual({ reads: 4, runs: 0 });
+  });
+
+  test("the memory of a reader that has left is released", async () => {
+    const { segment, source } = stored(even);
+    const readAhead = new ReadAhead();
+    for (const from of [0, 2, 4]) await readAhead.read(segment, from, limits, source);
+    readAhead.trimIdle();
+    expect(readAhead.bytes).toBeGreaterThan(5_000);
+    readAhead.trimIdle();
+    expect(readAhead.bytes).toBe(0);
+  });
+});
+
+describe("a log that is read ahead", () => {
+  let memory: MemoryPorts;
+  afterEach(() => memory.dispose());
+
+  async function open(): Promise<PartitionLog> {
+    const logs = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+    await logs.recover();
+    const replica = { topic: "events", topicId: "AAAAAAAAAAAAAAAAAAAAAA", partition: 0 };
+    return await logs.open(replica, { ...TOPIC_CONFIG, segmentBytes: 2 ** 30 });
+  }
+
+  test("never returns batches that a truncation has replaced", async () => {
+    memory = createMemoryPorts();
+    const log = await open();
+    // The tail cache holds ten of these batches.
+    appendRecords(log, 30, { valueBytes: 100_000 });
+    await log.flush();
+    const limits = { maxBytes: 250_000, upTo: 30 };
+    for (const from of [0, 2]) await log.read(from, limits);
+    await memory.ports.timers.sleep(100);
+    await log.truncateTo(4);
+    appendRecords(log, 26, { valueBytes: 100_000, leaderEpoch: 1 });
+    await log.flush();
+    const batches = await log.read(4, limits);
+    expect(batches.map(({ header }) => [lastOffset(header), header.leaderEpoch])).toEqual([
+      [4, 1],
+      [5, 1],
+    ]);
+  });
+});
+
+test("few reads run at once in logs whose batches may be large", () => {
+  const startedCount = (maxBatchBytes: number): number => {
+    const read = vi.fn(() => new Promise<never>(() => {}));
+    const [readAhead, segment] = [new ReadAhead(), { endOffset: 1 } as Segment];
+    for (let count = 0; count < 100; count++)
+      void readAhead.read(
+        segment,
+        0,
+        { maxBytes: 1, upTo: 1 },
+        { maxBatchBytes, read, readAhead: read },
+      );
+    return read.mock.calls.length;
+  };
+  expect([1e6, 15e6].map(startedCount)).toEqual([32, 6]);
+});

@@ -1,0 +1,198 @@
+/**
+ * A job queue beside the other clients: the SDK's producer and several `QueueConsumer`s on a topic of
+ * their own. Workers accept, release, reject, outlast their locks, crash, freeze and leave.
+ */
+
+import { Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
+import type { Prng } from "../../../../src/core/base/prng.ts";
+import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { HistoryWriter } from "../../../history/format.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { bootstrapServers } from "../../cluster/cluster-config.ts";
+import type { WaitUntil } from "../../final-steps/final-step.ts";
+import { leaderLogs, ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
+import { shareState, storedStates } from "../../invariants/groups/q-share-state.ts";
+import { type ClientInstance, ClientMachine } from "../client-process.ts";
+import { errorCode } from "../client-shared.ts";
+import { FIRST_GROUP_SEED } from "../consumer-group-plan.ts";
+
+export const QUEUE = { groupId: "workers", topic: "jobs", deadLetterTopic: "jobs.dead" } as const;
+export const QUEUE_PROPERTIES: Readonly<Record<string, string>> = {
+  "group.share.min.record.lock.duration.ms": "1000",
+  "group.share.min.session.timeout.ms": "3000",
+  "group.share.session.timeout.ms": "3000",
+  "group.share.heartbeat.interval.ms": "500",
+};
+
+/** Every second seed of those with the new group protocols. */
+export function seedHasQueue(seed: number): boolean {
+  return seed >= FIRST_GROUP_SEED && seed % 2 === 0;
+}
+
+/** Every handler fails on such a job. */
+const POISON = "poison";
+/** Reading the coordinator's log after each event would take longer than the run. */
+const DRAIN_CHECK_MS = 250;
+
+export class QueueWorkload {
+  readonly #cluster: Cluster;
+  readonly #prng: Prng;
+  readonly #bootstrapServers: readonly string[];
+  readonly #invariants: ShareRecordInvariants;
+  readonly #settings: { readonly lockDurationMs: number; readonly deliveryCountLimit: number };
+  readonly #producer: ClientMachine;
+  readonly #workers: readonly ClientMachine[];
+  #isHealed = false;
+  #acceptedCount = 0;
+
+  constructor(cluster: Cluster, prng: Prng) {
+    this.#cluster = cluster;
+    this.#prng = prng;
+    this.#bootstrapServers = bootstrapServers(cluster.shape);
+    const deliveryCountLimit = prng.pick([2, 3, 5]);
+    this.#settings = { lockDurationMs: prng.pick([1_000, 3_000]), deliveryCountLimit };
+    this.#invariants = new ShareRecordInvariants(cluster, QUEUE);
+    cluster.watch([this.#invariants, shareState(cluster, QUEUE.groupId, deliveryCountLimit)]);
+    const { network, world } = cluster;
+    const history = new HistoryWriter({ nowMs: () => world.nowMs });
+    const machine = (name: string, live: (instance: ClientInstance) => Promise<void>) =>
+      new ClientMachine({ world, network, history, prng: prng.fork(name), name, live });
+    this.#producer = machine("job-producer", (instance) => this.#produce(instance));
+    this.#workers = Array.from({ length: prng.between(2, 4) }, (_, index) =>
+      machine(`job-worker-${index}`, (instance) => this.#work(instance)),
+    );
+  }
+
+  /** Needs a cluster at rest, and leaves it so. */
+  async createTopics(waitUntil: WaitUntil): Promise<void> {
+    const cluster = this.#cluster;
+    const { node, running } = cluster.broker(1);
+    const topics = [QUEUE.topic, QUEUE.deadLetterTopic].map((name) => ({
+      name,
+      partitionsCount: this.#prng.between(1, 2),
+      replicationFactor: 3,
+      assignment: [],
+      configs: { "min.insync.replicas": "2" },
+    }));
+    node.incarnation?.later(0, "network", "create the queue's topics", () => {
+      void running?.api.controller("create-topics", { topics, validateOnly: false }, 10_000);
+    });
+    const exist = (): boolean => cluster.newestImage().topicIds.has(QUEUE.topic) && cluster.atRest;
+    await waitUntil("the queue's topics are created", exist);
+  }
+
+  start(): void {
+    for (const machine of [this.#producer, ...this.#workers]) machine.start();
+    this.#disturbLater();
+  }
+
+  /** Ends the workers' faults. */
+  heal(): void {
+    this.#isHealed = true;
+  }
+
+  /** Stops the producer, lets the workers finish every job, and checks the outcomes. */
+  async drain(waitUntil: WaitUntil): Promise<void> {
+    const { world } = this.#cluster;
+    this.#producer.end();
+    await waitUntil("the job producer ends", () => !this.#producer.running);
+    let checkMs = 0;
+    await waitUntil("the queue is drained", () => {
+      if (world.nowMs < checkMs) return false;
+      checkMs = world.nowMs + DRAIN_CHECK_MS;
+      return this.#cluster.atRest && this.#isDrained();
+    });
+    this.#invariants.checkDrained();
+    world.note(`the queue is drained; workers had ${this.#acceptedCount} acceptances confirmed`);
+    for (const worker of this.#workers) worker.end();
+    await waitUntil("the queue's workers end", () =>
+      this.#workers.every(({ running }) => !running),
+    );
+  }
+
+  #isDrained(): boolean {
+    const starts = new Map<string, number>();
+    for (const { key, state } of storedStates(this.#cluster, QUEUE.groupId)) {
+      starts.set(key, state.startOffset);
+    }
+    const logs = leaderLogs(this.#cluster, QUEUE.topic);
+    return logs.every(({ endOffset, key }) => endOffset === 0 || starts.get(key) === endOffset);
+  }
+
+  #disturbLater(): void {
+    const prng = this.#prng;
+    this.#cluster.world.schedule(prng.between(500, 3_000), "a worker's fault", () => {
+      if (this.#isHealed) return;
+      const worker = prng.pick(this.#workers);
+      if (prng.chance(1, 2)) worker.crash();
+      else worker.freeze(prng.between(200, 5_000));
+      this.#disturbLater();
+    });
+  }
+
+  async #produce(instance: ClientInstance): Promise<void> {
+    const { environment, prng } = instance;
+    const producer = new Producer({
+      bootstrapServers: this.#bootstrapServers,
+      environment,
+      requestTimeoutMs: 3_000,
+      deliveryTimeoutMs: 10_000,
+    });
+    while (!instance.ending) {
+      const jobs = Array.from({ length: prng.between(1, 6) }, () => ({
+        value: prng.chance(1, 30) ? POISON : "job",
+      }));
+      // The invariants go by the log, so the outcome of a send does not matter.
+      await producer.sendBatch(QUEUE.topic, jobs).catch(() => undefined);
+      await instance.sleep(prng.between(20, 300));
+    }
+    await producer.close();
+  }
+
+  async #work(instance: ClientInstance): Promise<void> {
+    const { environment, prng } = instance;
+    const queue = new QueueConsumer({
+      bootstrapServers: this.#bootstrapServers,
+      environment,
+      requestTimeoutMs: 3_000,
+      groupId: QUEUE.groupId,
+      topics: [QUEUE.topic],
+      deadLetterTopic: QUEUE.deadLetterTopic,
+      autoOffsetReset: "earliest",
+      prefetch: prng.pick([0, 0, 8]),
+      ...this.#settings,
+    });
+    let isStopped = false;
+    const eachMessage = (message: QueueMessage) => this.#handle(instance, message);
+    const run = queue
+      .run({ concurrency: prng.between(1, 6), retryDelayMs: 20, eachMessage })
+      .catch((thrown: unknown) => {
+        // A worker that starts while all brokers are down gives up, and is restarted.
+        if (errorCode(thrown) === "NO_BROKER_REACHABLE") isStopped = true;
+        else this.#cluster.fail("a queue consumer keeps running", `${instance.process}: ${thrown}`);
+      });
+    const napsCount = prng.chance(1, 3) ? prng.between(10, 60) : Number.POSITIVE_INFINITY;
+    for (let naps = 0; naps < napsCount && !instance.ending && !isStopped; naps++)
+      await instance.sleep(100);
+    await queue.close({ timeoutMs: prng.pick([0, 5_000]) });
+    await run;
+  }
+
+  async #handle({ prng, sleep }: ClientInstance, message: QueueMessage): Promise<void> {
+    const { lockDurationMs } = this.#settings;
+    await sleep(prng.chance(1, 40) ? 1.5 * lockDurationMs : prng.between(0, 40));
+    if (String(message.value) === POISON || prng.chance(1, 10)) throw new Error("the job failed");
+    if (prng.chance(1, 20)) {
+      void message.reject("no address").catch(() => undefined);
+      return;
+    }
+    const confirmed = (): void => {
+      this.#acceptedCount++;
+      const { offset, partition, topic } = message;
+      const key = partitionKey(this.#cluster.newestImage().topicIds.get(topic) ?? "", partition);
+      if (this.#invariants.isAccepted(key, offset)) return;
+      this.#cluster.fail("Q7 ack() resolves only after the broker confirms it", `${key}:${offset}`);
+    };
+    void message.ack().then(confirmed, () => undefined);
+  }
+}

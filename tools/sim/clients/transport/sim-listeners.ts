@@ -1,0 +1,33 @@
+/** All listeners of a simulated broker: gRPC's always, Kafka's where a listener speaks its protocol. */
+
+import { KafkaServer } from "../../../../src/api/kafka/server.ts";
+import { type BrokerAccess, CallerApi } from "../../../../src/server/broker/caller-api.ts";
+import { SimByteStreams } from "./sim-byte-streams.ts";
+import {
+  openSimGrpcListener,
+  type SimListener,
+  type SimListenerOptions,
+} from "./sim-grpc-listener.ts";
+
+export async function openSimListeners(
+  options: SimListenerOptions & {
+    readonly config: { readonly properties: ReadonlyMap<string, string> };
+  },
+): Promise<SimListener> {
+  const { broker, ports, config } = options;
+  const grpc = await openSimGrpcListener(options);
+  const listener = config.listeners.find(({ protocol }) => protocol === "PLAINTEXT");
+  if (listener === undefined) return grpc;
+  const streams = new SimByteStreams(ports.network);
+  const access: BrokerAccess = {
+    as: (caller) => new CallerApi(broker, caller),
+    health: () => broker.health(),
+  };
+  const kafka = await new KafkaServer({ broker: access, ports, streams, config }).listen(listener);
+  return {
+    close: async () => {
+      await grpc.close();
+      await kafka.close();
+    },
+  };
+}

@@ -1,0 +1,223 @@
+/** Q1 to Q4 for one share group, judged by what enters and leaves the partitions' leaders. */
+import { text } from "../../../../src/core/base/bytes.ts";
+import { type MetadataImage, topicByName } from "../../../../src/core/metadata/image.ts";
+import { NONE, type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
+import {
+  ACKNOWLEDGE,
+  type AcknowledgementBatch,
+  runsOf,
+} from "../../../../src/core/share-partition/acknowledgements.ts";
+import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
+import type { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
+import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
+import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
+import {
+  type Invariant,
+  partitionByKey,
+  type RunContext,
+  type ShareCall,
+} from "../../observers/run-context.ts";
+
+export interface QueueNames {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly deadLetterTopic: string;
+}
+
+/** A member on one broker process. */
+interface Holder {
+  readonly memberId: string;
+  /** The step at which its session last ended, which releases its locks. */
+  endedStep: number;
+}
+
+interface Called {
+  /** Orders calls and answers, which may share a virtual millisecond. */
+  readonly step: number;
+  /** The broker's monotonic clock, on which its locks expire. It may drift. */
+  readonly clock: { readonly monotonicMs: number };
+  readonly atMs: number;
+  readonly holder: Holder;
+}
+
+interface Lock {
+  readonly called: Called;
+  readonly leaderEpoch: number;
+  /** The lock lasts at least until then. */
+  untilMs: number;
+}
+
+interface RecordState {
+  lock?: Lock | undefined;
+  /** Acceptances that were sent and not refused. */
+  acceptancesCount: number;
+  confirmed?: { readonly type: number; readonly step: number; readonly leaderEpoch: number };
+}
+
+export class ShareRecordInvariants implements Invariant {
+  readonly #context: RunContext;
+  readonly #names: QueueNames;
+  readonly #records = new Map<string, RecordState>();
+  readonly #holders = new Map<string, Holder>();
+  readonly #calls = new WeakMap<ShareCall, Called>();
+  readonly #connections = new WeakSet<ShareConnection>();
+  #step = 0;
+
+  constructor(context: RunContext, names: QueueNames) {
+    this.#context = context;
+    this.#names = names;
+  }
+
+  /** The group's offsets were reset, so its records may be delivered again. */
+  reset(): void {
+    this.#records.clear();
+  }
+
+  isAccepted(key: string, offset: Offset): boolean {
+    return this.#record(key, offset).confirmed?.type === ACKNOWLEDGE.accept;
+  }
+
+  onShareCall(call: ShareCall): void {
+    const { connection, groupId, memberId, partitions, sessionEpoch } = call.request;
+    if (groupId !== this.#names.groupId) return;
+    const name = `${memberId} ${call.where.node}.${call.where.boot}`;
+    const holder = this.#holders.get(name) ?? { memberId, endedStep: 0 };
+    this.#holders.set(name, holder);
+    const clock = this.#context.incarnationOf(call.where.node)?.node.clock;
+    if (clock === undefined) return;
+    this.#calls.set(call, { step: ++this.#step, clock, atMs: clock.monotonicMs, holder });
+    const end = (): void => {
+      holder.endedStep = ++this.#step;
+    };
+    if (sessionEpoch === NONE) end();
+    if (!this.#connections.has(connection)) connection.onClose(end);
+    this.#connections.add(connection);
+    for (const { acknowledgements, partition, topicId } of partitions) {
+      for (const [offset, type] of eachOffset(acknowledgements)) {
+        const record = this.#record(partitionKey(topicId, partition), offset);
+        if (type === ACKNOWLEDGE.accept) record.acceptancesCount++;
+        if (type !== ACKNOWLEDGE.renew && record.lock?.called.holder === holder) {
+          record.lock = undefined;
+        }
+      }
+    }
+  }
+
+  onShareAnswer(call: ShareCall, result: ShareResult, image: MetadataImage): void {
+    const called = this.#calls.get(call);
+    if (called === undefined) return;
+    const untilMs = called.atMs + result.lockDurationMs;
+    for (const { acknowledgements, partition, topicId } of call.request.partitions) {
+      const key = partitionKey(topicId, partition);
+      const answer = result.partitions.find(
+        (one) => partitionKey(one.topicId, one.partition) === key,
+      );
+      const error = answer?.acknowledgeError;
+      const isRefused = answer === undefined || error?.code === "INVALID_RECORD_STATE";
+      for (const [offset, type] of eachOffset(acknowledgements)) {
+        const record = this.#record(key, offset);
+        if (isRefused && type === ACKNOWLEDGE.accept) record.acceptancesCount--;
+        if (isRefused || error !== undefined || type === ACKNOWLEDGE.release) continue;
+        if (type !== ACKNOWLEDGE.renew) this.#confirm(key, offset, type, epochOf(call.image, key));
+        else if (record.lock?.called.holder === called.holder) record.lock.untilMs = untilMs;
+      }
+    }
+    for (const { acquired, partition, topicId } of result.partitions) {
+      const key = partitionKey(topicId, partition);
+      // If the epoch changed during the fetch, it is not known which leader answered.
+      const isKnown = epochOf(image, key) === epochOf(call.image, key);
+      const leaderEpoch = isKnown ? epochOf(image, key) : NONE;
+      for (const { firstOffset, lastOffset } of acquired) {
+        for (let offset = firstOffset; offset <= lastOffset; offset++) {
+          this.#acquire(key, offset, { called, leaderEpoch, untilMs });
+        }
+      }
+    }
+  }
+
+  /** The offsets in the partition that have a dead letter, in the order of the letters. */
+  deadLetters(partition: number): readonly Offset[] {
+    return leaderLogs(this.#context, this.#names.deadLetterTopic)
+      .flatMap(({ batches }) => batches.flatMap(({ bytes }) => recordsOfBatch(bytes)))
+      .flatMap(({ headers }) => {
+        const number = (name: string): number => {
+          const value = headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value;
+          return value ? Number(text(value)) : NONE;
+        };
+        return number("partition") === partition ? [number("offset")] : [];
+      });
+  }
+
+  /** Q3 and Q4. The group must have finished every record, and no record may have been removed. */
+  checkDrained(): void {
+    for (const { batches, key, partition } of leaderLogs(this.#context, this.#names.topic)) {
+      const dead = new Set(this.deadLetters(partition));
+      for (const { offset } of batches.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
+        if (!dead.has(offset) && this.#record(key, offset).acceptancesCount === 0) {
+          this.#fail("Q3 every record is accepted or dead-lettered", key, offset, "is neither");
+        }
+        if (dead.has(offset) && this.isAccepted(key, offset)) {
+          this.#fail("Q4 an accepted record has no dead letter", key, offset, "has one");
+        }
+      }
+    }
+  }
+
+  #confirm(key: string, offset: Offset, type: number, leaderEpoch: number): void {
+    const record = this.#record(key, offset);
+    if (record.confirmed !== undefined) {
+      this.#fail("Q2 a confirmed outcome is final", key, offset, "is finished a second time");
+    }
+    record.confirmed = { type, step: ++this.#step, leaderEpoch };
+  }
+
+  #acquire(key: string, offset: Offset, next: Lock): void {
+    const record = this.#record(key, offset);
+    const { confirmed, lock } = record;
+    const { holder, step } = next.called;
+    // A replaced leader delivers for up to a second after the coordinator's last answer to it.
+    const isReplaced = next.leaderEpoch < (confirmed?.leaderEpoch ?? NONE);
+    if (confirmed !== undefined && confirmed.step < step && !isReplaced) {
+      const detail = `is delivered to ${holder.memberId} in leader epoch ${next.leaderEpoch}, and was finished in ${confirmed.leaderEpoch}`;
+      this.#fail("Q2 a confirmed outcome is final", key, offset, detail);
+    }
+    const isLive =
+      lock !== undefined &&
+      lock.called.holder.endedStep < lock.called.step &&
+      lock.called.clock.monotonicMs < lock.untilMs;
+    if (isLive && lock.leaderEpoch === next.leaderEpoch && next.leaderEpoch !== NONE) {
+      const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} holds it`;
+      this.#fail("Q1 a record has one live lock", key, offset, detail);
+    }
+    record.lock = next;
+  }
+
+  #record(key: string, offset: Offset): RecordState {
+    const record = this.#records.get(`${key}:${offset}`) ?? { acceptancesCount: 0 };
+    this.#records.set(`${key}:${offset}`, record);
+    return record;
+  }
+
+  #fail(invariant: string, key: string, offset: Offset, detail: string): void {
+    this.#context.fail(invariant, `${key}:${offset} ${detail}`);
+  }
+}
+
+/** The logs of the topic's partitions on their leaders. A partition without a batch has none. */
+export function leaderLogs(context: RunContext, name: string): readonly ObservedLog[] {
+  const topic = topicByName(context.newestImage(), name);
+  return (topic?.partitions ?? []).flatMap(({ leader }, partition) => {
+    if (topic === undefined || leader === NONE) return [];
+    return context.logs.log(context.nodeOf(leader), partitionKey(topic.id, partition)) ?? [];
+  });
+}
+
+function epochOf(image: MetadataImage, key: string): number {
+  return partitionByKey(image, key)?.leaderEpoch ?? NONE;
+}
+
+function* eachOffset(batches: readonly AcknowledgementBatch[]): Iterable<[Offset, number]> {
+  for (const { first, last, type } of runsOf(batches)) {
+    for (let offset = first; offset <= last; offset++) yield [offset, type];
+  }
+}

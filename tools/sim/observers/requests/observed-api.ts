@@ -1,0 +1,166 @@
+/**
+ * A broker's use cases with somebody who listens: what it is asked and what it answers, in the turn
+ * in which it does, whoever carries it and whether the client ever hears of it.
+ */
+
+import {
+  BATCH_HEADER_BYTES,
+  type BatchHeader,
+  MAGIC_V2,
+  readBatchHeader,
+} from "../../../../src/core/record/batch.ts";
+import type { BrokerApi, ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type {
+  FetchStreamControl,
+  StreamedPartition,
+} from "../../../../src/server/broker/fetch/fetch-api.ts";
+import type {
+  ProduceOne,
+  ProduceResult,
+} from "../../../../src/server/broker/produce/produce-api.ts";
+import type { Incarnation } from "../../world/sim-node.ts";
+import type { InvariantHooks } from "../observation.ts";
+import { type FetchStarted, keyByName, type Where } from "../run-context.ts";
+import { observedFetch } from "./observed-fetch.ts";
+import { observedGroups } from "./observed-groups.ts";
+import { observedShares } from "./observed-shares.ts";
+
+const MAGIC_AT = 16;
+
+export function observedApi(
+  api: ListenerApi,
+  incarnation: Incarnation,
+  told: InvariantHooks,
+): ListenerApi {
+  const where: Where = { node: incarnation.node.name, boot: incarnation.boot };
+  const keyOf = (topic: string, partition: number): string | undefined =>
+    keyByName(api.image(), topic, partition);
+  const startedOf = (start: FetchStarted["start"]): FetchStarted => {
+    return { where, key: keyOf(start.topic, start.partition), start, image: api.image() };
+  };
+  const reportListed: BrokerApi["listOffsets"] = async (items) => {
+    const calls = items.map((item) => ({ where, key: keyOf(item.topic, item.partition), item }));
+    for (const call of calls) told.emit("onListCall", call);
+    const results = await api.listOffsets(items);
+    if (incarnation.alive) {
+      for (const [index, result] of results.entries()) {
+        const call = calls[index];
+        if (call !== undefined) told.emit("onListed", call, result);
+      }
+    }
+    return results;
+  };
+  const reportDeleted: BrokerApi["deleteRecords"] = async (items, timeoutMs) => {
+    const keys = items.map(({ topic, partition }) => keyOf(topic, partition));
+    const results = await api.deleteRecords(items, timeoutMs);
+    if (incarnation.alive) {
+      for (const [index, result] of results.entries()) {
+        const one = items[index];
+        if (one === undefined) continue;
+        told.emit("onRecordsDeleted", { ...where, key: keys[index] }, one, result);
+      }
+    }
+    return results;
+  };
+  return {
+    ...observedGroups(api, incarnation, told),
+    findTransactionCoordinator: (transactionalId) =>
+      api.findTransactionCoordinator(transactionalId),
+    initTransactions: (request) => api.initTransactions(request),
+    addPartitions: (request) => api.addPartitions(request),
+    addOffsets: (request) => api.addOffsets(request),
+    endTransaction: (request) => api.endTransaction(request),
+    describeTransactions: (transactionalIds) => api.describeTransactions(transactionalIds),
+    listTransactions: (request) => api.listTransactions(request),
+    abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
+    abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
+    ...observedShares(api, incarnation, told),
+    shareGroupHeartbeat: (request) => api.shareGroupHeartbeat(request),
+    shareGroupDescribe: (groupIds) => api.shareGroupDescribe(groupIds),
+    describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),
+    alterShareGroupOffsets: (request) => api.alterShareGroupOffsets(request),
+    deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
+    brokerId: api.brokerId,
+    image: () => api.image(),
+    controllerId: () => api.controllerId(),
+    liveBrokers: () => api.liveBrokers(),
+    justLostLeaders: () => api.justLostLeaders(),
+    topics: (names, allowAutoCreate) => api.topics(names, allowAutoCreate),
+    produce: (one) => {
+      const key = keyOf(one.topic, one.partition);
+      const call = { where, key, one, header: headerOf(one.batch), image: api.image() };
+      told.emit("onProduceCall", call);
+      return api.produce(one).then((result: ProduceResult) => {
+        if (incarnation.alive) told.emit("onProduced", call, result);
+        return result;
+      });
+    },
+    openFetch: (sink, memory) => {
+      const started = new Map<number, FetchStarted>();
+      const session = api.openFetch((fetched) => {
+        if (incarnation.alive) for (const one of fetched) reportFetched(told, started, one);
+        return sink(fetched);
+      }, memory);
+      return observedSession(session, (start) => started.set(start.handle, startedOf(start)));
+    },
+    fetchOnce: (ones, options) => {
+      const { isolationLevel } = options;
+      const started = new Map(
+        ones.map((one, handle) => [handle, startedOf({ handle, isolationLevel, ...one })]),
+      );
+      const fetch = api.fetchOnce(ones, options);
+      return observedFetch(fetch, incarnation, (one) => reportFetched(told, started, one));
+    },
+    leaderEpochEnds: (items) => api.leaderEpochEnds(items),
+    listOffsets: reportListed,
+    deleteRecords: reportDeleted,
+    describeConfigs: (resources) => api.describeConfigs(resources),
+    describeProducers: (items) => api.describeProducers(items),
+    moveReplicas: (items) => api.moveReplicas(items),
+    describeLogDirectories: () => api.describeLogDirectories(),
+    initProducerId: async () => {
+      const given = await api.initProducerId();
+      if (incarnation.alive) told.emit("onProducerId", where, given);
+      return given;
+    },
+    describeQuorum: () => api.describeQuorum(),
+    controller: (name, request, timeoutMs) => api.controller(name, request, timeoutMs),
+    upgradeCluster: (request, timeoutMs) => api.upgradeCluster(request, timeoutMs),
+    health: () => api.health(),
+  };
+}
+
+function reportFetched(
+  told: InvariantHooks,
+  started: ReadonlyMap<number, FetchStarted>,
+  one: StreamedPartition,
+): void {
+  const start = started.get(one.handle);
+  if (start !== undefined) told.emit("onFetched", start, one);
+}
+
+function observedSession(
+  session: FetchStreamControl,
+  onStart: (start: Parameters<FetchStreamControl["start"]>[0]) => void,
+): FetchStreamControl {
+  return {
+    start: (one) => {
+      onStart(one);
+      session.start(one);
+    },
+    stop: (handle) => session.stop(handle),
+    revoke: (refusalOf) => session.revoke(refusalOf),
+    credit: (bytes) => session.credit(bytes),
+    close: () => session.close(),
+  };
+}
+
+/** Clients may send anything. */
+function headerOf(batch: ProduceOne["batch"]): BatchHeader | undefined {
+  if (batch.length < BATCH_HEADER_BYTES || batch[MAGIC_AT] !== MAGIC_V2) return undefined;
+  try {
+    return readBatchHeader(batch);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,45 @@
+/** KIP-516: topics have ids, because a name may come back. */
+import { DEDICATED_CONTROLLER, scenario, TOPIC } from "../script/script.ts";
+
+const [A, B, C] = [2, 3, 4];
+
+export const recreatedTopic = scenario(
+  "recreated-topic",
+  "a topic is deleted and made anew while it is read and a replica is away: no record crosses over",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await script.produce("old 1", "old 2");
+    const tail = script.follow(A, 0);
+    await script.until("the consumer has everything", () => tail.values.length === 2);
+    script.kill(C);
+    await script.untilIsr(A, B);
+    const old = script.topicId;
+    const stale = script.clients.prepare("of the old topic");
+    const deleted = script.clients.call(1, "delete topic", (api) =>
+      api.controller("delete-topics", { topics: [{ name: TOPIC }] }, 5_000),
+    );
+    await script.until("the topic is deleted", () => deleted.settled);
+    script.clients.forget();
+    await script.createTopic({ "min.insync.replicas": "2" });
+    script.expect("it is another topic", script.topicId !== old);
+    await script.untilLeader(A);
+    await script.produce("new 1", "new 2", "new 3");
+    await script.deliver(stale);
+    await script.wait(1_000);
+    script.expect("who read the old topic is told so", tail.error !== undefined);
+    script.expectEqual("and gets nothing of the new one", tail.values, ["old 1", "old 2"]);
+    script.start(C);
+    await script.untilAtRest();
+    script.expectEqual("the new log is the new one's", await script.everything(), [
+      "new 1",
+      "new 2",
+      "new 3",
+      "of the old topic",
+    ]);
+    await script.wait(2_000);
+    for (const id of [A, B, C]) {
+      const left = script.broker(id).node.disk.list("/data/logs");
+      script.expectEqual(`broker ${id} has one log`, left.length, 1);
+    }
+  },
+);

@@ -1,0 +1,256 @@
+/** Share groups: locks, the stored state and its fencing, dead letters, and a log that changes. */
+import { scenario, TOPIC } from "../script/script.ts";
+import {
+  ask,
+  COORDINATOR,
+  DEAD_LETTER_LEADER,
+  QUEUE_SHAPE,
+  ScriptedQueue,
+} from "../script/scripted-queue.ts";
+import { ScriptedTransactor, untilMarked } from "../script/scripted-transactions.ts";
+
+const [CONTROLLER, A, B, C] = [1, 2, 3, 4];
+
+const locks = scenario(
+  "queue-locks",
+  "a lock excludes other members, outlasts a stall of the leader, and ends with its connection",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script, { "share.record.lock.duration.ms": "1000" });
+    await queue.produce("m0", "m1");
+    const [first, second] = [queue.member(), queue.member()];
+    await first.expectFetch("one record is locked", [0], 1);
+    await second.expectFetch("the rest of the batch goes to another member", [1]);
+    await second.expectOutcome(second.send("accept", 0), "INVALID_RECORD_STATE");
+    await second.disconnect();
+    await first.expectFetch("the connection's record is released", [1]);
+    script.pause(A);
+    await script.wait(1_100);
+    script.resume(A);
+    await script.wait(50);
+    await first.acknowledge("accept", 0, 1);
+    queue.invariants.checkDrained();
+  },
+);
+
+const nothingEarly = scenario(
+  "queue-outcomes-wait-for-the-log",
+  "no acknowledgement is confirmed, and no dead letter written, before the state is committed",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "m1");
+    const member = queue.member();
+    await member.expectFetch("both records are locked", [0, 1]);
+    script.cut([COORDINATOR], [6, 7]);
+    const accepted = member.send("accept", 0);
+    await script.wait(500);
+    script.expectEqual(
+      "the acceptance waits for the coordinator's replicas",
+      accepted(),
+      "waiting",
+    );
+    script.kill(COORDINATOR);
+    await member.expectOutcome(accepted, "confirmed");
+    await queue.failOver();
+    await queue.member().expectFetch("the next coordinator has the acceptance", [1]);
+  },
+);
+
+const deadLetters = scenario(
+  "queue-dead-letters-across-leaders",
+  "a dead letter follows its committed rejection, and a new leader writes it if the old one could not",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "m1", "m2");
+    const member = queue.member();
+    await member.expectFetch("all records are locked", [0, 1, 2]);
+    script.cut([A], [DEAD_LETTER_LEADER]);
+    await member.acknowledge("reject", 0);
+    script.cut([A], [COORDINATOR]);
+    member.send("reject", 1);
+    await script.wait(100);
+    script.join([A], [DEAD_LETTER_LEADER]);
+    await script.wait(500);
+    script.expectEqual(
+      "only the stored rejection has a letter",
+      queue.invariants.deadLetters(0),
+      [0],
+    );
+    await queue.failOver();
+    const next = queue.member();
+    await next.expectFetch("the unconfirmed rejection is lost", [1, 2]);
+    await next.acknowledge("accept", 1);
+    script.cut([script.leader], [DEAD_LETTER_LEADER]);
+    await next.acknowledge("reject", 2);
+    script.join([A], [COORDINATOR]);
+    script.start(A);
+    await script.untilIsr(A, B, C);
+    await queue.failOver();
+    await queue.member().expectFetch("nothing is left to deliver", []);
+    queue.invariants.checkDrained();
+  },
+);
+
+const replacedLeader = scenario(
+  "queue-replaced-leader",
+  "a write of the old leader that arrives after the new leader's read is refused",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0");
+    const old = queue.member();
+    await old.expectFetch("the old leader delivers the record", [0]);
+    script.cut([A], [CONTROLLER, B, C, COORDINATOR]);
+    const accepted = old.send("accept", 0);
+    await script.untilLeader(B);
+    const next = queue.member();
+    await next.expectFetch("the new leader delivers it too", [0]);
+    script.join([A], [COORDINATOR]);
+    await old.expectOutcome(accepted, "NOT_LEADER_OR_FOLLOWER");
+    await next.acknowledge("reject", 0);
+  },
+);
+
+const isolatedLeader = scenario(
+  "queue-isolated-leader",
+  "a leader that is cut off stops delivering records that its successor may have finished",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "m1");
+    const old = queue.member();
+    await old.expectFetch("the old leader delivers one record", [0], 1);
+    script.cut([A], [CONTROLLER, B, C, COORDINATOR]);
+    await script.untilLeader(B);
+    const next = queue.member();
+    await next.expectFetch("the new leader delivers both", [0, 1]);
+    await next.acknowledge("accept", 0, 1);
+    await old.expectFetch("the old leader delivers no more", []);
+  },
+);
+
+const firstStartOffset = scenario(
+  "queue-starts-at-latest",
+  "the latest offset is taken from a settled leader, and stored at once",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script, { "share.auto.offset.reset": "latest" });
+    // B has the record, and does not learn that it is committed.
+    script.mute([A], [C]);
+    const before = script.send("before the group");
+    await script.wait(100);
+    script.mute([A], [B]);
+    script.unmute([A], [C]);
+    script.expectEqual("the record is committed", await script.answer(before), "acknowledged");
+    script.cut([B], [C]);
+    await queue.failOver();
+    const member = queue.member();
+    await member.expectFetch("an unsettled leader delivers nothing", []);
+    script.join([B], [A, C]);
+    script.start(A);
+    await script.untilAtRest();
+    await member.expectFetch("the older record is not delivered", []);
+    await queue.produce("after the group");
+    await queue.failOver();
+    await queue.member().expectFetch("the next leader does not skip the newer one", [1]);
+  },
+);
+
+const reset = scenario(
+  "queue-reset-under-a-window",
+  "a reset of the offsets replaces the window that the leader has cached",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "m1");
+    const member = queue.member();
+    await member.expectFetch("the first record is locked", [0], 1);
+    await member.acknowledge("accept", 0);
+    await member.disconnect();
+    await queue.reset(0);
+    await queue.member().expectFetch("the group starts again", [0, 1]);
+  },
+);
+
+const poison = scenario(
+  "queue-poisonous-record",
+  "a record that kills its consumers becomes a dead letter, and its neighbours do not",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "poison", "m2");
+    for (let workers = 0; workers < 8; workers++) {
+      const member = queue.member();
+      const offsets = await member.fetch();
+      if (offsets.length > 0 && !offsets.includes(1))
+        await member.acknowledge("accept", ...offsets);
+      await member.disconnect();
+    }
+    script.expectEqual("the dead letters", queue.invariants.deadLetters(0), [1]);
+    queue.invariants.checkDrained();
+  },
+);
+
+const readCommitted = scenario(
+  "queue-read-committed",
+  "a read_committed group gets no open or aborted record, and no marker",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script, { "share.isolation.level": "read_committed" });
+    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 2 });
+    const member = queue.member();
+    await producer.send("aborted");
+    await member.expectFetch("an open transaction is not delivered", []);
+    await producer.abort();
+    await producer.send("committed");
+    await producer.commit();
+    await untilMarked(script);
+    await member.expectFetch("only the committed record is", [2]);
+  },
+);
+
+const logChanges = scenario(
+  "queue-log-loses-records",
+  "records that deletion or compaction has removed are skipped, not acquired",
+  {
+    ...QUEUE_SHAPE,
+    configs: {
+      "cleanup.policy": "compact,delete",
+      "internal.segment.bytes": "300",
+      "min.cleanable.dirty.ratio": "0",
+    },
+    properties: { ...QUEUE_SHAPE.properties, "log.cleaner.backoff.ms": "50" },
+  },
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("deleted=".padEnd(200, "x"));
+    const member = queue.member();
+    await member.expectFetch("the first record is locked", [0]);
+    await member.acknowledge("release", 0);
+    await queue.produce("a=1", "b=2", "b=3");
+    for (const key of ["c", "d"]) await queue.produce(`${key}=`.padEnd(200, "x"));
+    await script.until(
+      "the batch is compacted",
+      () => script.log(A)?.at(1)?.compacted !== undefined,
+    );
+    await ask(script, A, "delete records", (api) =>
+      api.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 1 }], 5_000),
+    );
+    await member.expectFetch("the remaining records are delivered", [1, 3, 4, 5]);
+  },
+);
+
+export const QUEUE_SCENARIOS = [
+  locks,
+  nothingEarly,
+  deadLetters,
+  replacedLeader,
+  isolatedLeader,
+  firstStartOffset,
+  reset,
+  poison,
+  readCommitted,
+  logChanges,
+];

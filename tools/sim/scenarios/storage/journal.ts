@@ -1,0 +1,138 @@
+/** The journal that a directory's partitions share. The other scenarios run without it. */
+
+import { flipLastFrame } from "../../faults/journal-damage.ts";
+import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
+import type { Scenario } from "../scenario.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+
+const [A, B, C] = [2, 3, 4];
+const SHAPE = { ...DEDICATED_CONTROLLER, overrides: { journalMaxBytes: 2 ** 26 } };
+
+function journaledCount(script: Script, id: number): number {
+  return script.log(id)?.batches.filter(isInJournalOnly).length ?? 0;
+}
+
+async function restartAll(script: Script): Promise<void> {
+  script.losePower(A, B, C);
+  await script.wait(500);
+  script.start(A, B, C);
+  await script.untilAtRest();
+}
+
+const powerLoss = scenario(
+  "journal-power-loss",
+  "all replicas lose power under load while their records are only in the journal: nothing is lost",
+  SHAPE,
+  async (script) => {
+    await script.produce("m1");
+    for (let round = 1; round <= 3; round++) {
+      for (let count = 0; count < 15; count++) {
+        script.send(`round ${round} record ${count}`);
+        await script.wait(1);
+      }
+      script.expect("records are only in the journal", journaledCount(script, A) > 0);
+      await restartAll(script);
+      const values = await script.everything();
+      const lost = script.clients.acknowledged.filter((value) => !values.includes(value));
+      script.expectEqual("nothing that was acknowledged is missing", lost, []);
+    }
+  },
+);
+
+const truncation = scenario(
+  "journal-truncation",
+  "a replica truncates a journaled record and restarts: the record does not come back",
+  SHAPE,
+  async (script) => {
+    await script.produce("m0", "m1");
+    script.cut([A], [B, C]);
+    script.send("m2");
+    await script.until("A alone has m2", () => script.logEnd(A) === 3);
+    script.cut([A], [1]);
+    await script.until("B or C leads", () => script.leader === B || script.leader === C);
+    await script.produce("n2");
+    script.join([A], [1, B, C]);
+    await script.untilAtRest();
+    await script.wait(2_000);
+    await restartAll(script);
+    script.expectEqual("m2 stays truncated", await script.everything(), ["m0", "m1", "n2"]);
+  },
+);
+
+const damage = scenario(
+  "journal-damage",
+  "the only eligible replica comes back with a damaged journal: it has lost its tail and does not lead",
+  SHAPE,
+  async (script) => {
+    await script.produce("m1");
+    script.kill(C);
+    await script.untilIsr(A, B);
+    await script.produce("m2", "m3");
+    await script.wait(2_000);
+    script.kill(B);
+    await script.untilIsr(A);
+    script.losePower(A);
+    await script.until("no broker leads", () => script.leader === -1);
+    flipLastFrame(script.broker(B).node.disk);
+    script.start(B);
+    await script.wait(5_000);
+    script.expectEqual("B does not lead", script.leader, -1);
+    script.start(A, C);
+    await script.untilAtRest();
+    script.expectEqual("nothing is lost", await script.everything(), ["m1", "m2", "m3"]);
+  },
+);
+
+const failedWrite = scenario(
+  "journal-failed-write",
+  "a write to the leader's journal tears, and later its disk is full: later records survive a power loss",
+  SHAPE,
+  async (script) => {
+    await script.produce("m1");
+    const { disk } = script.broker(A).node;
+    disk.arm("write-error", { path: "/journal/" });
+    const sent = script.send("m2");
+    script.expect("m2 is not acknowledged", (await script.answer(sent)) !== "acknowledged");
+    await script.untilLeader(B);
+    await script.deliver(sent);
+    await script.untilIsr(A, B, C);
+    disk.full = true;
+    await script.produce("m3");
+    await script.wait(3_000);
+    disk.full = false;
+    await script.untilIsr(A, B, C);
+    await script.produce("m4");
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), [
+      "m1",
+      "m2",
+      "m3",
+      "m4",
+    ]);
+  },
+);
+
+const fillsUp = scenario(
+  "journal-fills-up",
+  "a small journal moves its records to the segment and removes its files: they survive a power loss",
+  { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
+  async (script) => {
+    const values = Array.from({ length: 12 }, (_, index) => `m${index}`);
+    await script.produce(...values);
+    await script.until("A's records are in its segment", () => journaledCount(script, A) === 0);
+    await script.wait(100);
+    const files = script.broker(A).node.disk.list("/data/journal");
+    script.expect("only the open file and the next one are left", files.length <= 2, `${files}`);
+    await script.produce("last");
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), [...values, "last"]);
+  },
+);
+
+export const JOURNAL_SCENARIOS: readonly Scenario[] = [
+  powerLoss,
+  truncation,
+  damage,
+  failedWrite,
+  fillsUp,
+];

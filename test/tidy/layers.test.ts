@@ -6,87 +6,91 @@
 import { describe, expect, it } from "vitest";
 import { filesBelow, importsOf, moduleOf } from "./source-files.ts";
 
-function layer(kind: "pure" | "types" | "host" | "edge", modules: string, outside = "") {
+function layer(modules: string, outside = "") {
   const words = (text: string) => text.split(" ").filter((word) => word !== "");
-  return { kind, modules: words(modules), outside: words(outside) };
+  return { modules: words(modules), outside: words(outside) };
 }
 
-const COMMON = "base model config security";
-const PURE = `${COMMON} record raft metadata replica kafka-wire coordinator-core group transaction share`;
-const DATA = `${PURE} ports scheduling storage`;
-const BROKER = `${DATA} quorum replication controller coordinator broker`;
-const PROCESS = `${BROKER} adapters api/kafka gateway registry-host api/grpc api/http`;
-const API = `${COMMON} record metadata group transaction share ports broker`;
+const within = (folder: string) => (names: string) => names.replace(/\S+/g, `${folder}/$&`);
+const [core, server, services] = ["core", "server", "api/services"].map(within);
+
+const COMMON = `${core("base model security")} config`;
+const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition")}`;
+const DATA = `${PURE} ports ${server("scheduling storage")}`;
+const BROKER = `${DATA} ${server("quorum replication controller coordinator broker")}`;
+const PROCESS = `${BROKER} adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
+const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports server/broker`;
+/** The SDK is also a package of its own, which must not contain a broker's adapters. */
+const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/tls";
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
 
 /** From the bottom up: a module may import only modules that stand above it in this table. */
 const LAYERS = {
-  base: layer("pure", ""),
-  model: layer("pure", "base"),
-  config: layer("pure", "base model"),
-  security: layer("pure", "base model"),
-  record: layer("pure", COMMON),
-  raft: layer("pure", COMMON),
-  metadata: layer("pure", COMMON),
-  replica: layer("pure", `${COMMON} record metadata`),
-  "kafka-wire": layer("pure", `${COMMON} gen`),
-  "coordinator-core": layer("pure", `${COMMON} record`),
-  group: layer("pure", `${COMMON} record kafka-wire coordinator-core`),
-  transaction: layer("pure", `${COMMON} kafka-wire coordinator-core`),
-  share: layer("pure", COMMON),
-  ports: layer("types", `${COMMON} record raft metadata replica`),
-  scheduling: layer("host", "model ports"),
-  storage: layer("host", `${COMMON} record raft replica ports scheduling`),
-  quorum: layer("host", DATA),
-  replication: layer("host", DATA),
-  controller: layer("host", `${COMMON} metadata ports scheduling quorum`),
-  coordinator: layer("host", `${DATA} replication`),
-  broker: layer("host", `${DATA} quorum replication controller coordinator`),
-  grpc: layer("edge", COMMON, GRPC),
+  "core/base": layer(""),
+  "core/model": layer("core/base"),
+  config: layer(core("base model")),
+  "core/security": layer(core("base model")),
+  "core/record": layer(COMMON),
+  "core/raft": layer(COMMON),
+  "core/metadata": layer(COMMON),
+  "core/replica": layer(`${COMMON} ${core("record metadata")}`),
+  "core/kafka-wire": layer(`${COMMON} gen`),
+  "core/coordinator": layer(`${COMMON} core/record`),
+  "core/group": layer(`${COMMON} ${core("record kafka-wire coordinator")}`),
+  "core/transaction": layer(`${COMMON} ${core("kafka-wire coordinator")}`),
+  "core/share-partition": layer(COMMON),
+  "core/registry": layer(core("base model")),
+  ports: layer(`${COMMON} ${core("record raft metadata replica")}`),
+  "server/scheduling": layer("core/model ports"),
+  "server/storage": layer(`${COMMON} ${core("record raft replica")} ports server/scheduling`),
+  "server/quorum": layer(DATA),
+  "server/replication": layer(DATA),
+  "server/controller": layer(`${COMMON} core/metadata ports ${server("scheduling quorum")}`),
+  "server/coordinator": layer(`${DATA} server/replication`),
+  "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator")}`),
+  "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(
-    "edge",
-    `${COMMON} record raft metadata replica ports scheduling grpc gen`,
+    `${COMMON} ${core("record raft metadata replica")} ports server/scheduling adapters/grpc gen`,
     `${GRPC} ${CODECS} level pino prom-client re2js jose`,
   ),
   schema: layer(
-    "edge",
-    "ports adapters",
+    "core/model ports adapters/workers",
     "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
   ),
-  registry: layer("pure", "base model schema"),
-  "api/kafka": layer("host", `${API} scheduling kafka-wire`),
   client: layer(
-    "edge",
-    `${COMMON} record kafka-wire group transaction share ports adapters gen`,
+    `${COMMON} ${core("record kafka-wire group transaction share-partition")} ports ${CLIENT_ADAPTERS} gen`,
     "@grpc/grpc-js",
   ),
-  "schema-client": layer("edge", `${COMMON} client schema`, "node:"),
-  inspect: layer("edge", `${COMMON} client`),
-  gateway: layer(
-    "edge",
-    `${API} scheduling adapters gen client`,
+  "client/schema": layer(`${COMMON} client schema`, "node:"),
+  "api/kafka": layer(`${API} server/scheduling core/kafka-wire`),
+  "api/services/inspect": layer(`${COMMON} client`),
+  "api/services/gateway": layer(
+    `${API} server/scheduling adapters gen client`,
     "node: @marcbachmann/cel-js lossless-json",
   ),
-  "registry-host": layer("edge", `${API} schema registry gateway`, "node:crypto"),
+  "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(
-    "edge",
-    `${API} scheduling grpc gen client gateway`,
+    `${API} server/scheduling adapters/grpc gen client api/services/gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(
-    "edge",
-    `${API} scheduling adapters schema registry client inspect gateway registry-host`,
+    `${API} core/registry server/scheduling adapters schema client ${services("inspect gateway registry")}`,
     "node: zod",
   ),
-  main: layer("edge", PROCESS, "node: @peculiar/x509 reflect-metadata"),
-  testing: layer("edge", `${PROCESS} client main`, "node:"),
+  main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
+  testing: layer(`${PROCESS} client main`, "node:"),
   cli: layer(
-    "edge",
-    `${PROCESS} client schema schema-client inspect main`,
+    `${PROCESS} client schema client/schema api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",
   ),
 };
+
+/** A file's path says what it may do. A folder named `core` is pure wherever it is. */
+function kindOf(path: string): "pure" | "host" | "edge" {
+  if (/\/core\/|^src\/config\//.test(path)) return "pure";
+  return /^src\/(?:ports|server|api\/kafka)\//.test(path) ? "host" : "edge";
+}
 
 /** Words that let time, chance or the event loop in; with what to use instead. */
 const BANNED: readonly (readonly [RegExp, string])[] = [
@@ -122,17 +126,26 @@ describe("layers", () => {
 
   it("catches a planted violation", () => {
     expect(
-      violationsOf("raft", [{ target: "../storage/log-api.ts", module: "storage" }]),
+      violationsOf("core/raft", [
+        { target: "../../server/storage/log-api.ts", module: "server/storage" },
+      ]),
     ).toHaveLength(1);
-    expect(violationsOf("storage", [{ target: "node:fs", module: undefined }])).toHaveLength(1);
-    expect(violationsOf("raft", [{ target: "../base/assert.ts", module: "base" }])).toHaveLength(0);
+    expect(violationsOf("server/storage", [{ target: "node:fs", module: undefined }])).toHaveLength(
+      1,
+    );
+    expect(
+      violationsOf("core/raft", [{ target: "../base/assert.ts", module: "core/base" }]),
+    ).toHaveLength(0);
+    const adapter = (file: string) => [{ target: `../adapters/${file}`, module: "adapters" }];
+    expect(violationsOf("client", adapter("leveldb/level-stores.ts"))).toHaveLength(1);
+    expect(violationsOf("client", adapter("tls/client-tls.ts"))).toHaveLength(0);
   });
 
   it("allows no import that points upward", () => {
     const order = ["gen", ...Object.keys(LAYERS)];
     const upward = Object.entries(LAYERS).flatMap(([name, { modules }]) =>
       modules
-        .filter((other) => !order.slice(0, order.indexOf(name)).includes(other))
+        .filter((other) => !order.slice(0, order.indexOf(name)).includes(moduleOf(`src/${other}`)))
         .map((other) => `${name} -> ${other}`),
     );
     expect(upward).toEqual([]);
@@ -155,11 +168,31 @@ describe("purity", () => {
     expect(bansOf("async function f() {}", BANNED_IN_PURE)).toHaveLength(1);
   });
 
+  it("reads a file's kind from its path", () => {
+    const paths = ["core/raft", "client/producer/core", "server/quorum", "adapters/disk"];
+    const kinds = paths.map((path) => kindOf(`src/${path}/file.ts`));
+    expect(kinds).toEqual(["pure", "pure", "host", "edge"]);
+  });
+
+  it("lets a pure module import only pure modules, and a host module no edge module", () => {
+    const kindOfModule = (name: string) => kindOf(`src/${name}/`);
+    const allowed = { pure: ["pure"], host: ["pure", "host"] };
+    const found = Object.entries(LAYERS).flatMap(([name, { modules, outside }]) => {
+      const kind = kindOfModule(name);
+      if (kind === "edge") return [];
+      const impure = modules.filter(
+        (other) => other !== "gen" && !allowed[kind].includes(kindOfModule(other)),
+      );
+      return [...impure, ...outside].map((other) => `${name} -> ${other}`);
+    });
+    expect(found).toEqual([]);
+  });
+
   it("lets no clock, chance or timer into the modules that the simulator runs", async () => {
     const { textOf } = await import("./source-files.ts");
     const found = files.flatMap((file) => {
-      const kind = file.includes("/core/") ? "pure" : LAYERS[moduleOf(file)]?.kind;
-      if (kind !== "pure" && kind !== "host" && kind !== "types") return [];
+      const kind = kindOf(file);
+      if (kind === "edge") return [];
       const bans = kind === "pure" ? [...BANNED, ...BANNED_IN_PURE] : BANNED;
       return bansOf(textOf(file), bans).map((ban) => `${file}: ${ban}`);
     });
@@ -179,7 +212,10 @@ function violationsOf(module: string, imports: ReturnType<typeof importsOf>): st
       );
       return allowed ? [] : [`imports ${target} from outside`];
     }
-    return other === module || layer.modules.includes(other)
+    // The table may allow one folder of a module.
+    const isInFolder = (name: string) =>
+      name !== other && moduleOf(`src/${name}`) === other && target.includes(`/${name}/`);
+    return other === module || layer.modules.includes(other) || layer.modules.some(isInFolder)
       ? []
       : [`imports ${target} (module ${other})`];
   });

@@ -25,10 +25,13 @@ export function textOf(path: string): string {
   return readFileSync(join(ROOT, path), "utf8");
 }
 
-/** The module of a source file: the folder below `src`, two deep for `api`. */
+/** The folders whose subfolders are modules, and the subfolders that are modules of their own. */
+const MODULE =
+  /^src\/((?:core|server|api\/services|api)\/[^/]+|adapters\/grpc|client\/schema|[^/]+)/;
+
+/** The module of a source file or folder, as a path below `src`. */
 export function moduleOf(path: string): string {
-  const [, first = "", second = ""] = path.split("/");
-  return first === "api" ? `api/${second}` : first;
+  return MODULE.exec(path)?.[1] ?? path;
 }
 
 export interface Import {

@@ -14,11 +14,12 @@ import type { Curve } from "./growth.ts";
 
 const BEGIN = "<!-- peers: written by npm run bench -- --peers --write-docs -->";
 const END = "<!-- /peers -->";
-const HEAD = ["Figure", "Against", "Medians", "Ratio", "Range", "Target"];
+const HEAD = ["Figure", "Against", "Medians", "Ratio", "Range"];
 
 export function ratiosTable(rows: readonly Row[]): string {
-  const table = new Table({ head: HEAD, style: { head: [], border: [], compact: true } });
-  for (const row of rows) table.push([...cellsOf(row)]);
+  const style = { head: [], border: [], compact: true };
+  const table = new Table({ head: [...HEAD, "Target"], style });
+  for (const row of rows) table.push([...cellsOf(row), targetText(row)]);
   return table.toString();
 }
 
@@ -37,28 +38,25 @@ export function curvesTable(curves: readonly Curve[]): string {
   return table.toString();
 }
 
-/** A table of the figures that have a target, a table of the others, and the notes. */
+/** A table of the figures, and the notes. Targets are left to the terminal's table. */
 export function markdownOf(
   rows: readonly Row[],
   caption: string,
   notes: readonly string[] = [],
 ): string {
-  const withTarget = rows.filter(({ comparison }) => comparison.target !== undefined);
-  const others = rows.filter(({ comparison }) => comparison.target === undefined);
   return [
     `${caption}. Each ratio is Ottla's figure divided by the other.`,
-    markdownTable(withTarget, HEAD.length),
-    markdownTable(others, HEAD.length - 1),
+    markdownTable(rows),
     notes.map((note) => `- ${note}`).join("\n"),
   ]
     .filter((part) => part !== "")
     .join("\n\n");
 }
 
-function markdownTable(rows: readonly Row[], columnsCount: number): string {
+function markdownTable(rows: readonly Row[]): string {
   if (rows.length === 0) return "";
-  const line = (cells: readonly string[]) => `| ${cells.slice(0, columnsCount).join(" | ")} |`;
-  return [line(HEAD), `${"|---".repeat(columnsCount)}|`, ...rows.map(cellsOf).map(line)].join("\n");
+  const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
+  return [line(HEAD), `${"|---".repeat(HEAD.length)}|`, ...rows.map(cellsOf).map(line)].join("\n");
 }
 
 /** The document with the section between its two marks replaced. */
@@ -106,7 +104,6 @@ function cellsOf(row: Row): readonly string[] {
     `${medians.map(numberText).join(" / ")} ${unit}`,
     ratio === undefined ? "-" : `${numberText(ratio.ofMedians)}x`,
     min === max ? "-" : `${numberText(min)} - ${numberText(max)}`,
-    targetText(row),
   ];
 }
 

@@ -9,7 +9,7 @@ import { type Readings, rowsOf, type Side } from "../../../bench/peers/compariso
 import { Journal } from "../../../bench/peers/journal.ts";
 import { linesFor } from "../../../bench/peers/partitions.ts";
 import { orderOf } from "../../../bench/peers/rounds.ts";
-import { markdownOf } from "../../../bench/peers/tables.ts";
+import { ratiosTable } from "../../../bench/peers/tables.ts";
 import { kloadProgram } from "../../../bench/peers/toolchain.ts";
 import { summarize } from "../../../bench/report.ts";
 import { partitionOfKey } from "../../../src/client/producer/core/murmur2.ts";
@@ -18,7 +18,7 @@ function tableOf(measured: Partial<Record<Side, Readings>>): string {
   const journal = new Journal();
   journal.say = () => undefined;
   for (const [side, readings] of Object.entries(measured)) journal.add(side as Side, 1, readings);
-  return markdownOf(rowsOf(journal.samples), "Caption");
+  return ratiosTable(rowsOf(journal.samples)).replace(/ *│ */g, " | ");
 }
 
 describe("targets", () => {

@@ -203,8 +203,9 @@ describe("tables", () => {
     expect(after.endsWith("<!-- /peers -->\ntail\n")).toBe(true);
     expect(after).not.toContain("old");
     const rows = after.split("\n").filter((line) => line.startsWith("| "));
-    expect(rows).toHaveLength(2 + COMPARISONS.length);
-    expect(new Set(rows.map((row) => row.split(" | ").length))).toEqual(new Set([6, 5]));
+    expect(rows).toHaveLength(1 + COMPARISONS.length);
+    expect(new Set(rows.map((row) => row.split(" | ").length))).toEqual(new Set([5]));
+    expect(after).not.toMatch(/: (?:met|missed)/);
     expect(withSection(after, markdownOf(everything(), "Caption"))).toBe(after);
   });
 

@@ -71,9 +71,12 @@ it("links lead to files, and to headings in them", () => {
   expect(broken).toEqual([]);
 });
 
-it("the README links to every page of the manual", () => {
-  const pages = OF_USERS.filter((file) => file.startsWith("docs/"));
-  expect(pages.filter((page) => !textOf("README.md").includes(`](${page})`))).toEqual([]);
+it("the README links to the manual's index, and the index to every page", () => {
+  const index = "docs/README.md";
+  expect(textOf("README.md")).toContain(`](${index})`);
+  const linked = found([index], /\]\(([^)#]+)/g).map(([, path]) => `docs/${path}`);
+  const pages = OF_USERS.filter((file) => file.startsWith("docs/") && file !== index);
+  expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
 });
 
 it("the README's headline figures are those of docs/performance.md", () => {
@@ -145,6 +148,12 @@ it("docs/kafka-clients.md lists the supported requests", () => {
     .flatMap(([, list = ""]) => list.split(", "))
     .map((name) => name.trim());
   expect(named.filter((name) => name !== "Requests").sort()).toEqual([...API_NAMES].sort());
+});
+
+it("docs/security/acls.md names the rights of every supported request", () => {
+  const table = textOf("docs/security/acls.md").split("## Rights")[1]?.split("## ")[0] ?? "";
+  const named = new Set(table.match(/^\| [^|]+/gm)?.flatMap((cell) => cell.split(/\W+/)));
+  expect([...API_NAMES].filter((name) => !named.has(name))).toEqual([]);
 });
 
 describe("the command", () => {

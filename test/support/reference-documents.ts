@@ -12,24 +12,41 @@ import { DEFAULT_DIFFERENCES } from "../../src/config/keys/default-differences.t
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
 import { ERRORS } from "../../src/core/model/errors.ts";
 
+/** A broker setting belongs to the first subject that matches its name. */
+const SUBJECTS: Readonly<Record<string, RegExp>> = {
+  "Nodes and the quorum": /^(?:broker|cluster|controlled|controller|metadata|node|process)\./,
+  "Listeners and requests":
+    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max|queued|request|socket)/,
+  "Topics and records":
+    /^(?:auto\.create|compress|default|delete|log\.message|message|num|producer)/,
+  Compaction: /^log\.clean/,
+  "Storage and retention": /^log\.|\.log\.dirs\./,
+  Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
+  "Share groups": /^group\.share\./,
+  "Consumer groups and offsets": /^(?:group|offsets?)\./,
+  Transactions: /^(?:internal\.)?transaction/,
+  TLS: /^(?:inter\.broker|security|ssl)\./,
+  Logins: /^(?:admin|connections?|sasl)\./,
+  "ACLs, audit and quotas": /^(?:allow|audit|authorizer|quota|super)\./,
+};
+
 export function renderConfigDocument(): string {
   const topics = [...TOPIC_CONFIG_KEYS.values()];
   const groups = [...GROUP_CONFIG_KEYS.values()];
   const brokers = [...BROKER_CONFIG_KEYS.values()];
   const ofTopic = ({ synonyms }: ConfigDefinition) => listOf(synonyms.map(({ key }) => key));
-  const isDynamic = ({ update }: ConfigDefinition) => (update === "read-only" ? "" : "yes");
   const refused = [...PROTECTION_KEYS].map(
     ([key, { feature, neutral }]) =>
       `| \`${key}\` | ${feature} | ${neutral === undefined ? "empty" : `\`${neutral}\``} |`,
   );
   return `# Configuration
 
-Brokers recognize every setting of Kafka 4.3. The first three tables list the settings that take effect.
-[Refused](#refused) and [ignored](#ignored) settings follow them.
+Brokers recognize every setting of Kafka 4.3. The [topic](#topic-settings), [group](#group-settings) and
+[broker](#broker-settings) settings below take effect. The others are [refused](#refused) or [ignored](#ignored).
 [Deployment](deployment.md#settings) says how a broker gets its settings.
 
 These defaults differ from Kafka's, and their descriptions give the reason:
-${listOf(Object.keys(DEFAULT_DIFFERENCES))}.
+${listOf(namesOf(brokers.filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
 
 ## Topic settings
 
@@ -39,7 +56,7 @@ first of the listed broker keys that is set.
 ${tableOf("Broker keys", topics.filter(isUsed), ofTopic)}
 ## Group settings
 
-Set these with \`kafka-configs --entity-type groups\` or the SDK's \`alterGroupConfigs\`, from \`metadata.version\` 5 on.
+Set these with \`ottla config alter --group\`, \`kafka-configs\` or the SDK's \`alterGroupConfigs\`.
 The group need not exist, and its settings stay when it is deleted. A group without its own value uses the listed broker
 key. That key's \`min\` and \`max\` keys bound the group's value. Naming a dead-letter topic needs Write on that topic.
 
@@ -49,7 +66,7 @@ ${tableOf("Broker key", groups.filter(isUsed), ofTopic)}
 Dynamic settings can be changed at run time, for one broker or for all, with
 [\`ottla config alter\`](command.md#settings), \`kafka-configs\` or the SDK's \`alterConfigs\`. The others need a restart.
 
-${tableOf("Dynamic", brokers.filter(isUsed), isDynamic)}
+${bySubject(brokers.filter(isUsed))}
 ## Refused
 
 These keys demand protection that Ottla does not provide. A broker refuses to start if one of them is set, also
@@ -74,6 +91,36 @@ ${ignoredOf(groups)}
 ${ignoredOf(brokers.filter(({ name }) => !PROTECTION_KEYS.has(name)))}`;
 }
 
+function subjectOf({ name }: ConfigDefinition): string {
+  const [subject] = Object.entries(SUBJECTS).find(([, pattern]) => pattern.test(name)) ?? [];
+  if (subject === undefined) throw new Error(`no subject of docs/configuration.md holds ${name}`);
+  return subject;
+}
+
+/** A broker key that only gives a topic or group key its default is described at that key. */
+function withoutRepeats(definition: ConfigDefinition): ConfigDefinition {
+  const scopes = { topic: TOPIC_CONFIG_KEYS, group: GROUP_CONFIG_KEYS };
+  for (const [scope, keys] of Object.entries(scopes)) {
+    const heir = [...keys.values()].find(({ synonyms }) => synonyms[0]?.key === definition.name);
+    if (heir === undefined) continue;
+    const documentation = `Default for each ${scope}'s [\`${heir.name}\`](#${scope}-settings).`;
+    return { ...definition, documentation };
+  }
+  return definition;
+}
+
+function bySubject(definitions: readonly ConfigDefinition[]): string {
+  const isDynamic = ({ update }: ConfigDefinition) => (update === "read-only" ? "" : "yes");
+  const sorted = definitions
+    .map(withoutRepeats)
+    .sort((left, right) => (left.name < right.name ? -1 : 1));
+  const sections = Object.keys(SUBJECTS).map((subject) => {
+    const own = sorted.filter((each) => subjectOf(each) === subject);
+    return `### ${subject}\n\n${tableOf("Dynamic", own, isDynamic)}`;
+  });
+  return sections.join("\n");
+}
+
 function ignoredOf(definitions: readonly ConfigDefinition[]): string {
   const names = namesOf(definitions.filter((each) => !isUsed(each)));
   const rows = [...new Set(names.map(consequenceOf))].flatMap((consequence) => {
@@ -81,8 +128,10 @@ function ignoredOf(definitions: readonly ConfigDefinition[]): string {
     const keys = names.filter((name) => consequenceOf(name) === consequence);
     return [`| ${cell(consequence)} | ${listOf(keys)} |`];
   });
-  const harmless = listOf(names.filter((name) => consequenceOf(name) === undefined));
-  return `| Consequence | Keys |\n|---|---|\n${rows.join("\n")}\n\nHarmless, because they tune parts of Kafka that Ottla does not have: ${harmless}.\n`;
+  const harmless = names.filter((name) => consequenceOf(name) === undefined);
+  const table = `| Consequence | Keys |\n|---|---|\n${rows.join("\n")}\n`;
+  if (harmless.length === 0) return table;
+  return `${table}\nHarmless, because they tune parts of Kafka that Ottla does not have: ${listOf(harmless)}.\n`;
 }
 
 export function renderErrorDocument(): string {
@@ -120,12 +169,17 @@ function tableOf(
   tell: (definition: ConfigDefinition) => string,
 ): string {
   const rows = definitions.map((each) => {
-    const { defaultValue, documentation, name } = each;
-    const value =
-      defaultValue === null ? "none" : defaultValue === "" ? "empty" : `\`${defaultValue}\``;
-    return `| \`${name}\` | ${value} | ${cell(describeAllowed(each))} | ${tell(each)} | ${cell(documentation)} |`;
+    const { documentation, name } = each;
+    return `| \`${name}\` | ${defaultOf(each)} | ${cell(describeAllowed(each))} | ${tell(each)} | ${cell(documentation)} |`;
   });
   return `| Key | Default | Value | ${title} | Description |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
+}
+
+function defaultOf({ defaultValue }: ConfigDefinition): string {
+  // Brokers describe Kafka's default mechanism, but a SASL listener does not start with it.
+  if (defaultValue === "GSSAPI") return "required for a SASL listener";
+  if (defaultValue === null) return "none";
+  return defaultValue === "" ? "empty" : `\`${defaultValue}\``;
 }
 
 function cell(text: string): string {

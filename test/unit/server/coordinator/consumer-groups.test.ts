@@ -31,7 +31,7 @@ test("an invalid heartbeat gets Kafka's error and creates no group", async () =>
     [{ serverAssignor: "sticky" }, "UNSUPPORTED_ASSIGNOR"],
     [{ subscribedTopicRegex: "(a" }, "INVALID_REGULAR_EXPRESSION"],
     [{ subscribedTopicRegex: "(a)\\1" }, "INVALID_REGULAR_EXPRESSION"],
-    [{ subscribedTopicRegex: "a".repeat(2_000) }, "INVALID_REGULAR_EXPRESSION"],
+    [{ subscribedTopicRegex: "a".repeat(5_001) }, "INVALID_REGULAR_EXPRESSION"],
     [{ groupId: "" }, "INVALID_REQUEST"],
     [{ instanceId: "" }, "INVALID_REQUEST"],
     [{ memberId: "m".repeat(40_000) }, "INVALID_REQUEST"],

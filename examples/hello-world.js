@@ -5,8 +5,7 @@ const bootstrapServers = process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192"
 const topic = "greetings";
 
 const admin = new Admin({ bootstrapServers });
-const topics = await admin.listTopics();
-if (!topics.some(({ name }) => name === topic)) await admin.createTopics([{ name: topic }]);
+await admin.createTopics([{ name: topic }], { ifNotExists: true });
 await admin.close();
 
 const producer = new Producer({ bootstrapServers });

@@ -9,9 +9,8 @@ import { Admin, Consumer, Producer } from "ottla";
 const bootstrapServers = process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192";
 
 const admin = new Admin({ bootstrapServers });
-const existing = (await admin.listTopics()).map(({ name }) => name);
 for (const name of ["new-orders", "invoices", "rejected-orders"]) {
-  if (!existing.includes(name)) await admin.createTopics([{ name, partitions: 3 }]);
+  await admin.createTopics([{ name, partitions: 3 }], { ifNotExists: true });
 }
 await admin.close();
 

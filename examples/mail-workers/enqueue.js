@@ -4,10 +4,8 @@ import { Admin, Producer } from "ottla";
 const bootstrapServers = process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192";
 
 const admin = new Admin({ bootstrapServers });
-if (!(await admin.listTopics()).some(({ name }) => name === "emails")) {
-  // One partition is enough for any number of workers.
-  await admin.createTopics([{ name: "emails", partitions: 1 }]);
-}
+// One partition is enough for any number of workers.
+await admin.createTopics([{ name: "emails", partitions: 1 }], { ifNotExists: true });
 await admin.close();
 
 const recipients = [

@@ -11,10 +11,7 @@ const reports = Number(process.argv[2] ?? 100);
 const trucks = ["truck-1", "truck-2", "truck-3", "truck-4", "truck-5"];
 
 const admin = new Admin({ bootstrapServers });
-const topics = await admin.listTopics();
-if (!topics.some(({ name }) => name === topic)) {
-  await admin.createTopics([{ name: topic, partitions: 6 }]);
-}
+await admin.createTopics([{ name: topic, partitions: 6 }], { ifNotExists: true });
 await admin.close();
 
 const producer = new Producer({ bootstrapServers, valueSerializer: serializers.json });

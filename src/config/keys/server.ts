@@ -15,7 +15,7 @@ broker.rack | string | ~ | * | read-only | yes | Failure domain of this broker; 
 broker.session.timeout.ms | int | 9000 | * | read-only | yes | A broker that sends no heartbeat for this long is fenced.
 client.quota.callback.class | class | ~ | * | read-only | no | Class that computes client quotas.
 config.providers | list |  | * | cluster-wide | no | Names of providers that resolve references inside configuration values.
-connections.max.idle.ms | long | 600000 | * | read-only | yes | An idle client connection is rolled after this time.
+connections.max.idle.ms | long | 600000 | * | read-only | yes | An idle client connection is closed after this time.
 controlled.shutdown.enable | boolean | true | * | read-only | yes | Whether a broker transfers its leaderships before it stops (graceful shutdown).
 controller.listener.names | list | ~ | * | read-only | yes | The controller listener. In Ottla it carries all inter-broker traffic, in place of inter.broker.listener.name.
 controller.performance.always.log.threshold.ms | long | 2000 | 0.. | read-only | no | A controller event that takes longer than this is always logged.

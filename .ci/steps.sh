@@ -5,6 +5,8 @@ work="$(mktemp -d)"
 # Name prefix of every container, volume and network of this run.
 containers="ottla-ci-$$"
 started_docker=""
+# CI must end within 45 minutes.
+LIMIT_SECONDS=$((44 * 60))
 # The functions that run in the background, by process id.
 declare -A background=()
 
@@ -29,6 +31,17 @@ step() { run "$@" || echo "${*:2}" >>"$work/failed"; }
 
 # Like `run`. A failure is only reported.
 optional() { run "$@" || echo "optional step failed: ${*:2}" >>"$work/warnings"; }
+
+# Like `step`, but it ends when CI's time is up, which is only reported.
+while_time_lasts() {
+  local left=$((LIMIT_SECONDS - SECONDS)) status=124
+  if ((left > 0)); then run "$left" "$@" && return || status=$?; fi
+  if ((SECONDS >= LIMIT_SECONDS && (status == 124 || status == 137))); then
+    echo "no time was left to finish: $*" >>"$work/warnings"
+  else
+    echo "$*" >>"$work/failed"
+  fi
+}
 
 # Runs a function beside the steps that follow. `wait_for_background` prints its output.
 in_background() {

@@ -9,9 +9,9 @@ import type { CallerApi } from "../../../server/broker/caller-api.ts";
 import { inTurns } from "../../../server/scheduling/in-turns.ts";
 import { nodeEndpoints } from "../endpoints.ts";
 import type { Handler, RequestContext } from "../handler.ts";
-import { authorizedOperations, NOT_ASKED } from "./shared/authorized-operations.ts";
-import type { Found, MetadataTopic } from "./shared/cluster-view.ts";
-import { controllerOf, TopicView, unknownOrBad } from "./shared/cluster-view.ts";
+import { authorizedOperations, NOT_ASKED } from "./common/authorized-operations.ts";
+import type { Found, MetadataTopic } from "./common/cluster-view.ts";
+import { controllerOf, TopicView, unknownOrBad } from "./common/cluster-view.ts";
 
 /** From this version null means all topics. Before it, an empty list does. */
 const NULL_IS_ALL = 1;

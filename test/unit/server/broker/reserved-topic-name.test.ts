@@ -1,6 +1,6 @@
 /** `__transaction_state` is an ordinary topic until metadata.version 2 reserves the name. */
 import { expect, test } from "vitest";
-import { TopicView } from "../../../../src/api/kafka/handlers/shared/cluster-view.ts";
+import { TopicView } from "../../../../src/api/kafka/handlers/common/cluster-view.ts";
 import { decideCreatePartitions } from "../../../../src/core/metadata/decide/topics/create-partitions.ts";
 import { TRANSACTION_STATE_TOPIC as topic } from "../../../../src/core/model/internal-topics.ts";
 import { deleteRecordsOf } from "../../../../src/server/broker/admin/delete-records.ts";

@@ -13,7 +13,7 @@ import { withoutSecrets } from "../../../../core/metadata/secret-configs.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import { inTurns, TURN_COUNT } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
-import type { ErrorFields } from "../shared/admin-requests.ts";
+import type { ErrorFields } from "../common/admin-requests.ts";
 import {
   duplicatesOf,
   errorFields,
@@ -21,10 +21,10 @@ import {
   refusalOf,
   settled,
   waitTogether,
-} from "../shared/admin-requests.ts";
-import { RESOURCE_TYPES } from "../shared/config-numbers.ts";
-import type { ResourceName } from "../shared/config-resources.ts";
-import { idOf, resourceOf } from "../shared/config-resources.ts";
+} from "../common/admin-requests.ts";
+import { RESOURCE_TYPES } from "../common/config-numbers.ts";
+import type { ResourceName } from "../common/config-resources.ts";
+import { idOf, resourceOf } from "../common/config-resources.ts";
 
 const LOGGED_KEYS_COUNT = 20;
 

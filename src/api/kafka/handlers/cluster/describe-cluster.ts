@@ -3,8 +3,8 @@ import { partitionHosts } from "../../../../core/metadata/node-roles.ts";
 import { nodeEndpoints } from "../../endpoints.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { authorizedOperations, NOT_ASKED } from "../shared/authorized-operations.ts";
-import { controllerOf } from "../shared/cluster-view.ts";
+import { authorizedOperations, NOT_ASKED } from "../common/authorized-operations.ts";
+import { controllerOf } from "../common/cluster-view.ts";
 
 const BROKERS_ENDPOINT = 1;
 const CONTROLLERS_ENDPOINT = 2;

@@ -6,11 +6,11 @@ import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../../core/model/metadat
 import type { DescribedConfigEntry } from "../../../../server/broker/admin/admin-api.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
-import type { ErrorFields } from "../shared/admin-requests.ts";
-import { errorFields, refusalOf, withFewRepeats } from "../shared/admin-requests.ts";
-import { unknownOrBad } from "../shared/cluster-view.ts";
-import { CONFIG_SOURCES, CONFIG_TYPES, isShown, RESOURCE_TYPES } from "../shared/config-numbers.ts";
-import { idOf, resourceOf } from "../shared/config-resources.ts";
+import type { ErrorFields } from "../common/admin-requests.ts";
+import { errorFields, refusalOf, withFewRepeats } from "../common/admin-requests.ts";
+import { unknownOrBad } from "../common/cluster-view.ts";
+import { CONFIG_SOURCES, CONFIG_TYPES, isShown, RESOURCE_TYPES } from "../common/config-numbers.ts";
+import { idOf, resourceOf } from "../common/config-resources.ts";
 
 /** Tools ask for all topics in one request; a thousand take a tenth of a second. */
 const DESCRIBED_AT_ONCE_COUNT = 50;

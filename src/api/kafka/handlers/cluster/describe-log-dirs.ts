@@ -2,7 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { settled } from "../shared/admin-requests.ts";
+import { settled } from "../common/admin-requests.ts";
 
 export async function describeLogDirs(
   { topics }: Requests["DescribeLogDirs"],

@@ -8,8 +8,8 @@ import type {
 } from "../../../../core/metadata/commands.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import type { RequestContext } from "../../handler.ts";
-import type { ErrorFields } from "../shared/admin-requests.ts";
-import { errorFields, settled } from "../shared/admin-requests.ts";
+import type { ErrorFields } from "../common/admin-requests.ts";
+import { errorFields, settled } from "../common/admin-requests.ts";
 
 /**
  * Kafka's metadata topic. Ottla's metadata log is not a topic, but tools ask for it by this name.

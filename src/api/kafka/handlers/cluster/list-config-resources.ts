@@ -3,7 +3,7 @@ import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messa
 import { configuredGroups } from "../../../../core/metadata/group-configs.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { RESOURCE_TYPES } from "../shared/config-numbers.ts";
+import { RESOURCE_TYPES } from "../common/config-numbers.ts";
 
 /** Version 0 lists only client metrics. */
 const ANY_RESOURCE = 1;

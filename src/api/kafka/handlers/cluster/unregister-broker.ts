@@ -2,7 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import type { RequestContext } from "../../handler.ts";
-import { errorFields, settled } from "../shared/admin-requests.ts";
+import { errorFields, settled } from "../common/admin-requests.ts";
 
 /** Removes a decommissioned broker. The request has no timeout field. */
 export async function unregisterBroker(

@@ -2,7 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { RequestContext } from "../../handler.ts";
 import { FEATURES } from "../../levels.ts";
-import { errorFields, settled, waitOf } from "../shared/admin-requests.ts";
+import { errorFields, settled, waitOf } from "../common/admin-requests.ts";
 
 export async function updateFeatures(
   { featureUpdates, timeoutMs, validateOnly }: Requests["UpdateFeatures"],

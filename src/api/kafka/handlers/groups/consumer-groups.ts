@@ -1,8 +1,8 @@
 /** ConsumerGroupHeartbeat and ConsumerGroupDescribe (KIP-848). */
 import { refusedHeartbeat } from "../../../../core/group/consumer/calls.ts";
 import type { Handler } from "../../handler.ts";
-import { describedAssignment, describeEach } from "../shared/described-groups.ts";
-import { clientOf, heartbeatResponse } from "../shared/heartbeats.ts";
+import { describedAssignment, describeEach } from "../common/described-groups.ts";
+import { clientOf, heartbeatResponse } from "../common/heartbeats.ts";
 
 /** KIP-1082: from this version the client chooses its member id. */
 const CHOOSES_MEMBER_ID = 1;

@@ -7,9 +7,9 @@ import { LIMITS } from "../../../../core/model/limits.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { withFewRepeats } from "../shared/admin-requests.ts";
-import { authorizedOperations, NOT_ASKED } from "../shared/authorized-operations.ts";
-import { TOO_MANY_GROUPS } from "../shared/described-groups.ts";
+import { withFewRepeats } from "../common/admin-requests.ts";
+import { authorizedOperations, NOT_ASKED } from "../common/authorized-operations.ts";
+import { TOO_MANY_GROUPS } from "../common/described-groups.ts";
 
 /** KIP-1043: from this version an unknown group is an error instead of a Dead group. */
 const UNKNOWN_IS_ERROR = 6;

@@ -6,7 +6,7 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { nameOf, OFFSETS_AT_ONCE, UNKNOWN_ID } from "../shared/committed-offsets.ts";
+import { nameOf, OFFSETS_AT_ONCE, UNKNOWN_ID } from "../common/committed-offsets.ts";
 
 /** The last version with a retention time. */
 const RETENTION_LAST = 4;

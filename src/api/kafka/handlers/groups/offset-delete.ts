@@ -5,7 +5,7 @@ import { topicByName } from "../../../../core/metadata/image.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { OFFSETS_AT_ONCE } from "../shared/committed-offsets.ts";
+import { OFFSETS_AT_ONCE } from "../common/committed-offsets.ts";
 
 const UNKNOWN_PARTITION = errorNumber({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
 

@@ -9,9 +9,9 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { fewRepeats, withFewRepeats } from "../shared/admin-requests.ts";
-import type { NamedTopic } from "../shared/committed-offsets.ts";
-import { nameOf, OFFSETS_AT_ONCE, TOPIC_IDS, UNKNOWN_ID } from "../shared/committed-offsets.ts";
+import { fewRepeats, withFewRepeats } from "../common/admin-requests.ts";
+import type { NamedTopic } from "../common/committed-offsets.ts";
+import { nameOf, OFFSETS_AT_ONCE, TOPIC_IDS, UNKNOWN_ID } from "../common/committed-offsets.ts";
 
 /** The first version with a top-level error code. */
 const GROUP_ERROR = 2;

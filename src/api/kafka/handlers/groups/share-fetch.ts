@@ -15,7 +15,7 @@ import type { Connection } from "../../connection.ts";
 import { hintedEndpoints } from "../../endpoints.ts";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { groupedBy } from "../shared/grouped.ts";
+import { groupedBy } from "../common/grouped.ts";
 
 const ACQUIRE_MODES = { batchOptimized: 0, recordLimit: 1 } as const;
 /** The length of a UUID in its longest form. */

@@ -6,9 +6,9 @@ import { LIMITS } from "../../../../core/model/limits.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { withFewRepeats } from "../shared/admin-requests.ts";
-import { TOO_MANY_GROUPS } from "../shared/described-groups.ts";
-import { groupedBy } from "../shared/grouped.ts";
+import { withFewRepeats } from "../common/admin-requests.ts";
+import { TOO_MANY_GROUPS } from "../common/described-groups.ts";
+import { groupedBy } from "../common/grouped.ts";
 
 export const describeShareGroupOffsets: Handler<"DescribeShareGroupOffsets"> = async (
   request,

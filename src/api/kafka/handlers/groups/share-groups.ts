@@ -1,7 +1,7 @@
 /** ShareGroupHeartbeat and ShareGroupDescribe (KIP-932). */
 import type { Handler } from "../../handler.ts";
-import { describedAssignment, describeEach } from "../shared/described-groups.ts";
-import { clientOf, heartbeatResponse } from "../shared/heartbeats.ts";
+import { describedAssignment, describeEach } from "../common/described-groups.ts";
+import { clientOf, heartbeatResponse } from "../common/heartbeats.ts";
 
 export const shareGroupHeartbeat: Handler<"ShareGroupHeartbeat"> = async (request, { broker }) =>
   heartbeatResponse(await broker.shareGroupHeartbeat({ ...request, ...clientOf(broker.caller) }));

@@ -4,7 +4,7 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { waitTogether } from "../shared/admin-requests.ts";
+import { waitTogether } from "../common/admin-requests.ts";
 
 /** As in Kafka, the last offset counts for a partition that is named twice. */
 export async function deleteRecords(

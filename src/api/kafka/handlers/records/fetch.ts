@@ -14,7 +14,7 @@ import type { FetchSession, FetchTarget, SessionPartition } from "../../fetch-se
 import { moveBehind, onceEach } from "../../fetch-sessions.ts";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { visibleBatches } from "../shared/visible-batches.ts";
+import { visibleBatches } from "../common/visible-batches.ts";
 
 type Request = Requests["Fetch"];
 type Response = ResponseInputs["Fetch"];

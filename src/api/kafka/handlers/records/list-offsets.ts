@@ -5,7 +5,7 @@ import type { ListOffsetOne } from "../../../../server/broker/fetch/offsets-api.
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { duplicatesOf } from "../shared/admin-requests.ts";
+import { duplicatesOf } from "../common/admin-requests.ts";
 
 type OffsetResponse = ResponseInputs["ListOffsets"]["topics"][number]["partitions"][number];
 

@@ -17,7 +17,7 @@ import { Disconnect } from "../../handler.ts";
 import { refusedBatchesOf } from "../../refused-batches.ts";
 import { SMALL_DATA } from "../../request-limits.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { codeInVersion } from "../shared/transaction-errors.ts";
+import { codeInVersion } from "../common/transaction-errors.ts";
 
 type Topic = Requests["Produce"]["topicData"][number];
 type PartitionData = Topic["partitionData"][number];

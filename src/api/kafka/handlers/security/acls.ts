@@ -10,8 +10,8 @@ import {
   type ResourceType,
 } from "../../../../core/security/acl/binding.ts";
 import type { RequestContext } from "../../handler.ts";
-import { errorFields, invalidRequest, refusalOf } from "../shared/admin-requests.ts";
-import { askForValid } from "../shared/valid-items.ts";
+import { errorFields, invalidRequest, refusalOf } from "../common/admin-requests.ts";
+import { askForValid } from "../common/valid-items.ts";
 
 /** In each list, the first name has the number 2 in the protocol. 0 is unknown, and 1 is any. */
 const FIRST = 2;

@@ -9,8 +9,8 @@ import {
   type QuotaFilter,
 } from "../../../../core/security/quota/entity.ts";
 import type { RequestContext } from "../../handler.ts";
-import { errorFields, invalidRequest, refusalOf } from "../shared/admin-requests.ts";
-import { askForValid } from "../shared/valid-items.ts";
+import { errorFields, invalidRequest, refusalOf } from "../common/admin-requests.ts";
+import { askForValid } from "../common/valid-items.ts";
 
 const ENTITY_TYPES: Readonly<Record<QuotaEntityField, string>> = {
   user: "user",

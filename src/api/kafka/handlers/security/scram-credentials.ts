@@ -9,8 +9,8 @@ import { SCRAM_MECHANISMS } from "../../../../core/security/scram-credential.ts"
 import type { Hashes } from "../../../../ports/login-crypto.ts";
 import { credentialOf } from "../../../../server/broker/admin/scram-credentials.ts";
 import type { RequestContext } from "../../handler.ts";
-import { duplicatesOf, errorFields, refusalOf } from "../shared/admin-requests.ts";
-import { askForValid } from "../shared/valid-items.ts";
+import { duplicatesOf, errorFields, refusalOf } from "../common/admin-requests.ts";
+import { askForValid } from "../common/valid-items.ts";
 
 type Request = Requests["AlterUserScramCredentials"];
 type Alteration = Request["deletions" | "upsertions"][number];

@@ -12,7 +12,7 @@ import {
   refusalOf,
   settled,
   waitTogether,
-} from "../shared/admin-requests.ts";
+} from "../common/admin-requests.ts";
 
 export async function createPartitions(
   { topics, timeoutMs, validateOnly }: Requests["CreatePartitions"],

@@ -20,8 +20,8 @@ import {
   refusalOf,
   settled,
   waitTogether,
-} from "../shared/admin-requests.ts";
-import { CONFIG_SOURCES, isShown } from "../shared/config-numbers.ts";
+} from "../common/admin-requests.ts";
+import { CONFIG_SOURCES, isShown } from "../common/config-numbers.ts";
 
 type NewTopicAsked = Requests["CreateTopics"]["topics"][number];
 type TopicCreated = ResponseInputs["CreateTopics"]["topics"][number];

@@ -13,7 +13,7 @@ import {
   isOverlong,
   settled,
   waitTogether,
-} from "../shared/admin-requests.ts";
+} from "../common/admin-requests.ts";
 
 /** The first version that can delete a topic by id. */
 const DELETED_BY_ID = 6;

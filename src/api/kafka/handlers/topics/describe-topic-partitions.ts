@@ -10,8 +10,8 @@ import { TURN_COUNT } from "../../../../server/scheduling/in-turns.ts";
 import { nodeEndpoints } from "../../endpoints.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { authorizedOperations, NOT_ASKED } from "../shared/authorized-operations.ts";
-import { NULL_NAMES, TopicView, unknownOrBad } from "../shared/cluster-view.ts";
+import { authorizedOperations, NOT_ASKED } from "../common/authorized-operations.ts";
+import { NULL_NAMES, TopicView, unknownOrBad } from "../common/cluster-view.ts";
 
 type DescribedTopic = ResponseInputs["DescribeTopicPartitions"]["topics"][number];
 

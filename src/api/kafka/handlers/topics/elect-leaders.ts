@@ -3,7 +3,7 @@ import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messa
 import type { ElectLeaders, ItemError } from "../../../../core/metadata/commands.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { errorFields, impossiblePartition, settled, waitOf } from "../shared/admin-requests.ts";
+import { errorFields, impossiblePartition, settled, waitOf } from "../common/admin-requests.ts";
 
 /** By their number in the protocol. */
 const ELECTION_TYPES: readonly ElectLeaders["type"][] = ["preferred", "unclean"];

@@ -9,7 +9,7 @@ import {
   impossiblePartition,
   settled,
   waitTogether,
-} from "../shared/admin-requests.ts";
+} from "../common/admin-requests.ts";
 
 /** As in Kafka, the last assignment counts for a partition that is named twice. */
 export async function alterPartitionReassignments(

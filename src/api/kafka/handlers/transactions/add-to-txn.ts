@@ -2,7 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
-import { numberInVersion } from "../shared/transaction-errors.ts";
+import { numberInVersion } from "../common/transaction-errors.ts";
 
 type Transaction = Requests["AddPartitionsToTxn"]["transactions"][number];
 type TopicResults = ResponseInputs["AddPartitionsToTxn"]["resultsByTopicV3AndBelow"];

@@ -3,8 +3,8 @@ import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messa
 import { NONE } from "../../../../core/model/ids.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
-import { errorFields, fewRepeats } from "../shared/admin-requests.ts";
-import { unknownOrBad } from "../shared/cluster-view.ts";
+import { errorFields, fewRepeats } from "../common/admin-requests.ts";
+import { unknownOrBad } from "../common/cluster-view.ts";
 
 type DescribedPartition =
   ResponseInputs["DescribeProducers"]["topics"][number]["partitions"][number];

@@ -1,7 +1,7 @@
 /** EndTxn. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { RequestContext } from "../../handler.ts";
-import { numberInVersion } from "../shared/transaction-errors.ts";
+import { numberInVersion } from "../common/transaction-errors.ts";
 
 /** The first version in which the end of a transaction raises the producer's epoch (KIP-890). */
 const RAISES_EPOCH = 5;

@@ -4,7 +4,7 @@ import { OttlaError } from "../../../../core/model/errors.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { numberInVersion } from "../shared/transaction-errors.ts";
+import { numberInVersion } from "../common/transaction-errors.ts";
 
 /** Whether the request has only one of producer id and epoch, which is invalid. */
 function isHalf({ producerId, producerEpoch }: Requests["InitProducerId"]): boolean {

@@ -4,7 +4,7 @@ import type { ListedTransaction, NamedPartition } from "../../../../core/transac
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { settled, withFewRepeats } from "../shared/admin-requests.ts";
+import { settled, withFewRepeats } from "../common/admin-requests.ts";
 
 export async function describeTransactions(
   { transactionalIds }: Requests["DescribeTransactions"],

@@ -6,8 +6,8 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { inPieces } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { OFFSETS_AT_ONCE } from "../shared/committed-offsets.ts";
-import { numberInVersion } from "../shared/transaction-errors.ts";
+import { OFFSETS_AT_ONCE } from "../common/committed-offsets.ts";
+import { numberInVersion } from "../common/transaction-errors.ts";
 
 /** The first version that adds the group to the transaction without AddOffsetsToTxn (KIP-890). */
 const ADDS_GROUP = 5;

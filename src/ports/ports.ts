@@ -6,6 +6,7 @@ import type { KeyValueStores } from "./key-value-store.ts";
 import type { Logger } from "./logger.ts";
 import type { Hashes } from "./login-crypto.ts";
 import type { Meter } from "./meter.ts";
+import type { ObjectStore } from "./object-store.ts";
 import type { Patterns } from "./patterns.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 import type { Random } from "./random.ts";
@@ -23,6 +24,8 @@ export interface Ports {
   readonly random: Random;
   readonly stores: KeyValueStores;
   readonly files: Files;
+  /** The store of `remote.log.storage.url`. Undefined without one. */
+  readonly objects?: ObjectStore | undefined;
   readonly codecs: Codecs;
   readonly memory: WorkMemory;
   readonly cleaners: BatchCleaners;

@@ -15,9 +15,9 @@ const within = (folder: string) => (names: string) => names.replace(/\S+/g, `${f
 const [core, server, services] = ["core", "server", "api/services"].map(within);
 
 const COMMON = `${core("base model security")} config`;
-const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition")}`;
+const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition tier")}`;
 const DATA = `${PURE} ports ${server("scheduling storage")}`;
-const BROKER = `${DATA} ${server("quorum replication controller coordinator broker")}`;
+const BROKER = `${DATA} ${server("quorum replication controller coordinator tiering broker")}`;
 const PROCESS = `${BROKER} adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
 const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports server/broker`;
 /** The SDK is also a package of its own, which must not contain a broker's adapters. */
@@ -40,6 +40,7 @@ const LAYERS = {
   "core/group": layer(`${COMMON} ${core("record kafka-wire coordinator")}`),
   "core/transaction": layer(`${COMMON} ${core("kafka-wire coordinator")}`),
   "core/share-partition": layer(COMMON),
+  "core/tier": layer(`${COMMON} ${core("record metadata replica")}`),
   "core/registry": layer(core("base model")),
   ports: layer(`${COMMON} ${core("record raft metadata replica")}`),
   "server/scheduling": layer("core/model ports"),
@@ -48,11 +49,12 @@ const LAYERS = {
   "server/replication": layer(DATA),
   "server/controller": layer(`${COMMON} core/metadata ports ${server("scheduling quorum")}`),
   "server/coordinator": layer(`${DATA} server/replication`),
-  "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator")}`),
+  "server/tiering": layer(`${DATA} server/replication`),
+  "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator tiering")}`),
   "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(
     `${COMMON} ${core("record raft metadata replica")} ports server/scheduling adapters/grpc gen`,
-    `${GRPC} ${CODECS} level pino prom-client re2js jose`,
+    `${GRPC} ${CODECS} level aws4fetch pino prom-client re2js jose`,
   ),
   schema: layer(
     "core/model ports adapters/workers",

@@ -681,6 +681,18 @@ export const ERRORS = {
     "RESOURCE_EXHAUSTED",
     "Free space in log.dirs. The replica recovers automatically.",
   ),
+  REMOTE_STORAGE_UNAVAILABLE: row(
+    -1,
+    true,
+    "UNAVAILABLE",
+    "Check the store that remote.log.storage.url names. Writes go on, and nothing local is deleted meanwhile.",
+  ),
+  REMOTE_OBJECT_DAMAGED: row(
+    -1,
+    false,
+    "DATA_LOSS",
+    "Put the object back from a copy of the bucket, or choose a restore point that `ottla backup verify` accepts.",
+  ),
   DIRECTORY_LOCKED: row(
     -1,
     false,

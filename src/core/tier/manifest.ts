@@ -1,0 +1,51 @@
+/**
+ * A manifest lists the objects of one partition in offset order, without gaps. It never changes: each
+ * upload writes a new one. Older entries move into pages, so that a manifest stays small.
+ */
+import type { Offset } from "../model/ids.ts";
+import type { EpochStart } from "../replica/leader-epochs.ts";
+
+export const PAGE_ENTRIES_COUNT = 1000;
+
+/** What an object holds, or all objects of a page. */
+export interface Span {
+  /** The name in the partition's folder. */
+  readonly name: string;
+  readonly baseOffset: Offset;
+  /** Exclusive. */
+  readonly endOffset: Offset;
+  /** The size of the batches. */
+  readonly dataBytes: number;
+  /** -1 if no batch has a timestamp. */
+  readonly maxTimestamp: number;
+}
+
+export interface ObjectEntry extends Span {
+  /** The size of the whole object. */
+  readonly sizeBytes: number;
+}
+
+export interface Page {
+  readonly objects: readonly ObjectEntry[];
+}
+
+export interface Manifest {
+  readonly pages: readonly Span[];
+  /** The objects after the last page. */
+  readonly objects: readonly ObjectEntry[];
+  /** The leader epochs of all listed batches. */
+  readonly epochs: readonly EpochStart[];
+}
+
+export const EMPTY_MANIFEST: Manifest = { pages: [], objects: [], epochs: [] };
+
+/** The manifest's entry for a page with these objects, of which there is at least one. */
+export function spanOfPage(name: string, objects: readonly ObjectEntry[]): Span {
+  return {
+    name,
+    baseOffset: objects[0]!.baseOffset,
+    endOffset: objects.at(-1)!.endOffset,
+    dataBytes: objects.reduce((sum, { dataBytes }) => sum + dataBytes, 0),
+    maxTimestamp: objects.reduce((max, { maxTimestamp }) => Math.max(max, maxTimestamp), -1),
+  };
+}

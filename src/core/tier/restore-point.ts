@@ -1,0 +1,42 @@
+/**
+ * A restore point is a consistent cut of a cluster. Its contents are stored first. The small summary
+ * follows, and the point exists from then on.
+ */
+import type { ClusterId, Offset, TopicPartition } from "../model/ids.ts";
+import type { ObjectEntry } from "./manifest.ts";
+
+export interface PointSummary {
+  readonly id: string;
+  readonly clusterId: ClusterId;
+  /** The time of the cut. */
+  readonly createdMs: number;
+  readonly metadataVersion: number;
+  readonly topicsCount: number;
+  readonly partitionsCount: number;
+  /** The size of all batches that the point names. */
+  readonly sizeBytes: number;
+  /** Why the point is not a complete and consistent cut. Null if it is one. */
+  readonly incomplete: string | null;
+}
+
+export interface PointContents {
+  /** The records of a metadata snapshot, as `encodeRecords` writes them. */
+  readonly metadata: string;
+  /** A topic of the snapshot has no entry here if it has `backup.enable=false`. */
+  readonly partitions: readonly PartitionBackup[];
+}
+
+/** The offsets `[startOffset, endOffset)` of one partition. Its objects may hold more at either end. */
+export interface PartitionBackup extends TopicPartition {
+  readonly startOffset: Offset;
+  /** The high watermark at the cut. */
+  readonly endOffset: Offset;
+  /** Null if the partition has no committed object. */
+  readonly manifest: string | null;
+  /**
+   * The objects that continue the manifest up to `endOffset`. They hold transactions that were open,
+   * so no manifest may list them.
+   */
+  readonly tail: readonly ObjectEntry[];
+  readonly sizeBytes: number;
+}

@@ -1,5 +1,6 @@
 /** A broker's parsed configuration. `parse-broker-config.ts` builds it from properties. */
 import type { BrokerId, ClusterId } from "../core/model/ids.ts";
+import type { RemoteConfig } from "./remote/remote-config.ts";
 
 /** The API of a listener. PLAINTEXT is the Kafka protocol, with or without TLS and SASL. */
 export type ListenerProtocol = "PLAINTEXT" | "GRPC" | "INTERNAL" | "HTTP";
@@ -69,6 +70,8 @@ export interface BrokerConfig {
   readonly metadataMaxRecordBytesBetweenSnapshots: number;
   /** `max.connections.per.ip.overrides` by IP address; absent until its host names are resolved. */
   readonly connectionsPerIpOverrides?: ReadonlyMap<string, number>;
+  /** Undefined without `remote.log.storage.url`. */
+  readonly remote?: RemoteConfig | undefined;
   /** All given properties, by Kafka's key. Topic and dynamic defaults are computed from them. */
   readonly properties: ReadonlyMap<string, string>;
 }

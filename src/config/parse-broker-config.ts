@@ -20,6 +20,7 @@ import {
 import { refuseProtection } from "./protection.ts";
 import { parseBootstrapServers } from "./quorum-bootstrap.ts";
 import { refuse } from "./refuse.ts";
+import { remoteConfig, withTieringDefault } from "./remote/remote-config.ts";
 import { advertisedBeside, hasOnlyRole, withControllerListener } from "./roles.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { checkPeerAuthentication } from "./security/peer-authentication.ts";
@@ -34,6 +35,7 @@ const EMPTY_IS_UNSET: ReadonlySet<string> = new Set([
   "advertised.listeners",
   "controller.quorum.bootstrap.servers",
   "controller.quorum.voters",
+  "remote.log.storage.url",
 ]);
 
 /** `metadataVersion` is the level whose rules apply; by default, that of a new cluster. */
@@ -41,7 +43,7 @@ export function parseBrokerConfig(
   given: ReadonlyMap<string, string>,
   metadataVersion: number = HIGHEST_METADATA_VERSION,
 ): BrokerConfig {
-  const properties = withFittingSession(trimmed(given));
+  const properties = withTieringDefault(withFittingSession(trimmed(given)));
   refuseProtection(properties);
   refuseZooKeeper(properties);
   for (const [key, value] of properties) {
@@ -132,6 +134,7 @@ export function parseBrokerConfig(
     metadataMaxRecordBytesBetweenSnapshots: number(
       "metadata.log.max.record.bytes.between.snapshots",
     ),
+    remote: remoteConfig(properties),
     properties,
   };
 }

@@ -1,6 +1,15 @@
 /** A topic's effective configuration: its override, else the broker's value, else the default. */
 import type { Compression } from "../core/model/compression.ts";
 
+/** How a tiered topic moves its records to the object store. */
+export interface Tiering {
+  /** Never -2. -1 means unlimited. */
+  readonly localRetentionMs: number;
+  readonly localRetentionBytes: number;
+  /** `remote.log.copy.disable`: no more records are moved, and those that were stay readable. */
+  readonly copyDisabled: boolean;
+}
+
 export interface TopicConfig {
   readonly cleanupPolicy: readonly ("delete" | "compact")[];
   /** Codec of stored batches; `producer` keeps the codec that each batch arrives with. */
@@ -30,6 +39,8 @@ export interface TopicConfig {
   readonly retentionMs: number;
   readonly segmentBytes: number;
   readonly segmentMs: number;
+  /** Set only if the topic is tiered; see `tieringOf`. */
+  readonly tiering?: Tiering | undefined;
   readonly uncleanLeaderElectionEnable: boolean;
   /** Replicas throttled as leader or follower: `partition:broker`, or `*` for all (KIP-73). */
   readonly throttledReplicas: {

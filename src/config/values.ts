@@ -15,6 +15,9 @@ import {
 import { consequenceOf } from "./keys/consequences.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
+/** Marks a topic whose `remote.storage.enable=true` was stored while it had no effect. */
+export const DORMANT_TIERING = "internal.remote.storage.dormant";
+
 export interface ConfigSources {
   /** The topic's overrides; undefined when resolving a broker key. */
   readonly topic?: ReadonlyMap<string, string> | undefined;
@@ -209,7 +212,9 @@ export function describeConfigs(
   scope: ConfigScope,
   sources: ConfigSources,
 ): readonly DescribedConfig[] {
-  return [...configKeys(scope).values()].map((definition) => {
+  // A tool that reconciles a topic's settings would remove a key that it did not set.
+  const shown = [...configKeys(scope).values()].filter(({ name }) => name !== DORMANT_TIERING);
+  return shown.map((definition) => {
     const found = resolveConfig(scope, definition.name, sources);
     const fallbacks = definition.type === "password" ? [] : fallbacksOf(scope, definition, sources);
     return describeOne(definition, found, fallbacks);

@@ -5,8 +5,10 @@ import { type ConfigScope, configKeys } from "./definitions.ts";
 import { httpApisOf, isListenerApisKey } from "./http-config.ts";
 import { consequenceOf } from "./keys/consequences.ts";
 import { isLoopback } from "./quorum-bootstrap.ts";
+import { hasStore } from "./remote/remote-config.ts";
 import { hasOnlyRole } from "./roles.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
+import { configBoolean, configNumber } from "./values.ts";
 
 export interface ConfigWarning {
   readonly message: string;
@@ -26,6 +28,7 @@ export function configWarnings({
   const warnings = [
     ...unsupportedSettings("broker", properties),
     ...securityWarnings({ listeners, properties }),
+    ...settingsWithoutStore(properties),
   ];
   const logDir = properties.get("log.dir");
   if (logDir !== undefined && properties.has("log.dirs") && !logDirs.includes(logDir)) {
@@ -59,6 +62,19 @@ export function configWarnings({
     });
   }
   return warnings;
+}
+
+function settingsWithoutStore(properties: ReadonlyMap<string, string>): readonly ConfigWarning[] {
+  const sources = { properties };
+  const settings = [
+    configBoolean("broker", "remote.log.storage.system.enable", sources)
+      ? ["remote.log.storage.system.enable"]
+      : [],
+    configNumber("broker", "backup.interval.ms", sources) > 0 ? ["backup.interval.ms"] : [],
+  ].flat();
+  if (hasStore(properties) || settings.length === 0) return [];
+  const consequence = "Nothing is backed up or tiered until remote.log.storage.url is set.";
+  return [{ message: "there is no object store", fields: { settings, consequence } }];
 }
 
 /** One warning per consequence, naming the ignored keys that differ from their defaults. */

@@ -9,6 +9,7 @@ import { auditFile } from "../adapters/logging/audit-file.ts";
 import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
+import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
@@ -125,7 +126,9 @@ class RunningBroker {
     const gateway = new GatewayHost(ports, config);
     const file = auditSettingsOf(config)?.file;
     const auditLogger = file === undefined ? undefined : auditFile(file, ports.logger);
-    const broker = await Broker.start({ ...ports, auditLogger, network: gateway.network }, config);
+    const objects = config.remote && (await openObjectStore(config.remote.location.url));
+    const { network } = gateway;
+    const broker = await Broker.start({ ...ports, auditLogger, network, objects }, config);
     gateway.attach(broker);
     const opened: OpenListener[] = [];
     try {

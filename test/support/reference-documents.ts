@@ -10,6 +10,7 @@ import {
 import { consequenceOf } from "../../src/config/keys/consequences.ts";
 import { DEFAULT_DIFFERENCES } from "../../src/config/keys/default-differences.ts";
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
+import { DORMANT_TIERING } from "../../src/config/values.ts";
 import { ERRORS } from "../../src/core/model/errors.ts";
 
 /** A broker setting belongs to the first subject that matches its name. */
@@ -19,6 +20,7 @@ const SUBJECTS: Readonly<Record<string, RegExp>> = {
     /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max|queued|request|socket)/,
   "Topics and records":
     /^(?:auto\.create|compress|default|delete|log\.message|message|num|producer)/,
+  "Backups and tiered storage": /^(?:backup|remote|log\.local|follower\.fetch\.last)\./,
   Compaction: /^log\.clean/,
   "Storage and retention": /^log\.|\.log\.dirs\./,
   Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
@@ -31,7 +33,7 @@ const SUBJECTS: Readonly<Record<string, RegExp>> = {
 };
 
 export function renderConfigDocument(): string {
-  const topics = [...TOPIC_CONFIG_KEYS.values()];
+  const topics = [...TOPIC_CONFIG_KEYS.values()].filter(({ name }) => name !== DORMANT_TIERING);
   const groups = [...GROUP_CONFIG_KEYS.values()];
   const brokers = [...BROKER_CONFIG_KEYS.values()];
   const ofTopic = ({ synonyms }: ConfigDefinition) => listOf(synonyms.map(({ key }) => key));

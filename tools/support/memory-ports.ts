@@ -9,6 +9,7 @@
 import { Prng } from "../../src/core/base/prng.ts";
 import type { Ports } from "../../src/ports/ports.ts";
 import { SimNetwork } from "../sim/world/network/sim-network.ts";
+import { SimBucket } from "../sim/world/objects/sim-bucket.ts";
 import type { SimMeter } from "../sim/world/sim-meter.ts";
 import { type LogLine, SimNode } from "../sim/world/sim-node.ts";
 import { createIncarnation, type SimProcess } from "../sim/world/sim-ports.ts";
@@ -24,6 +25,8 @@ export interface MemoryPortsOptions {
   /** Share these to put several machines into one world. */
   readonly world?: World;
   readonly network?: SimNetwork;
+  /** Gives the ports an object store. Machines of one world with the same URL share it. */
+  readonly storeUrl?: string;
 }
 
 export interface MemoryPorts {
@@ -33,6 +36,8 @@ export interface MemoryPorts {
   readonly world: World;
   readonly network: SimNetwork;
   readonly node: SimNode;
+  /** Undefined without `storeUrl`. */
+  readonly bucket: SimBucket | undefined;
   readonly logs: readonly LogLine[];
   /** Reasons given to `fatal`. */
   readonly fatals: readonly string[];
@@ -52,7 +57,8 @@ export function createMemoryPorts(options: MemoryPortsOptions = {}): MemoryPorts
   const fatals: string[] = [];
   node.onLog = (line) => logs.push(line);
   node.onFatal = (reason) => fatals.push(reason);
-  let life: SimProcess = createIncarnation(node, network);
+  const bucket = options.storeUrl === undefined ? undefined : SimBucket.at(world, options.storeUrl);
+  let life: SimProcess = createIncarnation(node, network, bucket);
   const stop = (options.auto ?? true) && options.world === undefined ? world.startAuto() : () => {};
   return {
     get ports() {
@@ -64,12 +70,13 @@ export function createMemoryPorts(options: MemoryPortsOptions = {}): MemoryPorts
     world,
     network,
     node,
+    bucket,
     logs,
     fatals,
     restart(how = "crash") {
       if (how === "crash") node.crash();
       else node.losePower();
-      life = createIncarnation(node, network);
+      life = createIncarnation(node, network, bucket);
       return life.ports;
     },
     dispose: stop,

@@ -5,7 +5,7 @@
  */
 
 const HARMLESS = `
-  *.threads num.recovery.threads.per.data.dir num.replica.fetchers queued.max.requests
+  *.threads *.thread.pool.size num.recovery.threads.per.data.dir num.replica.fetchers queued.max.requests
   *.purgatory.purge.interval.requests *.cached.buffer.max.bytes log.cleaner.io.buffer.size
   *.checkpoint.interval.ms log.initial.task.delay.ms producer.id.expiration.check.interval.ms
   *index.interval.bytes log.index.size.max.bytes segment.index.bytes
@@ -41,8 +41,13 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
   ],
   ["listener.name.*", "Settings for one listener are not applied: the broker-wide value is used."],
   [
-    "remote.* rlmm.config.* rsm.config.* *local.retention.* follower.fetch.last.tiered.offset.enable",
-    "There is no tiered storage: all records stay on local disks until retention.ms or retention.bytes deletes them.",
+    "remote.log.storage.manager.* remote.log.metadata.* rlmm.config.* rsm.config.*",
+    "Tiered storage is built in and loads no plug-in: remote.log.storage.url names the object store.",
+  ],
+  ["remote.log.manager.task.retry.*", "Failed uploads are retried with a built-in backoff."],
+  [
+    "remote.log.index.file.cache.* remote.log.reader.max.pending.tasks",
+    "Remote reads share a bounded cache in memory; nothing is cached on disk.",
   ],
   [
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",

@@ -12,7 +12,7 @@ delete.records.purgatory.purge.interval.requests | int | 1 | * | read-only | no 
 delete.topic.enable | boolean | true | * | read-only | yes | Whether topics may be deleted.
 fetch.max.bytes | int | 57671680 | 1024.. | read-only | yes | Maximum bytes that one fetch may request.
 fetch.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed fetch requests between purges.
-follower.fetch.last.tiered.offset.enable | boolean | false | * | cluster-wide | no | Whether a new follower starts at the last tiered offset.
+follower.fetch.last.tiered.offset.enable | boolean | false | * | cluster-wide | yes | Whether a new follower starts at the last tiered offset.
 follower.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined fetch limit, in bytes per second, for the replicas in follower.replication.throttled.replicas.
 leader.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined send limit, in bytes per second, for the replicas in leader.replication.throttled.replicas.
 log.cleaner.backoff.ms | long | 15000 | 0.. | cluster-wide | yes | How long the log cleaner sleeps when there is nothing to clean.
@@ -38,8 +38,8 @@ log.flush.start.offset.checkpoint.interval.ms | int | 60000 | 0.. | read-only | 
 log.index.interval.bytes | int | 4096 | 0.. | cluster-wide | no | Bytes of a log between two entries of its offset index.
 log.index.size.max.bytes | int | 10485760 | 4.. | cluster-wide | no | Maximum size of an offset index of a segment.
 log.initial.task.delay.ms | long | 30000 | 0.. | read-only | no | Wait after the start before the log's periodic tasks run.
-log.local.retention.bytes | long | -2 | -2.. | cluster-wide | no | Bytes of a tiered partition that stay local; -2 means the same as log.retention.bytes.
-log.local.retention.ms | long | -2 | -2.. | cluster-wide | no | How long segments of a tiered partition stay local; -2 means the same as log.retention.ms.
+log.local.retention.bytes | long | -2 | -2.. | cluster-wide | yes | Bytes of a tiered partition that stay local; -2 means the same as log.retention.bytes.
+log.local.retention.ms | long | -2 | -2.. | cluster-wide | yes | How long segments of a tiered partition stay local; -2 means the same as log.retention.ms.
 log.message.timestamp.after.max.ms | long | 3600000 | 0.. | cluster-wide | yes | How far a record's timestamp may be ahead of the broker's clock.
 log.message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | cluster-wide | yes | How far a record's timestamp may be behind the broker's clock.
 log.message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | cluster-wide | yes | Whether a record's timestamp is set by the producer (CreateTime) or by the leader (LogAppendTime).
@@ -61,20 +61,20 @@ num.partitions | int | 1 | 1.. | read-only | yes | Default number of partitions 
 num.recovery.threads.per.data.dir | int | 2 | 1.. | cluster-wide | no | Threads per directory that open logs at start.
 num.replica.alter.log.dirs.threads | int | ~ | * | read-only | no | Threads that move replicas between directories.
 num.replica.fetchers | int | 1 | 1.. | cluster-wide | no | Fetchers per leader that a follower runs.
-remote.fetch.max.wait.ms | int | 500 | 1.. | cluster-wide | no | Maximum wait for tiered data in a fetch.
-remote.list.offsets.request.timeout.ms | long | 30000 | 1.. | cluster-wide | no | Maximum wait for tiered data in a lookup of offsets.
+remote.fetch.max.wait.ms | int | 500 | 1.. | cluster-wide | yes | Maximum wait for tiered data in a fetch.
+remote.list.offsets.request.timeout.ms | long | 30000 | 1.. | cluster-wide | yes | Maximum wait for tiered data in a lookup of offsets.
 remote.log.index.file.cache.total.size.bytes | long | 1073741824 | 1.. | cluster-wide | no | Local disk space for indexes of tiered segments.
 remote.log.index.file.cache.ttl.ms | long | 900000 | -1.. | read-only | no | How long an unused index of a tiered segment stays cached.
 remote.log.manager.copier.thread.pool.size | int | 10 | 1.. | cluster-wide | no | Threads that copy segments to the remote tier.
-remote.log.manager.copy.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | no | Maximum bytes copied to the remote tier per second.
+remote.log.manager.copy.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum bytes per second that a broker uploads to the object store.
 remote.log.manager.copy.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on copying to the remote tier.
 remote.log.manager.copy.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on copying to the remote tier.
 remote.log.manager.expiration.thread.pool.size | int | 10 | 1.. | cluster-wide | no | Threads that remove expired tiered segments.
-remote.log.manager.fetch.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | no | Maximum bytes fetched from the remote tier per second.
+remote.log.manager.fetch.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum bytes per second that a broker reads from the object store for consumers.
 remote.log.manager.fetch.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on fetching from the remote tier.
 remote.log.manager.fetch.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on fetching from the remote tier.
 remote.log.manager.follower.thread.pool.size | int | 2 | 1.. | cluster-wide | no | Threads that follow the remote tier on followers.
-remote.log.manager.task.interval.ms | long | 30000 | 1.. | read-only | no | Interval between runs of tiering tasks.
+remote.log.manager.task.interval.ms | long | 30000 | 1.. | read-only | yes | How often a leader looks for records to upload and for objects to delete.
 remote.log.manager.task.retry.backoff.max.ms | long | 30000 | 1.. | read-only | no | Maximum wait before a failed tiering task runs again.
 remote.log.manager.task.retry.backoff.ms | long | 500 | 1.. | read-only | no | Initial wait before a failed tiering task runs again.
 remote.log.manager.task.retry.jitter | double | 0.2 | 0..0.5 | read-only | no | Random jitter in the wait before a failed tiering task runs again.
@@ -89,7 +89,7 @@ remote.log.reader.threads | int | 10 | 1.. | cluster-wide | no | Threads that re
 remote.log.storage.manager.class.name | string | ~ | non-empty | read-only | no | Class that stores tiered segments.
 remote.log.storage.manager.class.path | string | ~ | * | read-only | no | Class path of the class that stores tiered segments.
 remote.log.storage.manager.impl.prefix | string | rsm.config. | non-empty | read-only | no | Prefix of keys passed to the class that stores tiered segments.
-remote.log.storage.system.enable | boolean | false | * | read-only | no | Whether tiered storage is on.
+remote.log.storage.system.enable | boolean | false | * | read-only | yes | Whether topics can be tiered. It defaults to true if remote.log.storage.url is set; with false, the store is used only for backups.
 replica.alter.log.dirs.io.max.bytes.per.second | long | 9223372036854775807 | 0.. | cluster-wide | yes | Bytes per second that are moved between log.dirs.
 replica.fetch.backoff.ms | int | 1000 | 0.. | read-only | no | Backoff after a follower's fetch fails.
 replica.fetch.max.bytes | int | 1048576 | 0.. | read-only | no | Maximum bytes per partition in a follower's fetch.

@@ -1,5 +1,7 @@
 /** Broker keys of Ottla's own. Columns: see `definitions.ts`. */
 export const BROKER_CONFIGS_OTTLA = `
+backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between scheduled backups; 0 turns the schedule off. Needs remote.log.storage.url.
+backup.retention.ms | long | 604800000 | -1.. | cluster-wide | yes | How long a restore point is kept, and with it the deleted records and topics that it holds; -1 means unlimited.
 broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A broker does not start if its clock differs from most voters' clocks by more than this; 0 disables the check.
 broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time.
 cluster.id | string | ~ | non-empty | read-only | yes | Id of the broker's cluster. A new cluster is created with this id, and the broker refuses to join a cluster with another. Random if not set.
@@ -9,4 +11,6 @@ internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | y
 log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If it is not set, the limit grows to 24 KiB for each replica in the directory, up to 256 MiB. Used from metadata.version 3 on.
 log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Time between the starts of two background checks of all sealed segments. The first starts 30 s after the broker, or after this time if that is shorter.
 log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Maximum bytes per second that the background check of sealed segments reads; 0 turns it off.
+remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads an object when this many bytes of a partition are waiting. An object is held in memory while it is uploaded.
+remote.log.storage.url | string | ~ | * | read-only | yes | The object store for backups and tiered storage: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or file:///DIRECTORY for a directory that all nodes share. Set the same store on every node.
 `;

@@ -3,6 +3,7 @@
  * give the default, in the order in which they are asked, with the factor of a coarser unit.
  */
 export const TOPIC_CONFIGS = `
+backup.enable | boolean | true | * |  | yes | Whether backups include the topic's records.
 cleanup.policy | list | delete | compact,delete | log.cleanup.policy | yes | What happens to old segments: delete drops them; compact keeps the last record of each key.
 compression.gzip.level | int | -1 | -1,1..9 | compression.gzip.level | yes | Compression level when the broker compresses with gzip.
 compression.lz4.level | int | 9 | 1..17 | compression.lz4.level | no | Ignored: the broker's lz4 encoder has one level, so batches that it recompresses may be larger than on Kafka.
@@ -14,10 +15,11 @@ flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages 
 flush.ms | long | 9223372036854775807 | 0.. | log.flush.interval.ms log.flush.scheduler.interval.ms | yes | Maximum time that a record stays unflushed if flush.messages is not 1.
 follower.replication.throttled.replicas | list |  | * |  | yes | Replicas whose fetching is throttled, as partition:broker, separated by commas, or *.
 index.interval.bytes | int | 4096 | 0.. | log.index.interval.bytes | no | Bytes of a log between two entries of its offset index.
+internal.remote.storage.dormant | boolean | false | * |  | yes | Set by the controller if remote.storage.enable=true was stored while it had no effect. It is not described.
 internal.segment.bytes | int | ~ | * |  | yes | Segment size without a lower bound, for tests; overrides segment.bytes.
 leader.replication.throttled.replicas | list |  | * |  | yes | Replicas whose serving is throttled, as partition:broker, separated by commas, or *.
-local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | no | Bytes of a tiered partition that stay local; -2 means the same as retention.bytes.
-local.retention.ms | long | -2 | -2.. | log.local.retention.ms | no | How long segments of a tiered partition stay local; -2 means the same as retention.ms.
+local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | yes | Bytes of a tiered partition that stay on the brokers' disks; -2 means the same as retention.bytes.
+local.retention.ms | long | -2 | -2.. | log.local.retention.ms | yes | How long records of a tiered partition stay on the brokers' disks; -2 means the same as retention.ms.
 max.compaction.lag.ms | long | 9223372036854775807 | 1.. | log.cleaner.max.compaction.lag.ms | yes | Maximum time that a record stays uncompacted.
 max.message.bytes | int | 1048588 | 0..15728640 | message.max.bytes | yes | Maximum size of a record batch; it must fit in one replication message.
 message.timestamp.after.max.ms | long | 3600000 | 0.. | log.message.timestamp.after.max.ms | yes | How far a record's timestamp may be ahead of the broker's clock.
@@ -27,9 +29,9 @@ min.cleanable.dirty.ratio | double | 0.5 | 0..1 | log.cleaner.min.cleanable.rati
 min.compaction.lag.ms | long | 0 | 0.. | log.cleaner.min.compaction.lag.ms | yes | Minimum time that a record stays uncompacted.
 min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | Minimum number of in-sync replicas for an acks=all write to succeed; capped at the replication factor.
 preallocate | boolean | false | * | log.preallocate | no | Whether segment files are allocated at full size.
-remote.log.copy.disable | boolean | false | * |  | no | Whether a tiered topic stops copying new segments.
-remote.log.delete.on.disable | boolean | false | * |  | no | Whether tiered data is removed when tiering is switched off.
-remote.storage.enable | boolean | false | * |  | no | Whether the topic is tiered.
+remote.log.copy.disable | boolean | false | * |  | yes | Whether a tiered topic stops moving records to the object store. Records that were moved stay readable.
+remote.log.delete.on.disable | boolean | false | * |  | yes | Must be true to turn remote.storage.enable off, which deletes the records that are only in the object store.
+remote.storage.enable | boolean | false | * |  | yes | Whether old records move to the object store. If the cluster had no store when this was set, it has no effect until it is set again.
 retention.bytes | long | -1 | -1.. | log.retention.bytes | yes | Retention size per partition; -1 means unlimited.
 retention.ms | long | 604800000 | -1.. | log.retention.ms log.retention.minutes*60000 log.retention.hours*3600000 | yes | Retention time; -1 means unlimited.
 segment.bytes | int | 1073741824 | 1048576.. | log.segment.bytes | yes | A segment is rolled at this size.

@@ -241,13 +241,13 @@ describe("keys without effect", () => {
       listeners: "GRPC://localhost:9192",
       "num.io.threads": "16",
       "log.preallocate": "false",
-      "remote.log.storage.system.enable": "true",
+      "remote.log.storage.manager.class.name": "io.aiven.Manager",
       "ssl.keystore.password": "hunter2",
     });
     expect(configWarnings(config).map(({ fields }) => fields)).toEqual([
       {
-        settings: ["remote.log.storage.system.enable"],
-        consequence: expect.stringContaining("no tiered storage"),
+        settings: ["remote.log.storage.manager.class.name"],
+        consequence: expect.stringContaining("loads no plug-in"),
       },
       { settings: ["ssl.keystore.password"] },
     ]);
@@ -255,8 +255,8 @@ describe("keys without effect", () => {
 
   it("are described with the consequence", () => {
     const described = describeConfigs("topic", { properties: new Map() });
-    expect(described.find(({ key }) => key === "local.retention.ms")?.documentation).toContain(
-      "no tiered storage",
+    expect(described.find(({ key }) => key === "segment.jitter.ms")?.documentation).toContain(
+      "without jitter",
     );
   });
 

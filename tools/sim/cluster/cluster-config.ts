@@ -2,6 +2,7 @@
 
 import type { BrokerConfig, Listener } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
 
 export const INTERNAL_PORT = 9_392;
@@ -122,6 +123,7 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
   const host = brokerName(id);
   const internal: Listener = { name: "INTERNAL", protocol: "INTERNAL", host, port: INTERNAL_PORT };
   const own = shape.propertiesOf?.get(id) ?? new Map<string, string>();
+  const properties = new Map([...shape.properties, ...own]);
   const grpc: Listener = { name: "GRPC", protocol: "GRPC", host, port: GRPC_PORT };
   const kafka = { name: "PLAINTEXT", protocol: "PLAINTEXT", host, port: KAFKA_PORT } as const;
   const listeners = [internal, grpc, ...(shape.kafkaListener === true ? [kafka] : [])];
@@ -158,7 +160,8 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
     rackAwareReads: true,
     journalMaxBytes: shape.journalMaxBytes ?? 0,
     metadataMaxRecordBytesBetweenSnapshots: shape.snapshotBytes,
-    properties: new Map([...shape.properties, ...own]),
+    remote: remoteConfig(properties),
+    properties,
     ...(own.size === 0 ? {} : given(id, own)),
   };
 }

@@ -4,6 +4,7 @@
  */
 
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
+import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import { AssertionError } from "../../../src/core/base/assert.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
@@ -28,6 +29,7 @@ import {
 } from "../observers/run-context.ts";
 import type { SimDisk } from "../world/disk/sim-disk.ts";
 import { SimNetwork } from "../world/network/sim-network.ts";
+import { SimBucket } from "../world/objects/sim-bucket.ts";
 import { type Incarnation, type LogLine, SimNode } from "../world/sim-node.ts";
 import { createIncarnation } from "../world/sim-ports.ts";
 import { describe, type World } from "../world/world.ts";
@@ -103,6 +105,12 @@ export class Cluster implements RunContext {
     this.watch([this.#shown]);
   }
 
+  /** The object store that the shape's properties name. */
+  get bucket(): SimBucket | undefined {
+    const url = remoteConfig(this.shape.properties)?.location.url;
+    return url === undefined ? undefined : SimBucket.at(this.world, url);
+  }
+
   /** Adds what is to be checked, or to hear of something. */
   watch(invariants: readonly Invariant[]): void {
     this.invariants.push(...invariants);
@@ -123,11 +131,13 @@ export class Cluster implements RunContext {
   start(broker: SimBroker): void {
     broker.wanted = true;
     if (broker.node.incarnation !== undefined) return;
-    const { incarnation, ports } = createIncarnation(broker.node, this.network);
+    const config = brokerConfig(broker.id, this.shape);
+    const bucket = config.remote && SimBucket.at(this.world, config.remote.location.url);
+    const { incarnation, ports } = createIncarnation(broker.node, this.network, bucket);
     this.world.note(`broker ${broker.id} starts, life ${incarnation.boot}`);
     const { hooks } = this.#observation;
     hooks.emit("onProcessStart", incarnation);
-    this.#startBroker(ports, brokerConfig(broker.id, this.shape)).then(
+    this.#startBroker(ports, config).then(
       (started) => {
         if (!incarnation.alive) return;
         const running = { ...started, api: observedApi(started.api, incarnation, hooks) };

@@ -10,6 +10,7 @@ import { networkFaults } from "./network-faults.ts";
 import { overloadFaults } from "./overload-faults.ts";
 import { processFaults } from "./process-faults.ts";
 import { raceFaults } from "./race-faults.ts";
+import { storeFaults } from "./store-faults.ts";
 
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...processFaults,
@@ -20,6 +21,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...intruderFaults,
   ...raceFaults,
   ...overloadFaults,
+  ...storeFaults,
   ...excessLossFaults,
 ];
 
@@ -29,10 +31,10 @@ export function faultKind(name: string): FaultKind | undefined {
   return KINDS.get(name);
 }
 
-/** Names of kinds. `beyond` is left to runs that mean it: it must be asked for by name. */
-export const FAULTS: readonly string[] = FAULT_KINDS.filter(({ class: of }) => of !== "beyond").map(
-  ({ kind }) => kind,
-);
+/** Names of kinds. `beyond` and `store` are left to runs that mean them: they must be asked for by name. */
+export const FAULTS: readonly string[] = FAULT_KINDS.filter(
+  ({ class: of }) => of !== "beyond" && of !== "store",
+).map(({ kind }) => kind);
 
 /** Names of classes and kinds to names of kinds. Throws on a name that is neither. */
 export function faultsNamed(names: readonly string[]): readonly string[] {

@@ -17,6 +17,7 @@ export const FAULT_CLASSES = [
   "intruder",
   "moment",
   "overload",
+  "store",
   "beyond",
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];

@@ -166,6 +166,7 @@ export class Stage {
   end(): void {
     this.#healed = true;
     this.#holds.clear();
+    this.cluster.bucket?.heal();
   }
 
   /** The machine works as it should, and its process goes on if there is one. */

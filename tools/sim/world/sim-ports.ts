@@ -6,6 +6,8 @@ import { MemoryBudget } from "../../../src/server/scheduling/memory-budget.ts";
 import { SimFiles } from "./disk/sim-files.ts";
 import { SimStores } from "./disk/sim-stores.ts";
 import type { SimNetwork } from "./network/sim-network.ts";
+import type { SimBucket } from "./objects/sim-bucket.ts";
+import { SimObjectStore } from "./objects/sim-object-store.ts";
 import { SimBatchCleaners } from "./sim-batch-cleaners.ts";
 import { SimCodecs } from "./sim-codecs.ts";
 import { SimLogger } from "./sim-logger.ts";
@@ -24,7 +26,11 @@ export interface SimProcess {
  * Starts a process on the machine. Its ports work until `node.crash()`, `losePower()` or `exit()`:
  * from then on none of their promises settles, no timer fires and no message arrives.
  */
-export function createIncarnation(node: SimNode, network: SimNetwork): SimProcess {
+export function createIncarnation(
+  node: SimNode,
+  network: SimNetwork,
+  bucket?: SimBucket,
+): SimProcess {
   const incarnation = node.start();
   const meter = new SimMeter();
   const timers = new SimTimers(incarnation);
@@ -42,6 +48,7 @@ export function createIncarnation(node: SimNode, network: SimNetwork): SimProces
     patterns: re2Patterns,
     memory: new MemoryBudget(),
     network: network.port(incarnation),
+    objects: bucket && new SimObjectStore(incarnation, bucket),
     logger: new SimLogger(incarnation),
     meter,
     fatal: (reason, cause) => {

@@ -11,7 +11,7 @@ import {
   validateConfigValue,
 } from "../../../config/definitions.ts";
 import { refuseDynamicSecurity } from "../../../config/security/check-security.ts";
-import { resolveConfig } from "../../../config/values.ts";
+import { DORMANT_TIERING, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
@@ -26,9 +26,11 @@ import type {
   MetadataRecord,
   PartitionState,
 } from "../records.ts";
+import { REMOTE_STORAGE_ENABLE } from "../remote-settings.ts";
 import { withoutSecrets } from "../secret-configs.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
+import { checkTiering } from "./topics/tiering-checks.ts";
 
 type Resource = AlterConfigs["resources"][number];
 type ChangedKey = Pick<ConfigRecord, "key" | "name" | "resource">;
@@ -103,6 +105,10 @@ function changesOf(
       throw new OttlaError("INVALID_REQUEST", `${key} is listed more than once`, { field: key });
     }
     seen.add(key);
+    if (key === DORMANT_TIERING) {
+      const message = `${key} is set by the controller; set ${REMOTE_STORAGE_ENABLE} instead`;
+      throw new OttlaError("INVALID_CONFIG", message, { field: key });
+    }
     const present = now?.get(key);
     // A stored key can always be deleted, even if it could no longer be set.
     if (present === undefined || operation.operation !== "delete")
@@ -114,7 +120,11 @@ function changesOf(
     changes.push({ type: "config", resource, name, key, value });
   }
   if (resource === "group") checkGroupChanges(image, name, changes, context.properties);
-  return changes;
+  if (resource !== "topic") return changes;
+  // A tool that replaces all settings to change one of them has not asked for tiering.
+  const confirms = replace !== true && seen.has(REMOTE_STORAGE_ENABLE);
+  const { properties } = context;
+  return checkTiering(image, { name, changes, confirms, properties });
 }
 
 /** Returns a delete operation for every key that is set but not named in the request. */
@@ -124,7 +134,7 @@ function others(
 ): ConfigOperation[] {
   const keys = new Set(named.map(({ key }) => key));
   return [...(now?.keys() ?? [])]
-    .filter((key) => !keys.has(key))
+    .filter((key) => !keys.has(key) && key !== DORMANT_TIERING)
     .map((key) => ({ key, operation: "delete", value: null }));
 }
 

@@ -4,11 +4,13 @@ import { TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
 import {
   formatRange,
   PEER_AUTHENTICATION_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import type { Decision } from "./decision.ts";
+import { dormantRecord, dormantTopics } from "./topics/tiering-checks.ts";
 
 export function decideUpgradeCluster(
   image: MetadataImage,
@@ -50,7 +52,12 @@ export function decideUpgradeCluster(
   }
   const reply = { previousMetadataVersion: current, metadataVersion: level };
   if (level === current || request.validateOnly) return { records: [], reply };
-  return { records: [{ type: "feature-level", name: "metadata.version", level }], reply };
+  const givesTieringEffect =
+    current < REMOTE_STORAGE_METADATA_VERSION && level >= REMOTE_STORAGE_METADATA_VERSION;
+  const marks = givesTieringEffect
+    ? dormantTopics(image).map((name) => dormantRecord(name, true))
+    : [];
+  return { records: [...marks, { type: "feature-level", name: "metadata.version", level }], reply };
 }
 
 function refusal(message: string): OttlaError {

@@ -14,6 +14,7 @@ import { unsupportedSettings } from "../../../config/warnings.ts";
 import { checkGroupResource } from "../../../core/metadata/decide/group-settings.ts";
 import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { tieringOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
@@ -49,7 +50,8 @@ export class Configs {
     }
     const known = this.#effective.get(name);
     if (known !== undefined) return known;
-    const effective = effectiveTopicConfig(this.#topicSources(image, name));
+    const tiering = tieringOf(image, name, this.#config);
+    const effective = { tiering, ...effectiveTopicConfig(this.#topicSources(image, name)) };
     this.#forgetDeletedTopics(image);
     this.#effective.set(name, effective);
     return effective;

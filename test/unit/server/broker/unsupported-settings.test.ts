@@ -6,12 +6,12 @@ import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 test("a broker logs an unsupported topic setting once, with its consequence", () => {
   const { logs, ports } = createMemoryPorts({ auto: false });
-  const tiered = new Map([
-    ["local.retention.ms", "1000"],
+  const settings = new Map([
+    ["segment.jitter.ms", "1000"],
     ["preallocate", "false"],
   ]);
   const image = (): MetadataImage =>
-    ({ configs: new Map([["topic:t", tiered]]) }) as unknown as MetadataImage;
+    ({ configs: new Map([["topic:t", settings]]) }) as unknown as MetadataImage;
   const configs = new Configs(
     parseBrokerConfig(new Map([["log.dirs", "/data"]])),
     image,
@@ -24,8 +24,8 @@ test("a broker logs an unsupported topic setting once, with its consequence", ()
       level: "warn",
       fields: {
         resource: "topic:t",
-        settings: ["local.retention.ms"],
-        consequence: expect.stringContaining("no tiered storage"),
+        settings: ["segment.jitter.ms"],
+        consequence: expect.stringContaining("without jitter"),
       },
     },
   ]);

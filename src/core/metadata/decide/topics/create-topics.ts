@@ -11,7 +11,7 @@ import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.t
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
 import { partitionHosts } from "../../node-roles.ts";
-import type { MetadataRecord } from "../../records.ts";
+import type { ConfigRecord, MetadataRecord } from "../../records.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 import {
   checkAssignment,
@@ -20,6 +20,7 @@ import {
   placeableBrokers,
   placePartitions,
 } from "./assignment.ts";
+import { checkTiering } from "./tiering-checks.ts";
 import { checkTopicName, NameCollisions } from "./topic-names.ts";
 
 export function decideCreateTopics(
@@ -43,6 +44,7 @@ export function decideCreateTopics(
   const create = (topic: NewTopic, index: number): CreateTopicResult => {
     const topicId = context.topicIds[index] as TopicId;
     let planned: Plan | undefined;
+    let configs: readonly ConfigRecord[] = [];
     const error = itemErrorOf(() => {
       if ((names.get(topic.name) ?? 0) > 1) {
         throw new OttlaError("DUPLICATE_RESOURCE", `topic ${topic.name} is listed more than once`, {
@@ -59,6 +61,7 @@ export function decideCreateTopics(
       for (const [key, value] of Object.entries(topic.configs)) {
         validateConfigValue("topic", key, value);
       }
+      configs = configRecords(image, topic, context);
       const seed = (context.seed + index) >>> 0;
       const plan = planPartitions(
         image,
@@ -79,7 +82,8 @@ export function decideCreateTopics(
         replicationFactor: NONE,
       };
     }
-    if (!request.validateOnly) records.push(...topicRecords(image, topic, topicId, planned));
+    if (!request.validateOnly)
+      records.push(...topicRecords(image, topic, topicId, { configs, ...planned }));
     return {
       name: topic.name,
       error: null,
@@ -208,11 +212,22 @@ export function checkTotal(count: number): void {
   );
 }
 
+function configRecords(
+  image: MetadataImage,
+  { name, configs }: NewTopic,
+  { properties }: DecideContext,
+): readonly ConfigRecord[] {
+  const changes = Object.entries(configs).map(
+    ([key, value]): ConfigRecord => ({ type: "config", resource: "topic", name, key, value }),
+  );
+  return checkTiering(image, { name, changes, confirms: false, properties });
+}
+
 function topicRecords(
   image: MetadataImage,
   topic: NewTopic,
   topicId: TopicId,
-  plan: Plan,
+  plan: Plan & { readonly configs: readonly ConfigRecord[] },
 ): readonly MetadataRecord[] {
   const { name } = topic;
   const minIsr = configNumber("topic", MIN_INSYNC_REPLICAS, {
@@ -221,9 +236,7 @@ function topicRecords(
   });
   return [
     { type: "topic", topicId, name },
-    ...Object.entries(topic.configs).map(
-      ([key, value]): MetadataRecord => ({ type: "config", resource: "topic", name, key, value }),
-    ),
+    ...plan.configs,
     ...plan.replicas.map((replicas, partition) =>
       newPartition(image, { topicId, minIsr }, partition, replicas),
     ),

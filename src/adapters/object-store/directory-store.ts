@@ -1,0 +1,239 @@
+/**
+ * An object store in a directory, such as a shared mount. An object is a file that is written under a
+ * temporary name, fsynced and renamed. The directory itself is never created: if a mount is missing,
+ * backups must not go to the local disk instead.
+ */
+import { randomUUID } from "node:crypto";
+import type { Dirent } from "node:fs";
+import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { ByteRange, ListedObject, ObjectPage, ObjectStore } from "../../ports/object-store.ts";
+import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import { CallLimit } from "./call-limit.ts";
+import {
+  checkFolder,
+  checkKey,
+  deadlineMs,
+  groupsOf,
+  PAGE_COUNT,
+  sizeOf,
+  unavailable,
+} from "./store-calls.ts";
+
+/** Holds the files that are being written. No key starts with a dot. */
+const UPLOADING = ".uploading";
+/** A temporary file of this age was left by a process that died. */
+const ABANDONED_MS = 86_400_000;
+/** A hung mount blocks one thread of Node's pool per call, and the logs need the others. */
+const CALLS_COUNT = 3;
+/** Syncing a large object in steps keeps the fsyncs of logs on the same disk short. */
+const SYNC_BYTES = 8 * 2 ** 20;
+const RENAME_ATTEMPTS = 10;
+
+export class DirectoryStore implements ObjectStore {
+  readonly url: string;
+  readonly #root: string;
+  readonly #calls = new CallLimit(CALLS_COUNT);
+  #isSwept = false;
+
+  constructor(url: string) {
+    this.url = url;
+    this.#root = fileURLToPath(url);
+  }
+
+  put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#call(`write ${key}`, sizeOf(parts), async () => {
+      const path = this.#pathOf(key);
+      const temporary = join(await this.#uploading(), randomUUID());
+      try {
+        await writeDurably(temporary, parts);
+        await this.#moveInto(temporary, path);
+      } catch (thrown) {
+        await rm(temporary, { force: true });
+        throw thrown;
+      }
+    });
+  }
+
+  get(key: string, range?: ByteRange): Promise<Uint8Array | undefined> {
+    return this.#call(
+      `read ${key}`,
+      range === undefined ? 0 : range.end - range.start,
+      async () => {
+        const file = await this.#unlessMissing(open(this.#pathOf(key), "r"));
+        if (file === undefined) return undefined;
+        try {
+          const { size } = await file.stat();
+          const start = range?.start ?? 0;
+          const bytes = Buffer.allocUnsafeSlow(
+            Math.max(0, Math.min(range?.end ?? size, size) - start),
+          );
+          for (let at = 0; at < bytes.length; ) {
+            const { bytesRead } = await file.read(bytes, at, bytes.length - at, start + at);
+            if (bytesRead === 0) throw new Error("the file shrank while it was read");
+            at += bytesRead;
+          }
+          return new Uint8Array(bytes.buffer);
+        } finally {
+          await file.close();
+        }
+      },
+    );
+  }
+
+  list(folder: string, continuation?: string): Promise<ObjectPage> {
+    return this.#call(`list ${folder}`, 0, async () => {
+      checkFolder(folder);
+      const objects: ListedObject[] = [];
+      for await (const key of this.#keysBelow(folder, continuation ?? "")) {
+        if (objects.length === PAGE_COUNT) return { objects, continuation: objects.at(-1)?.key };
+        const found = await this.#unlessMissing(stat(join(this.#root, key)));
+        if (found === undefined) continue;
+        objects.push({ key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
+      }
+      return { objects, continuation: undefined };
+    });
+  }
+
+  folders(folder: string): Promise<readonly string[]> {
+    return this.#call(`list ${folder}`, 0, async () => {
+      checkFolder(folder);
+      const entries = await this.#entriesOf(folder);
+      return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+    });
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#call(`delete ${key}`, 0, async () => {
+      const path = this.#pathOf(key);
+      await this.#unlessMissing(unlink(path));
+      // As in a bucket, a folder exists only while it holds an object.
+      for (let parent = dirname(path); parent !== this.#root; parent = dirname(parent)) {
+        try {
+          await rmdir(parent);
+        } catch {
+          return;
+        }
+      }
+    });
+  }
+
+  async #call<Result>(what: string, bytes: number, run: () => Promise<Result>): Promise<Result> {
+    const timeoutMs = deadlineMs(bytes);
+    const late = () => unavailable(this.url, what, `no answer within ${timeoutMs} ms`);
+    try {
+      return await this.#calls.run(run, timeoutMs, late);
+    } catch (thrown) {
+      throw this.#errorOf(what, thrown);
+    }
+  }
+
+  #errorOf(what: string, thrown: unknown): OttlaError {
+    const { code, message } = thrown as NodeJS.ErrnoException;
+    if (thrown instanceof OttlaError) return thrown;
+    const wrong = (reason: string) =>
+      new OttlaError("INVALID_CONFIG", `cannot ${what} in ${this.url}: ${reason}`, {
+        cause: thrown,
+      });
+    if (code === "EACCES" || code === "EPERM" || code === "EROFS") {
+      return wrong(`this user has no access (${message})`);
+    }
+    if (code === "ENOTDIR") return wrong(`a part of the path is not a directory (${message})`);
+    if (code === "ENOENT")
+      return wrong(`the directory ${this.#root} does not exist; create or mount it`);
+    return unavailable(this.url, what, message, thrown);
+  }
+
+  #pathOf(key: string): string {
+    checkKey(key);
+    return join(this.#root, key);
+  }
+
+  /** A missing object is an answer, but a missing store is an error. */
+  async #unlessMissing<Value>(operation: Promise<Value>): Promise<Value | undefined> {
+    try {
+      return await operation;
+    } catch (thrown) {
+      if (!isMissing(thrown)) throw thrown;
+      await stat(this.#root);
+      return undefined;
+    }
+  }
+
+  async #uploading(): Promise<string> {
+    const directory = join(this.#root, UPLOADING);
+    await makeDirectory(directory);
+    if (this.#isSwept) return directory;
+    this.#isSwept = true;
+    for (const name of await readdir(directory)) {
+      const found = await this.#unlessMissing(stat(join(directory, name)));
+      if (found === undefined || Date.now() - found.mtimeMs < ABANDONED_MS) continue;
+      await rm(join(directory, name), { force: true });
+    }
+    return directory;
+  }
+
+  async #moveInto(temporary: string, path: string): Promise<void> {
+    const parents: string[] = [];
+    for (let parent = dirname(path); parent !== this.#root; parent = dirname(parent)) {
+      parents.unshift(parent);
+    }
+    for (let attempt = 1; ; attempt++) {
+      try {
+        for (const parent of parents) await makeDirectory(parent);
+        await rename(temporary, path);
+        break;
+      } catch (thrown) {
+        // A concurrent delete removes a folder that is still empty.
+        if (!isMissing(thrown) || attempt === RENAME_ATTEMPTS) throw thrown;
+      }
+    }
+    // Another process may have created a parent without having synced it yet.
+    for (const parent of [this.#root, ...parents]) await this.#unlessMissing(syncDirectory(parent));
+  }
+
+  async #entriesOf(folder: string): Promise<readonly Dirent[]> {
+    const entries = readdir(join(this.#root, folder), { withFileTypes: true });
+    return ((await this.#unlessMissing(entries)) ?? []).filter(
+      ({ name }) => !name.startsWith(".") && name !== "lost+found",
+    );
+  }
+
+  /** The keys that sort after `after`, in order. Folders that lie wholly before it are not read. */
+  async *#keysBelow(folder: string, after: string): AsyncGenerator<string> {
+    const entries = await this.#entriesOf(folder);
+    const paths = entries.map((entry) => `${folder}${entry.name}${entry.isDirectory() ? "/" : ""}`);
+    for (const path of paths.sort()) {
+      if (!path.endsWith("/")) {
+        if (path > after) yield path;
+      } else if (path > after || after.startsWith(path)) {
+        yield* this.#keysBelow(path, after);
+      }
+    }
+  }
+}
+
+async function makeDirectory(path: string): Promise<void> {
+  try {
+    await mkdir(path);
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
+  }
+}
+
+async function writeDurably(path: string, parts: readonly Uint8Array[]): Promise<void> {
+  const file = await open(path, "wx");
+  try {
+    for (const group of groupsOf(parts, SYNC_BYTES)) {
+      const { bytesWritten } = await file.writev(group);
+      if (bytesWritten !== sizeOf(group))
+        throw new Error("the write was cut short: is the disk full?");
+      await file.datasync();
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

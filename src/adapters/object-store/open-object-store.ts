@@ -1,0 +1,20 @@
+/** Opens the object store that a URL names. An adapter's code is loaded only when it is needed. */
+import { parseStoreUrl } from "../../config/remote/store-url.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+
+export interface OpenStoreOptions {
+  /** What errors call the URL. Default: `remote.log.storage.url`. */
+  readonly field?: string;
+}
+
+/** Sends no request. A wrong URL rejects with INVALID_CONFIG. The store needs no closing. */
+export async function openObjectStore(
+  url: string,
+  options: OpenStoreOptions = {},
+): Promise<ObjectStore> {
+  const location = parseStoreUrl(url, options.field);
+  if (location.kind === "s3") throw new OttlaError("INVALID_CONFIG", "only file:/// is supported");
+  const { DirectoryStore } = await import("./directory-store.ts");
+  return new DirectoryStore(location.url);
+}

@@ -82,6 +82,15 @@ describe("dashboards", () => {
     for (const { expr } of expressions) expect(expr).not.toContain("$");
   });
 
+  test("draw at most ten lines for a query by topic, group or request", () => {
+    const queries = DASHBOARDS.flatMap(({ panels }) => panels)
+      .filter(({ kind }) => kind === "lines")
+      .flatMap((panel) => panel.queries)
+      .filter(({ expr }) => /by \([^)]*\b(topic|request|consumergroup)\b/.test(expr));
+    expect(queries.length).toBeGreaterThan(20);
+    expect(queries.filter(({ expr }) => !expr.includes(" and topk(10, "))).toEqual([]);
+  });
+
   test("have uids of their own, titles of their own, and panels that do not overlap", () => {
     const dashboards = readDashboards();
     expect(new Set(dashboards.map(({ uid }) => uid)).size).toBe(dashboards.length);

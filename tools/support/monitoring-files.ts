@@ -74,7 +74,9 @@ export interface Placeholders {
 }
 
 export function fillPlaceholders(expr: string, { cluster, interval }: Placeholders): string {
+  // A subquery takes the scrape interval as its step, so that it finds a series that is new.
   return expr
+    .replaceAll(":$__interval]", ":5s]")
     .replaceAll(/\$__(rate_interval|interval|range)\b/g, interval)
     .replaceAll("$cluster", cluster)
     .replaceAll(/\$(instance|topic|consumergroup)\b/g, ".*");

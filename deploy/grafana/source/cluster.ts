@@ -281,9 +281,9 @@ export const CLUSTER_DASHBOARD: Dashboard = {
       ],
       { unit: "percentunit" },
     ),
-    lines("Consumer lag, top 10 groups", [
+    lines("Consumer lag", [
       {
-        expr: `topk(10, sum by (consumergroup) (kafka_consumergroup_lag{${C}}))`,
+        expr: `sum by (consumergroup) (kafka_consumergroup_lag{${C}})`,
         legend: "{{consumergroup}}",
       },
     ]),

@@ -49,6 +49,8 @@ const DEFAULTS = {
 // biome-ignore lint/suspicious/noTemplateCurlyInString: Grafana's own placeholder.
 const SOURCE = { type: "prometheus", uid: "${DS_PROMETHEUS}" } as const;
 const SCHEMA_VERSION = 39;
+const TOP_COUNT = 10;
+const UNBOUNDED_LABEL = /\{\{(topic|request|group|consumergroup)\}\}/;
 
 export function row(title: string): Panel {
   return { ...DEFAULTS, kind: "row", title, width: 24, height: 1, queries: [] };
@@ -59,9 +61,26 @@ export function stat(title: string, expr: string, options: Options = {}): Panel 
   return { ...DEFAULTS, kind: "stat", title, width: 3, height: 4, queries: [{ expr }], ...options };
 }
 
-/** Numbers over time. */
+/** Numbers over time. A query with a line per topic, group or request shows the top ten. */
 export function lines(title: string, queries: readonly Query[], options: Options = {}): Panel {
-  return { ...DEFAULTS, kind: "lines", title, width: 8, height: 8, queries, ...options };
+  const hasMany = ({ legend = "" }: Query): boolean => UNBOUNDED_LABEL.test(legend);
+  return {
+    ...DEFAULTS,
+    kind: "lines",
+    title: queries.some(hasMany) ? `${title}, top ${TOP_COUNT}` : title,
+    width: 8,
+    height: 8,
+    queries: queries.map((query) => (hasMany(query) ? { ...query, expr: top(query.expr) } : query)),
+    ...options,
+  };
+}
+
+/**
+ * The series with the highest peaks in the dashboard's time range. A plain `topk` ranks each step
+ * separately, so it draws more lines than it is asked for, and with gaps.
+ */
+function top(expr: string): string {
+  return `(${expr}) and topk(${TOP_COUNT}, max_over_time((${expr})[$__range:$__interval] @ end()))`;
 }
 
 /** The newest value of each series, its labels as columns. */

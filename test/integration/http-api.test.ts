@@ -281,6 +281,13 @@ describe("administration", () => {
     expect(group.lagMs).toBeGreaterThan(59_000);
     const { groups } = contract.GroupPage.parse((await api("GET /groups?state=Empty")).json);
     expect(groups).toMatchObject([{ groupId: "a/b", lag: 6, topics: ["billed"] }]);
+    await newTopic("rebilled", 1, { value: "one" });
+    expect((await api("GET /groups?topic=rebilled")).json).toMatchObject({ groups: [], total: 0 });
+    await reset({ to: { type: "earliest" }, topics: [{ topic: "rebilled" }], execute: true });
+    expect((await api("GET /groups?topic=rebilled")).json).toMatchObject({
+      groups: [{ groupId: "a/b", lag: 1, topics: ["billed", "rebilled"] }],
+      complete: true,
+    });
     const consumer = new Consumer({ bootstrapServers: cluster.bootstrapServers, groupId: "a/b" });
     await consumer.subscribe({ topics: ["billed"] });
     expect((await reset({ to: { type: "earliest" } })).json.error.code).toBe("NON_EMPTY_GROUP");

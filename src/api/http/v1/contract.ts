@@ -477,6 +477,7 @@ export const GroupsQuery = z.strictObject({
   search,
   state: GroupState.optional(),
   type: GroupType.optional(),
+  topic: z.string().optional().describe("Only groups that read this topic, with their lag in it"),
 });
 
 export const GroupSummary = z.object({

@@ -6,7 +6,6 @@ import { isLoopback } from "../../../../config/quorum-bootstrap.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr } from "../../../../core/metadata/image-configs.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
-import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
 import type { TrafficTotals } from "../../../../ports/gateway-messages.ts";
 import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
 import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
@@ -14,6 +13,7 @@ import { hostName } from "../../browser-checks.ts";
 import { HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { Cluster, LogDirs, Settings } from "../contract.ts";
+import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
 import { settingsOf } from "./settings.ts";
 
@@ -123,7 +123,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     }),
     quorum,
     counts: {
-      topics: topics.filter(({ name }) => !isInternalTopic(name, image.metadataVersion)).length,
+      topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,
       partitions: counted.partitionsCount,
       underReplicatedPartitions: counted.underReplicatedCount,
       underMinIsrPartitions: underMinIsr(state).partitionsCount,

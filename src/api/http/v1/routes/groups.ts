@@ -1,5 +1,5 @@
 /** The routes that administer consumer groups. */
-import type { Admin } from "../../../../client/index.ts";
+import type { Admin, GroupListing } from "../../../../client/index.ts";
 import { toOttlaError } from "../../../../core/model/errors.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
 import { readRanges } from "../../../services/gateway/read/ranges.ts";
@@ -26,6 +26,7 @@ import { type Call, type Route, route } from "../route.ts";
 
 /** Operators look at groups during an outage, so a silent broker may cost only this long. */
 const PATIENCE_MS = 1_500;
+const SUMMARIES_COUNT = 100;
 
 export const GROUP_ROUTES: readonly Route[] = [
   route({
@@ -43,27 +44,20 @@ export const GROUP_ROUTES: readonly Route[] = [
         const found = listed.groups.filter(
           ({ groupId, type }) => matches(groupId, query.search) && type === (query.type ?? type),
         );
-        const [shown, page] = pageOf(found, query);
-        const facts = await factsIfAvailable(
-          admin,
-          shown.map(({ groupId }) => groupId),
-        );
-        const groups = shown.map(
-          ({ groupId, membersCount: members, protocolType, state, type }, index) => {
-            const { partitions = [] } = facts[index] ?? {};
-            const topics = [...new Set(partitions.map(({ topic }) => topic))];
-            return {
-              groupId,
-              type,
-              state,
-              protocolType,
-              members,
-              topics,
-              lag: totalLag(partitions),
-            };
-          },
-        );
-        return { groups, complete: listed.missing.length === 0, ...page };
+        const complete = listed.missing.length === 0;
+        if (query.topic === undefined) {
+          const [shown, page] = pageOf(found, query);
+          return { groups: (await summaries(admin, shown)).groups, complete, ...page };
+        }
+        // Only its offsets and members tell whether a group reads the topic.
+        const parts = [];
+        for (let at = 0; at < found.length; at += SUMMARIES_COUNT) {
+          exchange.signal.throwIfAborted();
+          parts.push(await summaries(admin, found.slice(at, at + SUMMARIES_COUNT), query.topic));
+        }
+        const readers = parts.flatMap((part) => part.groups);
+        const [groups, page] = pageOf(readers, query);
+        return { groups, complete: complete && parts.every((part) => part.complete), ...page };
       }),
   }),
   route({
@@ -154,6 +148,22 @@ export const GROUP_ROUTES: readonly Route[] = [
     },
   }),
 ];
+
+/** With `topic`, it leaves out the groups that do not read it, and counts only the lag in it. */
+async function summaries(admin: Admin, listed: readonly GroupListing[], topic?: string) {
+  const facts = await factsIfAvailable(
+    admin,
+    listed.map(({ groupId }) => groupId),
+  );
+  const groups = listed.flatMap(({ groupId, membersCount, protocolType, state, type }, index) => {
+    const { partitions = [] } = facts[index] ?? {};
+    const topics = [...new Set(partitions.map((each) => each.topic))];
+    if (topic !== undefined && !topics.includes(topic)) return [];
+    const lag = totalLag(partitions.filter((each) => each.topic === (topic ?? each.topic)));
+    return [{ groupId, type, state, protocolType, members: membersCount, topics, lag }];
+  });
+  return { groups, complete: facts.length === listed.length };
+}
 
 /** A group that was just deleted, or whose coordinator just failed, must not hide the list. */
 async function factsIfAvailable(

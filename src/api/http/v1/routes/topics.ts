@@ -3,7 +3,6 @@ import type { TopicDescription } from "../../../../client/index.ts";
 import { resolveConfig } from "../../../../config/values.ts";
 import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
-import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
 import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
 import { fetchUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
@@ -23,6 +22,7 @@ import {
   TopicPage,
   TopicsQuery,
 } from "../contract.ts";
+import { countsAsInternal } from "../internal.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 import { settingsOf } from "./settings.ts";
@@ -44,7 +44,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
       const { internal, search } = call.query;
       const { metadataVersion, topicIds } = call.exchange.broker.image();
       const names = [...topicIds.keys()].filter(
-        (name) => (internal || !isInternalTopic(name, metadataVersion)) && matches(name, search),
+        (name) => (internal || !countsAsInternal(name, metadataVersion)) && matches(name, search),
       );
       const [shown, page] = pageOf(
         names.sort((left, right) => (left < right ? -1 : 1)),
@@ -235,7 +235,7 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
     return {
       name,
       id,
-      internal: isInternalTopic(name, image.metadataVersion),
+      internal: countsAsInternal(name, image.metadataVersion),
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       underReplicatedPartitions: underReplicatedCount,

@@ -1,0 +1,7 @@
+import { isInternalTopic } from "../../../core/model/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../../server/broker/schema-log.ts";
+
+/** Includes the registry's topic, which the Kafka protocol reports as an ordinary one. */
+export function countsAsInternal(name: string, metadataVersion: number): boolean {
+  return name === SCHEMAS_TOPIC || isInternalTopic(name, metadataVersion);
+}

@@ -6,6 +6,8 @@ import type { IconName } from "./ui/icon.tsx";
 export interface Section {
   /** The first segment of the URL's path after `/console/`. */
   readonly path: string;
+  /** The path of an earlier release, which links may still have. */
+  readonly formerPath?: string;
   readonly label: string;
   readonly icon: IconName;
   readonly load: () => Promise<FunctionComponent>;
@@ -57,10 +59,11 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/access/access.tsx")).AccessPage,
   },
   {
-    path: "connect",
-    label: "Connect",
+    path: "client-setup",
+    formerPath: "connect",
+    label: "Client setup",
     icon: "connect",
-    load: async () => (await import("./pages/connect/connect.tsx")).ConnectPage,
+    load: async () => (await import("./pages/client-setup/client-setup.tsx")).ClientSetupPage,
   },
   {
     path: "tour",

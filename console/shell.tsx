@@ -16,12 +16,14 @@ import { Toasts, toast } from "./ui/toasts.tsx";
 
 const CLUSTER_EVERY_MS = 10_000;
 const OTHER_BROKERS_COUNT = 3;
+/** The sections that a phone lists before the button for the rest. */
+const PHONE_SECTIONS_COUNT = 4;
 
 const loaded = new Map<Section, FunctionComponent>();
 
 export function Shell(): VNode {
   const [first = "", second] = segments();
-  const section = SECTIONS.find(({ path }) => path === first);
+  const section = SECTIONS.find(({ formerPath, path }) => first === path || first === formerPath);
   const main = useRef<HTMLElement>(null);
   const started = useRef(false);
   // Keyboard and screen reader users continue at the new page, as after a document load.
@@ -42,23 +44,12 @@ export function Shell(): VNode {
             <Logo />
             Ottla
           </a>
-          <nav class="navigation" aria-label="Sections">
-            {SECTIONS.filter(({ listed }) => listed?.() ?? true).map((each) => (
-              <a
-                key={each.path}
-                href={BASE + each.path}
-                aria-current={each === section ? "page" : undefined}
-              >
-                <Icon name={each.icon} size={18} />
-                {each.label}
-              </a>
-            ))}
-          </nav>
+          <Navigation current={section} />
           <CurrentUser />
           <Status />
         </div>
       </header>
-      <main ref={main} id="content" class="content" tabIndex={-1}>
+      <main ref={main} id="content" class="content" data-stale={!online.value} tabIndex={-1}>
         {!online.value && <Outage />}
         {section ? (
           <SectionView key={section.path} section={section} />
@@ -70,6 +61,40 @@ export function Shell(): VNode {
       </main>
       <Toasts />
     </div>
+  );
+}
+
+function Navigation({ current }: { current: Section | undefined }): VNode {
+  const [expanded, setExpanded] = useState(false);
+  const sections = SECTIONS.filter(({ listed }) => listed?.() ?? true);
+  const rest = sections.slice(PHONE_SECTIONS_COUNT);
+  const link = (section: Section): VNode => (
+    <a
+      key={section.path}
+      href={BASE + section.path}
+      class={!expanded && rest.includes(section) ? "wide-only" : undefined}
+      aria-current={section === current ? "page" : undefined}
+      onClick={() => setExpanded(false)}
+    >
+      <Icon name={section.icon} size={18} />
+      {section.label}
+    </a>
+  );
+  return (
+    <nav class="navigation" aria-label="Sections">
+      {sections.slice(0, PHONE_SECTIONS_COUNT).map(link)}
+      <button
+        type="button"
+        class="narrow-only"
+        aria-expanded={expanded}
+        aria-current={!expanded && rest.some((each) => each === current) ? "true" : undefined}
+        onClick={() => setExpanded(!expanded)}
+      >
+        <Icon name={expanded ? "close" : "more"} size={18} />
+        More
+      </button>
+      {rest.map(link)}
+    </nav>
   );
 }
 
@@ -130,7 +155,7 @@ function Outage(): VNode {
             : `Broker ${id}, which serves this page,`}{" "}
           does not answer.
         </strong>{" "}
-        The page shows what it last knew and reconnects by itself.
+        The figures below are out of date. The page reconnects by itself.
         {others.length > 0 && (
           <p class="row">
             Or continue on

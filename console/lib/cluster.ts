@@ -1,6 +1,7 @@
 /** The cluster's description, which the shell and the pages share. */
 import { computed, signal } from "@preact/signals";
-import { get } from "./api.ts";
+import { get, online } from "./api.ts";
+import { type ClusterState, clusterState, type SampledBrokers } from "./cluster-state.ts";
 import { commandLine, type Options } from "./command-line.ts";
 import type { Cluster } from "./contract.ts";
 import { type Resource, useResource } from "./resource.ts";
@@ -20,6 +21,14 @@ let sampled: Cluster | undefined;
 export function useCluster(everyMs = 1000): Resource<Cluster> {
   const resource = useResource("cluster", load, { everyMs });
   return { ...resource, value: cluster.value };
+}
+
+/** The state says itself whether it is stale, so the resource does not. */
+export function useClusterState(sampled?: SampledBrokers): Resource<ClusterState> {
+  const resource = useCluster();
+  const evidence = { online: online.value, failed: resource.error !== undefined, sampled };
+  const value = resource.value && clusterState(resource.value, evidence);
+  return { ...resource, value, stale: false };
 }
 
 async function load(signal: AbortSignal): Promise<Cluster> {

@@ -5,6 +5,8 @@ import { get, online } from "./api.ts";
 import { type Query, queryString } from "./router.ts";
 
 const REFRESH_MS = 3000;
+/** A page of more items costs the brokers more, so it is refreshed less often. */
+const LARGE_PAGE = { count: 100, refreshMs: 10_000 };
 
 export interface Resource<T> {
   /** The latest value. It stays when a refresh fails. */
@@ -65,7 +67,9 @@ export function useResource<T>(
 }
 
 /** The response to a GET request. */
-export function useApi<T>(target: string, query: Query = {}, everyMs = REFRESH_MS): Resource<T> {
+export function useApi<T>(target: string, query: Query = {}, wantedMs = REFRESH_MS): Resource<T> {
+  const isLarge = Number(query["limit"]) > LARGE_PAGE.count;
+  const everyMs = isLarge ? Math.max(wantedMs, LARGE_PAGE.refreshMs) : wantedMs;
   const variant = queryString(query);
   return useResource(target, (signal) => get<T>(target, query, signal), { everyMs, variant });
 }

@@ -31,6 +31,7 @@ export function readable(key: string, value: string): string | undefined {
 const COLUMNS: readonly Column<Setting>[] = [
   {
     title: "Setting",
+    sort: (row) => row.key,
     cell: ({ key, documentation }) => (
       <span class="mono" title={`${key}: ${documentation}`}>
         {key}
@@ -39,8 +40,6 @@ const COLUMNS: readonly Column<Setting>[] = [
   },
   {
     title: "Value",
-    width: 24,
-    narrowWidth: 6.5,
     cell: ({ key, value }) => (
       <>
         <span class="mono" title={value}>
@@ -52,7 +51,8 @@ const COLUMNS: readonly Column<Setting>[] = [
   },
   {
     title: "Set by",
-    width: 11,
+    sort: (row) => row.source,
+    whole: true,
     wideOnly: true,
     cell: (setting) => (
       <span class="row">
@@ -72,8 +72,6 @@ const COLUMNS: readonly Column<Setting>[] = [
 const EDIT: Column<Setting> = {
   title: "Edit",
   hideTitle: true,
-  width: 3.5,
-  narrowWidth: 2.75,
   cell: (setting) => (
     <Button
       compact

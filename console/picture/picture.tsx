@@ -1,19 +1,31 @@
 /** Draws a frame: brokers as columns, replicas as strips of offsets, and clients at the sides. */
 import type { VNode } from "preact";
+import type { BrokerState, BrokerStatus } from "../lib/cluster-state.ts";
 import { compact, count, number, shownId } from "../lib/format.ts";
 import { groupHref } from "../lib/router.ts";
 import { Icon } from "../ui/icon.tsx";
 import { Badge } from "../ui/status.tsx";
 import { type Frame, type ReplicaFrame, type RowFrame, STRIP_COUNT } from "./frame.ts";
 
-type Broker = Frame["brokers"][number];
+type Broker = Pick<BrokerState, "id" | "state">;
 
 /** From this offset on, the figures do not fit beside the role. */
 const LONG_OFFSET = 9990;
 const ROLES = { leader: "Leader", follower: "Follower", "out of sync": "Out of sync" } as const;
 
-export function Picture(props: { frame: Frame; controllerId?: number | null | undefined }): VNode {
-  const { brokers, group, rows, topic } = props.frame;
+const isDown = (state: BrokerStatus): boolean => state === "fenced" || state === "silent";
+
+export function Picture(props: {
+  frame: Frame;
+  controllerId?: number | null | undefined;
+  /** The states that the rest of the page shows. They replace those of the frame. */
+  states?: readonly Broker[] | undefined;
+}): VNode {
+  const { group, rows, topic } = props.frame;
+  const brokers = props.frame.brokers.map(({ answered, id, state }): Broker => {
+    const own = answered || state === "fenced" ? state : "silent";
+    return props.states?.find((each) => each.id === id) ?? { id, state: own };
+  });
   return (
     <>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a wide picture must scroll by keyboard */}
@@ -68,17 +80,17 @@ export function Picture(props: { frame: Frame; controllerId?: number | null | un
 }
 
 function BrokerHead({ broker, isController }: { broker: Broker; isController: boolean }): VNode {
-  const { id, answered, state } = broker;
+  const { id, state } = broker;
   return (
-    <th scope="col" class="picture-broker" data-down={!answered}>
+    <th scope="col" class="picture-broker" data-down={isDown(state)}>
       <div class="picture-name">
-        <Icon name={answered ? "brokers" : "bad"} />
+        <Icon name={isDown(state) ? "bad" : "brokers"} />
         <span class="grow">Broker {id}</span>
-        {!answered && (
+        {isDown(state) && (
           <Badge tone="bad">{state === "fenced" ? "Down · fenced" : "No answer"}</Badge>
         )}
-        {answered && state !== "alive" && <Badge tone="warn">Shutting down</Badge>}
-        {answered && state === "alive" && isController && <Badge tone="info">Controller</Badge>}
+        {state === "shutting down" && <Badge tone="warn">Shutting down</Badge>}
+        {state === "alive" && isController && <Badge tone="info">Controller</Badge>}
       </div>
     </th>
   );
@@ -106,10 +118,10 @@ function Row({ row, brokers }: { row: RowFrame; brokers: readonly Broker[] }): V
           </span>
         </div>
       </th>
-      {brokers.map(({ id, answered }) => {
+      {brokers.map(({ id, state }) => {
         const replica = replicas.find(({ brokerId }) => brokerId === id);
         return (
-          <td key={id} class="picture-broker" data-down={!answered}>
+          <td key={id} class="picture-broker" data-down={isDown(state)}>
             {replica && <Replica replica={replica} row={row} />}
           </td>
         );

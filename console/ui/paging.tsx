@@ -7,14 +7,14 @@ import { Search } from "./fields.tsx";
 import { Empty } from "./states.tsx";
 
 const PAGE_SIZE = 50;
+/** The browser sorts, so a sorted list loads as much as the API gives in one page. */
+const SORTED_PAGE_SIZE = 1000;
 
 /** The API's `offset` and `limit` for the page that the URL names. */
 export function pageQuery(): { offset: number; limit: number } {
   const page = Number(param("page"));
-  return {
-    offset: (Number.isInteger(page) && page > 0 ? page - 1 : 0) * PAGE_SIZE,
-    limit: PAGE_SIZE,
-  };
+  const limit = param("sort") === undefined ? PAGE_SIZE : SORTED_PAGE_SIZE;
+  return { offset: (Number.isInteger(page) && page > 0 ? page - 1 : 0) * limit, limit };
 }
 
 export function ListSearch({ label }: { label: string }): VNode {
@@ -28,7 +28,7 @@ export function ListSearch({ label }: { label: string }): VNode {
 }
 
 export function NoMatch({ noun }: { noun: string }): VNode {
-  const all = hrefWith({ search: null, state: null, page: null });
+  const all = hrefWith({ search: null, state: null, type: null, page: null });
   return (
     <Empty
       icon="search"
@@ -54,6 +54,7 @@ export function Pager(props: {
           offset < total &&
           `${number(offset + 1)}–${number(Math.min(offset + limit, total))} of `}
         {count(total, props.noun)}
+        {last > 1 && param("sort") !== undefined && ", sorted within this page"}
       </span>
       {(last > 1 || current > 1) && (
         <span class="row">

@@ -1,4 +1,4 @@
-/** A table that renders only the visible rows of a long list. */
+/** A sortable table that renders only the visible rows of a long list. */
 import {
   elementScroll,
   observeElementOffset,
@@ -7,24 +7,27 @@ import {
 } from "@tanstack/virtual-core";
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { navigate } from "../lib/router.ts";
+import { navigate, param, setParams } from "../lib/router.ts";
+import { nextSort, type SortValue, sorted, sortKey } from "../lib/sorting.ts";
 
 /** In pixels, as in styles/table.css. */
 const ROW_HEIGHT = 40;
 const LONG_COUNT = 60;
-/** The least width of a column that has no width of its own, in rem. */
-const FLEXIBLE_WIDTH = 8;
 
 export interface Column<T> {
   readonly title: string;
+  /** A shorter title for a phone. */
+  readonly narrowTitle?: string;
   readonly cell: (row: T) => ComponentChildren;
-  /** In rem. Columns without a width share the rest. */
-  readonly width?: number;
-  /** The width on a phone, if it differs. */
-  readonly narrowWidth?: number;
+  /** Makes the column sortable. */
+  readonly sort?: (row: T) => SortValue;
+  /** Never cuts the column's text. If a table is too narrow, the widest other columns give way. */
+  readonly whole?: boolean;
+  /** Aligns to the right, and implies `whole`. */
   readonly number?: boolean;
   /** Leaves the column out on a phone. */
   readonly wideOnly?: boolean;
+  /** For a column of buttons, which takes no spare width. */
   readonly hideTitle?: boolean;
 }
 
@@ -36,18 +39,18 @@ export function Table<T>(props: {
   /** Where a click on the row leads. One cell must hold the same link, for the keyboard. */
   rowHref?: (row: T) => string;
 }): VNode {
-  const { columns, rows, rowHref } = props;
+  const { columns, rowHref } = props;
+  const rows = inOrder(props.rows, columns);
   const frame = useRef<HTMLElement>(null);
   const long = rows.length > LONG_COUNT;
   const visible = useVisibleRange(frame, rows.length);
   const [start, end] = long ? visible : [0, rows.length];
-  const widths = {
-    "--table-width": widthOf(columns.map((column) => column.width)),
-    "--table-narrow-width": widthOf(
-      columns
-        .filter((column) => !column.wideOnly)
-        .map((column) => column.narrowWidth ?? column.width),
-    ),
+  const tracks = {
+    "--columns": columns.map(trackOf).join(" "),
+    "--narrow-columns": columns
+      .filter((column) => !column.wideOnly)
+      .map(trackOf)
+      .join(" "),
   };
   const spacer = (count: number): VNode | false =>
     count > 0 && (
@@ -68,13 +71,11 @@ export function Table<T>(props: {
       // biome-ignore lint/a11y/noNoninteractiveTabindex: the table must scroll by keyboard
       tabIndex={0}
     >
-      <table class="table" style={widths} aria-rowcount={rows.length + 1}>
+      <table class="table" style={tracks} aria-rowcount={rows.length + 1}>
         <thead>
           <tr aria-rowindex={1}>
             {columns.map((column) => (
-              <th key={column.title} scope="col" class={classOf(column)} style={styleOf(column)}>
-                <span class={column.hideTitle ? "visually-hidden" : undefined}>{column.title}</span>
-              </th>
+              <Heading key={column.title} column={column} />
             ))}
           </tr>
         </thead>
@@ -105,14 +106,45 @@ function classOf<T>({ number, wideOnly }: Column<T>): string {
   return `${number ? "number" : ""} ${wideOnly ? "wide-only" : ""}`;
 }
 
-function styleOf<T>({ width, narrowWidth = width }: Column<T>): Record<string, string> {
-  return width === undefined
-    ? {}
-    : { "--width": `${width}rem`, "--narrow-width": `${narrowWidth}rem` };
+function trackOf<T>({ hideTitle, number, whole }: Column<T>): string {
+  if (hideTitle) return "max-content";
+  return number || whole ? "minmax(max-content, auto)" : "minmax(4.5rem, auto)";
 }
 
-function widthOf(widths: readonly (number | undefined)[]): string {
-  return `${widths.reduce<number>((sum, width = FLEXIBLE_WIDTH) => sum + width, 0)}rem`;
+function directionOf<T>({ sort, title }: Column<T>): "ascending" | "descending" | undefined {
+  if (sort === undefined) return undefined;
+  if (param("sort") === sortKey(title)) return "ascending";
+  return param("sort") === `-${sortKey(title)}` ? "descending" : undefined;
+}
+
+function inOrder<T>(rows: readonly T[], columns: readonly Column<T>[]): readonly T[] {
+  const column = columns.find(directionOf);
+  return column?.sort ? sorted(rows, column.sort, directionOf(column) === "descending") : rows;
+}
+
+function Heading<T>({ column }: { column: Column<T> }): VNode {
+  const { hideTitle, narrowTitle, number = false, sort, title } = column;
+  const text = narrowTitle ? (
+    <>
+      <span class="wide-only">{title}</span>
+      <span class="narrow-only">{narrowTitle}</span>
+    </>
+  ) : (
+    <span class={hideTitle ? "visually-hidden" : undefined}>{title}</span>
+  );
+  const reorder = (): void =>
+    setParams({ sort: nextSort(param("sort"), sortKey(title), number), page: null });
+  return (
+    <th scope="col" class={classOf(column)} aria-sort={directionOf(column)}>
+      {sort ? (
+        <button type="button" title={`Sort by ${title.toLowerCase()}`} onClick={reorder}>
+          {text}
+        </button>
+      ) : (
+        text
+      )}
+    </th>
+  );
 }
 
 const rowHeight = (): number => ROW_HEIGHT;

@@ -75,6 +75,12 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await picture("acls");
   expect(await accessibilityViolations(page)).toEqual([]);
 
+  await open("topics/orders");
+  await follow("ACLs");
+  await shows("topics that start with ord");
+  await open("access/acls?topic=salaries");
+  await shows("No ACLs yet");
+
   await follow("Explain");
   await fill({ User: "alice", "Resource name": "orders" });
   await press("Explain");
@@ -123,6 +129,7 @@ it("stays usable for a user who may read one topic, until the user is deleted", 
   for (const path of [
     "topics",
     "topics/orders/partitions",
+    "topics/orders/consumers",
     "topics/orders/settings",
     "groups",
     "schemas",

@@ -58,6 +58,14 @@ const column = (index: number): Promise<string[]> =>
   page.locator(`main tbody tr:not(.spacer) td:nth-child(${index})`).allTextContents();
 const [OFFSET, KEY, VALUE] = [3, 4, 5];
 
+/** The text of the elements that are too narrow for it. */
+const clipped = (selector: string): Promise<string[]> =>
+  page
+    .locator(selector)
+    .evaluateAll((all) =>
+      all.filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent),
+    );
+
 async function expectAccessible(): Promise<void> {
   expect(await accessibilityViolations(page)).toEqual([]);
 }
@@ -103,7 +111,7 @@ describe("the shell", () => {
     );
     expect(sizes.length).toBeGreaterThan(3);
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(100_000);
-    expect(await column(2)).toEqual(["Alive", "Alive", "Alive"]);
+    await expect.poll(() => column(2)).toEqual(["Alive", "Alive", "Alive"]);
     await expect
       .poll(async () => {
         await producer.send({ topic: "customers", key: "alice", value: "{}" });
@@ -157,6 +165,7 @@ describe("the shell", () => {
       "topics",
       "topics/orders",
       "topics/orders/partitions",
+      "topics/orders/consumers",
       "topics/orders/settings",
       "groups",
       "groups/billing",
@@ -172,6 +181,12 @@ describe("the shell", () => {
         PHONE.width,
       ]);
     }
+    await button("More").click();
+    expect(await clipped(".navigation, .navigation > *")).toEqual([]);
+    await link("Topics").click();
+    await link("Transactions").waitFor({ state: "hidden" });
+    await link("orders").click();
+    await page.locator("td:nth-child(2)").first().waitFor();
     await expectAccessible();
   });
 });
@@ -183,9 +198,14 @@ describe("topics", () => {
     await expectAccessible();
     await link("Create topic").click();
     await field("Name").fill("audit");
+    await expect
+      .poll(() => field("Replication factor").getAttribute("placeholder"))
+      .toBe("3 (default)");
+    await expect.poll(() => field("Retention").textContent()).toMatch(/^7 d \(default\)/);
     await field("Partitions").fill("2");
     await field("Replication factor").fill("7");
-    await field("Settings").fill("retention.ms=3600000");
+    await field("Retention").selectOption("1 h");
+    await field("Settings").fill("max.message.bytes=4096");
     await button("Create topic").click();
     await shows(/7/, dialog().getByRole("alert"));
     await expectAccessible();
@@ -199,6 +219,7 @@ describe("topics", () => {
     await field("Value").fill("7200000");
     await submit("Save");
     await shows("7200000 (2 h)");
+    await shows("4096 (4 KiB)");
     await expectAccessible();
     expect(await runShownCommand(page)).toMatch(/retention.ms +DYNAMIC_TOPIC_CONFIG.* 7200000/);
     await link("Edit retention.ms").click();
@@ -212,6 +233,21 @@ describe("topics", () => {
     await expect.poll(() => column(3)).toEqual(["In sync", "In sync", "In sync"]);
     await expectAccessible();
 
+    const fill = () =>
+      Promise.all(
+        [0, 1, 2].map((partition) => producer.send({ topic: "audit", partition, value: "old" })),
+      );
+    await fill();
+    await link("Empty topic").click();
+    await runShownCommand();
+    expect(await contentsOf("audit")).toEqual([]);
+    await fill();
+    await open("topics/audit?dialog=empty");
+    await shows(/^3 records$/);
+    await field("Type the topic's name to confirm").fill("audit");
+    await submit("Empty topic");
+    await shows("No records yet");
+
     await link("Delete topic").click();
     await field("Type the topic's name to confirm").fill("audi");
     expect(await button("Delete topic").isDisabled()).toBe(true);
@@ -221,6 +257,31 @@ describe("topics", () => {
       .poll(async () => (await admin.listTopics()).map(({ name }) => name))
       .not.toContain("audit");
     expect(page.url()).toBe(`${origin()}/console/topics`);
+  });
+
+  it("sorts by a column, and cuts no text while there is space", async () => {
+    const long = "warehouse.inventory.adjustments.europe-west.v2";
+    await admin.createTopics([{ name: long, partitions: 1 }]);
+    await page.setViewportSize({ width: 1280, height: 800 });
+    await open("topics");
+    await button("Partitions").click();
+    await page.reload();
+    await expect.poll(() => column(3)).toEqual(["6", "3", "3", "1"]);
+    await button("Partitions").click();
+    await expect.poll(() => column(3)).toEqual(["1", "3", "3", "6"]);
+    expect(await clipped("th, td")).toEqual([]);
+  });
+
+  it("lists a topic's consumers, and explains what cannot be done", async () => {
+    await open("topics/orders");
+    await link("Consumers").click();
+    await expect.poll(() => column(1)).toEqual(["billing", "warehouse"]);
+    await link("ACLs").click();
+    await link("Add ACL").click();
+    await shows("An ACL cannot be added", dialog());
+    await open("topics/customers/consumers?dialog=empty");
+    await shows("No group reads this topic");
+    await shows("only compacted", dialog());
   });
 
   it("keeps a search in the URL", async () => {
@@ -282,12 +343,16 @@ describe("records", () => {
     await expect.poll(async () => (await ids())[0]).toBe(id);
   });
 
-  it("filters with CEL, and reports a bad expression", async () => {
+  it("filters with CEL or a word, and reports a bad expression", async () => {
     await open("topics/orders");
     await page.getByLabel("Filter").fill('value.id < 1004 && headers.source == "app"');
     await page.keyboard.press("Enter");
     await shows(`2 records of ${ORDERS_COUNT} scanned`);
     expect(await ids()).toEqual([3, 0]);
+    await page.getByLabel("Filter").fill("1007");
+    await page.keyboard.press("Enter");
+    await shows(`1 record of ${ORDERS_COUNT} scanned`);
+    expect(await ids()).toEqual([7]);
     await page.getByLabel("Filter").fill("value.id <");
     await page.keyboard.press("Enter");
     await shows("filter is not valid", page.getByRole("alert"));
@@ -453,6 +518,8 @@ describe("groups", () => {
     await link("Next page").click();
     await shows("51–100 of 120 groups");
     expect((await column(1))[0]).toBe("many-150");
+    await open("groups?search=many&sort=-group");
+    await expect.poll(async () => (await column(1))[0]).toBe("many-219");
   });
 });
 
@@ -492,7 +559,7 @@ describe("the other pages", () => {
   });
 
   it("gives snippets that reach this cluster", async () => {
-    await open("connect");
+    await open("client-setup");
     await link("Create it").click();
     await submit("Create topic");
     await open("connect");
@@ -514,8 +581,8 @@ describe("a broker that dies", () => {
     await producer.send({ topic: "steady", value: "before" });
     await shows("before");
     const idle = await openTab(browser);
-    await idle.page.goto(`${origin()}/console/connect`);
-    await shows("Addresses", idle.page);
+    await idle.page.goto(`${origin()}/console/`);
+    await shows("The cluster is healthy.", idle.page);
 
     await cluster.killBroker(1);
     await shows("Broker 1, which serves this page, does not answer.");
@@ -531,6 +598,9 @@ describe("a broker that dies", () => {
     await other.page.getByRole("link", { name: "__consumer_offsets" }).waitFor();
     expect([...(await accessibilityViolations(other.page)), ...other.defects]).toEqual([]);
     await other.page.close();
+    await shows("The cluster's state is unknown.", idle.page);
+    await shows(/^As of /, idle.page);
+    expect(await idle.page.getByRole("main").innerText()).not.toMatch(/healthy|Alive|Live/);
     // This section's code is still on the broker.
     await idle.page.getByRole("link", { name: "Groups" }).click();
     await shows("The broker did not send this page.", idle.page);

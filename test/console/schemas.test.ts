@@ -106,6 +106,18 @@ it("registers versions, explains a broken rule, and shows the difference", async
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(PHONE.width);
 });
 
+it("opens a long difference at its first change, and lists _schemas as internal", async () => {
+  const fields = Array.from({ length: 50 }, (_, n) => ({ name: `f${n}`, type: "int", default: 0 }));
+  await register("long", order(...fields.slice(0, -1)));
+  await register("long", order(...fields));
+  await open("schemas/long?compare=1");
+  const change = await page.locator("ins").boundingBox();
+  const text = await page.locator(".diff pre").boundingBox();
+  expect((change?.y ?? Infinity) - (text?.y ?? 0)).toBeLessThan(text?.height ?? 0);
+  expect((await api("GET /topics?search=_schemas")).json.topics).toEqual([]);
+  expect((await api("GET /topics/_schemas")).json.internal).toBe(true);
+});
+
 it("searches and pages subjects, sets a level, and deletes in two steps", async () => {
   await register(MARKUP, '{"type":"object"}', "JSON");
   for (let n = 10; n < 61; n++) await register(`sensor-${n}`, '"double"');
@@ -135,6 +147,8 @@ it("produces by a subject, decodes, and keeps the bytes in a copy and an export"
   await api("POST /topics/sales/records", { value: broken, valueEncoding: "base64" });
   await open("topics/sales?dialog=produce");
   await expect.poll(() => field("Value subject").inputValue()).toBe("sales-value");
+  await dialog().getByRole("button", { name: "Insert value template" }).click();
+  await expect.poll(() => field("Value").inputValue()).toBe('{\n  "id": 0,\n  "customer": ""\n}');
   await field("Value").fill('{"id":"x"}');
   await dialog().getByRole("button", { name: "Send" }).click();
   await shows("does not fit version 1");
@@ -168,6 +182,9 @@ it("produces by a subject, decodes, and keeps the bytes in a copy and an export"
   ]);
   await open("topics/sales?record=0-0");
   await shows("Not decoded: ");
+  await open("topics/sales");
+  await link("Value schema").click();
+  await link("Version 1").waitFor();
 });
 
 it("explains how to turn the registry on", async () => {

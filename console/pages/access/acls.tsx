@@ -3,10 +3,10 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { param, queryString } from "../../lib/router.ts";
+import { hrefWith, param, queryString, topicHref } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Notice } from "../../ui/status.tsx";
 import type { Column } from "../../ui/table.tsx";
 import { type Acl, actionColumn, itemToDelete, List } from "./list.tsx";
 import { completed, EMPTY_REQUEST, flagsOf, RequestFields } from "./request-fields.tsx";
@@ -29,36 +29,61 @@ const commandOf = (verb: "add" | "remove", acl: Acl): string =>
   });
 
 const COLUMNS: readonly Column<Acl>[] = [
-  { title: "Principal", cell: ({ principal }) => principal },
+  { title: "Principal", sort: (row) => row.principal, cell: ({ principal }) => principal },
   {
     title: "Permission",
-    width: 7,
+    sort: (row) => row.permission,
+    whole: true,
     cell: ({ permission }) => (
       <Badge tone={permission === "deny" ? "bad" : "good"}>{permission}</Badge>
     ),
   },
-  { title: "Operation", width: 10, narrowWidth: 7, cell: ({ operation }) => operation },
-  { title: "Resource", cell: resourceOf },
-  { title: "Host", width: 9, wideOnly: true, cell: ({ host }) => (host === "*" ? "any" : host) },
+  {
+    title: "Operation",
+    sort: (row) => row.operation,
+    whole: true,
+    cell: ({ operation }) => operation,
+  },
+  { title: "Resource", sort: (row) => resourceOf(row), cell: resourceOf },
+  {
+    title: "Host",
+    sort: (row) => row.host,
+    whole: true,
+    wideOnly: true,
+    cell: ({ host }) => (host === "*" ? "any" : host),
+  },
   actionColumn<Acl>("delete", (acl) => `Remove: ${sentenceOf(acl)}`, JSON.stringify),
 ];
 
 export function Acls(): VNode {
   const item = itemToDelete<Acl>();
+  const topic = param("topic");
+  const dialog =
+    param("dialog") === "create" ? (
+      <Add />
+    ) : (
+      item?.principal !== undefined && <Remove acl={item as Acl} />
+    );
+  const query = topic === undefined ? {} : { resourceType: "topic", resourceName: topic };
   return (
     <>
-      <List name="acls" noun="ACL" columns={COLUMNS}>
+      {topic !== undefined && (
+        <Notice tone="info">
+          This lists the ACLs that apply to the topic <a href={topicHref(topic)}>{topic}</a>: by
+          name, by prefix or by wildcard.{" "}
+          <a href={hrefWith({ topic: null, page: null })}>Show all ACLs</a>
+        </Notice>
+      )}
+      <List name="acls" noun="ACL" columns={COLUMNS} query={query} dialog={dialog}>
         A producer needs to write its topic. A consumer needs to read its topic and its group. Super
         users need no ACL.
       </List>
-      {param("dialog") === "create" && <Add />}
-      {item?.principal !== undefined && <Remove acl={item as Acl} />}
     </>
   );
 }
 
 function Add(): VNode {
-  const [request, setRequest] = useState(EMPTY_REQUEST);
+  const [request, setRequest] = useState({ ...EMPTY_REQUEST, resourceName: param("topic") ?? "" });
   const [isPrefix, setPrefix] = useState(false);
   const [isDeny, setDeny] = useState(false);
   const [host, setHost] = useState("");

@@ -3,9 +3,10 @@ import type { ComponentChildren, VNode } from "preact";
 import { RequestError } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { useApi } from "../../lib/resource.ts";
-import { hrefWith, param } from "../../lib/router.ts";
+import { hrefWith, param, type Query } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
+import { Dialog } from "../../ui/dialog.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
@@ -20,12 +21,16 @@ export function List<Name extends "users" | "acls" | "quotas", Row>(props: {
   name: Name;
   noun: string;
   columns: readonly Column<Row>[];
+  /** Narrows the list. */
+  query?: Query;
+  /** The open dialog. It appears once it is known that the feature is on. */
+  dialog?: ComponentChildren;
   /** What the empty list says. */
   children: ComponentChildren;
 }): VNode {
   const { name, noun } = props;
   const search = param("search");
-  const resource = useApi<Page<Name, Row>>(`/${name}`, { search, ...pageQuery() });
+  const resource = useApi<Page<Name, Row>>(`/${name}`, { search, ...props.query, ...pageQuery() });
   if (isSecurityOff(resource.error)) return <SecurityOff />;
   return (
     <>
@@ -60,6 +65,7 @@ export function List<Name extends "users" | "acls" | "quotas", Row>(props: {
         </Loaded>
       </Card>
       <Command line={ottla(`${noun.toLowerCase()} list`)} />
+      {(resource.value || resource.error) && props.dialog}
     </>
   );
 }
@@ -69,16 +75,34 @@ function isSecurityOff(error: Error | undefined): boolean {
 }
 
 function SecurityOff(): VNode {
+  const commands = (
+    <>
+      <Command line="ottla dev --secure" />
+      <Command line="ottla security init --hosts broker-1,broker-2,broker-3" />
+    </>
+  );
+  const advice =
+    "The first command starts a local cluster with TLS, logins and ACLs. The second writes the certificates and settings for a real one.";
   return (
     <>
       <Card>
         <Empty icon="access" tone="neutral" title="ACLs are off">
-          Every client may do everything. The first command starts a local cluster with TLS, logins
-          and ACLs. The second writes the certificates and settings for a real one.
+          Every client may do everything. {advice}
         </Empty>
       </Card>
-      <Command line="ottla dev --secure" />
-      <Command line="ottla security init --hosts broker-1,broker-2,broker-3" />
+      {commands}
+      {param("dialog") === "create" && (
+        <Dialog title="Turn ACLs on first">
+          <div class="dialog-body stack">
+            <p>
+              An ACL cannot be added, because the brokers do not set{" "}
+              <code>authorizer.class.name</code> and would not enforce it.
+            </p>
+            <p>{advice}</p>
+            {commands}
+          </div>
+        </Dialog>
+      )}
     </>
   );
 }
@@ -92,7 +116,6 @@ export function actionColumn<Row>(
   return {
     title: dialog === "edit" ? "Edit" : "Delete",
     hideTitle: true,
-    width: 3.5,
     cell: (row) => (
       <Button
         kind="quiet"

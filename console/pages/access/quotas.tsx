@@ -34,14 +34,23 @@ const flagsOf = (entity: Entity): Options =>
 const rate = (value: number | undefined): string => (value === undefined ? "" : `${size(value)}/s`);
 
 const COLUMNS: readonly Column<Quota>[] = [
-  { title: "Applies to", cell: ({ entity }) => titleOf(entity) },
+  {
+    title: "Applies to",
+    sort: (row) => titleOf(row.entity),
+    cell: ({ entity }) => titleOf(entity),
+  },
   {
     title: "Produce",
-    width: 8,
+    sort: (row) => row.values.producer_byte_rate,
     number: true,
     cell: ({ values }) => rate(values.producer_byte_rate),
   },
-  { title: "Fetch", width: 8, number: true, cell: ({ values }) => rate(values.consumer_byte_rate) },
+  {
+    title: "Fetch",
+    sort: (row) => row.values.consumer_byte_rate,
+    number: true,
+    cell: ({ values }) => rate(values.consumer_byte_rate),
+  },
   {
     title: "Other",
     wideOnly: true,

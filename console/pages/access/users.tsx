@@ -13,7 +13,7 @@ import { actionColumn, List, type User } from "./list.tsx";
 const nameOf = ({ name }: User): string => name;
 
 const COLUMNS: readonly Column<User>[] = [
-  { title: "User", cell: nameOf },
+  { title: "User", sort: (row) => row.name, cell: nameOf },
   {
     title: "Mechanisms",
     wideOnly: true,

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { samples } from "../../lib/cluster.ts";
-import type { Broker, Cluster } from "../../lib/contract.ts";
+import type { BrokerState, ClusterState } from "../../lib/cluster-state.ts";
 import { number, size, UNKNOWN } from "../../lib/format.ts";
 import { href } from "../../lib/router.ts";
 import { Badge, Meter } from "../../ui/status.tsx";
@@ -10,11 +10,13 @@ const STATES = {
   alive: ["good", "Alive"],
   "shutting down": ["warn", "Shutting down"],
   fenced: ["bad", "Fenced"],
+  silent: ["bad", "No answer"],
+  unknown: ["neutral", "Unknown"],
 } as const;
 
-const brokerHref = ({ id }: Broker): string => href(["brokers", String(id)]);
+const brokerHref = ({ id }: BrokerState): string => href(["brokers", String(id)]);
 
-export function BrokerState({ broker }: { broker: Broker }): VNode {
+export function BrokerBadge({ broker }: { broker: BrokerState }): VNode {
   const [tone, label] = STATES[broker.state];
   return (
     <Badge tone={tone} dot>
@@ -23,10 +25,10 @@ export function BrokerState({ broker }: { broker: Broker }): VNode {
   );
 }
 
-export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
-  const rates = samples.value.at(-1)?.brokers;
+export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
+  const rates = cluster.stale ? undefined : samples.value.at(-1)?.brokers;
   const mostLeaders = Math.max(...cluster.brokers.map(({ leaders }) => leaders));
-  const rate = ({ id }: Broker, name: "bytesIn" | "bytesOut"): string => {
+  const rate = ({ id }: BrokerState, name: "bytesIn" | "bytesOut"): string => {
     const value = rates?.get(id)?.[name];
     return value === undefined ? UNKNOWN : `${size(value)}/s`;
   };
@@ -39,6 +41,7 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
       columns={[
         {
           title: "Broker",
+          sort: (row) => row.id,
           cell: (broker) => (
             <>
               <a class="with-badge" href={brokerHref(broker)}>
@@ -50,9 +53,9 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
         },
         {
           title: "State",
-          width: 8,
-          narrowWidth: 5.75,
-          cell: (broker) => <BrokerState broker={broker} />,
+          sort: (row) => row.state,
+          whole: true,
+          cell: (broker) => <BrokerBadge broker={broker} />,
         },
         {
           title: "Address",
@@ -66,7 +69,7 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
         },
         {
           title: "Leaders",
-          width: 9,
+          sort: (row) => row.leaders,
           number: true,
           wideOnly: true,
           cell: ({ leaders }) => (
@@ -78,8 +81,7 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
         },
         {
           title: "In sync",
-          width: 8,
-          narrowWidth: 5.5,
+          sort: (row) => row.inSyncReplicas,
           number: true,
           cell: ({ inSyncReplicas, replicas }) => (
             <>
@@ -89,14 +91,14 @@ export function BrokerTable({ cluster }: { cluster: Cluster }): VNode {
         },
         {
           title: "In",
-          width: 7,
+          sort: ({ id }) => rates?.get(id)?.bytesIn,
           number: true,
           wideOnly: true,
           cell: (broker) => rate(broker, "bytesIn"),
         },
         {
           title: "Out",
-          width: 7,
+          sort: ({ id }) => rates?.get(id)?.bytesOut,
           number: true,
           wideOnly: true,
           cell: (broker) => rate(broker, "bytesOut"),

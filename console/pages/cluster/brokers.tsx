@@ -1,8 +1,9 @@
 /** The brokers with the controller quorum, and the page of one broker. */
 import type { VNode } from "preact";
 import { path } from "../../lib/api.ts";
-import { ottla, useCluster } from "../../lib/cluster.ts";
-import type { Broker, Cluster, LogDirs, Settings } from "../../lib/contract.ts";
+import { ottla, useClusterState } from "../../lib/cluster.ts";
+import type { BrokerState, ClusterState } from "../../lib/cluster-state.ts";
+import type { LogDirs, Settings } from "../../lib/contract.ts";
 import { count, duration, number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, param, segments, setParams } from "../../lib/router.ts";
@@ -13,16 +14,17 @@ import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { SettingsList } from "../settings.tsx";
-import { BrokerState, BrokerTable } from "./broker-table.tsx";
+import { BrokerBadge, BrokerTable } from "./broker-table.tsx";
 import { JobCard } from "./job.tsx";
 import { PlanDialog } from "./plan-dialog.tsx";
+import { MarkedIfStale } from "./stale.tsx";
 import { Upgrade } from "./upgrade.tsx";
 
 const BACK = { label: "Brokers", href: href(["brokers"]) };
 const SLOW_REFRESH_MS = 10_000;
 
 export function BrokersSection(): VNode {
-  const resource = useCluster();
+  const resource = useClusterState();
   const [, id] = segments();
   if (id !== undefined && resource.value !== undefined) {
     const broker = resource.value.brokers.find((each) => String(each.id) === id);
@@ -48,7 +50,7 @@ export function BrokersSection(): VNode {
     >
       <Loaded resource={resource}>
         {(cluster) => (
-          <>
+          <MarkedIfStale cluster={cluster} error={resource.error}>
             <Upgrade cluster={cluster} />
             <JobCard />
             <Card>
@@ -56,7 +58,7 @@ export function BrokersSection(): VNode {
             </Card>
             <Quorum cluster={cluster} />
             <Command line={ottla("cluster describe")} />
-          </>
+          </MarkedIfStale>
         )}
       </Loaded>
       {param("dialog") === "rebalance" && <PlanDialog />}
@@ -64,7 +66,7 @@ export function BrokersSection(): VNode {
   );
 }
 
-function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }): VNode {
+function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: ClusterState }): VNode {
   if (quorum === null) {
     return (
       <Card title="Controller quorum">
@@ -93,11 +95,13 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }):
         columns={[
           {
             title: "Node",
+            sort: (row) => row.id,
             cell: ({ id }) => <a href={href(["brokers", String(id)])}>Broker {id}</a>,
           },
           {
             title: "Role",
-            width: 6.5,
+            sort: (row) => row.role,
+            whole: true,
             cell: ({ role }) => <Badge tone={role === "Leader" ? "info" : "neutral"}>{role}</Badge>,
           },
           {
@@ -107,15 +111,15 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }):
           },
           {
             title: "Log end offset",
-            width: 9,
+            sort: (row) => row.matchIndex,
             number: true,
             wideOnly: true,
             cell: ({ matchIndex }) => number(matchIndex),
           },
-          { title: "Lag", width: 6.5, number: true, cell: ({ lag }) => number(lag) },
+          { title: "Lag", sort: (row) => row.lag, number: true, cell: ({ lag }) => number(lag) },
           {
             title: "Last contact",
-            width: 9,
+            sort: (row) => row.lastContactMs,
             number: true,
             wideOnly: true,
             cell: ({ lastContactMs: ms }) => (ms < 0 ? "Never" : `${duration(ms)} ago`),
@@ -126,7 +130,7 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: Cluster }):
   );
 }
 
-function BrokerPage({ broker, controller }: { broker: Broker; controller: boolean }): VNode {
+function BrokerPage({ broker, controller }: { broker: BrokerState; controller: boolean }): VNode {
   const { id, endpoints, metadataVersions: versions } = broker;
   const directories = useApi<LogDirs>(path`/brokers/${id}/log-dirs`, {}, SLOW_REFRESH_MS);
   const settings = useApi<Settings>(path`/brokers/${id}/configs`, {}, SLOW_REFRESH_MS);
@@ -139,7 +143,7 @@ function BrokerPage({ broker, controller }: { broker: Broker; controller: boolea
       }
       badges={
         <>
-          <BrokerState broker={broker} />
+          <BrokerBadge broker={broker} />
           {controller && <Badge tone="info">Controller</Badge>}
         </>
       }

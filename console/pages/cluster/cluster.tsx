@@ -1,8 +1,9 @@
 /** The first page: health in sentences, totals, replication, throughput and brokers. */
 import type { VNode } from "preact";
-import { useCluster } from "../../lib/cluster.ts";
-import type { Cluster } from "../../lib/contract.ts";
-import { count, number } from "../../lib/format.ts";
+import { useState } from "preact/hooks";
+import { useClusterState } from "../../lib/cluster.ts";
+import type { ClusterState, SampledBrokers } from "../../lib/cluster-state.ts";
+import { count, number, UNKNOWN } from "../../lib/format.ts";
 import { href, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
@@ -10,37 +11,38 @@ import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { BrokerTable } from "./broker-table.tsx";
 import { Replication } from "./replication.tsx";
+import { AsOf, MarkedIfStale } from "./stale.tsx";
 import { Throughput } from "./throughput.tsx";
 
 export function ClusterPage(): VNode {
-  const resource = useCluster();
+  const [sampled, setSampled] = useState<SampledBrokers>();
+  const resource = useClusterState(sampled);
   return (
     <Page
       title="Cluster"
       summary={<span class="mono">{resource.value?.clusterId ?? "\u00a0"}</span>}
-      actions={<Button label="Connect a client" icon="connect" href={href(["connect"])} />}
+      actions={<Button label="Set up a client" icon="connect" href={href(["client-setup"])} />}
     >
       <Loaded resource={resource}>
         {(cluster) => (
-          <>
-            <Health cluster={cluster} current={resource.error === undefined} />
+          <MarkedIfStale cluster={cluster} error={resource.error}>
+            {!cluster.stale && <Health cluster={cluster} />}
             <Totals cluster={cluster} />
-            <Replication cluster={cluster} />
-            <Throughput />
-            <Card title="Brokers">
+            <Replication cluster={cluster} onSample={setSampled} />
+            <Throughput cluster={cluster} />
+            <Card title="Brokers" aside={<AsOf cluster={cluster} />}>
               <BrokerTable cluster={cluster} />
             </Card>
-          </>
+          </MarkedIfStale>
         )}
       </Loaded>
     </Page>
   );
 }
 
-function Health({ cluster, current }: { cluster: Cluster; current: boolean }): VNode | null {
+function Health({ cluster }: { cluster: ClusterState }): VNode {
   const { problems, brokers, counts } = cluster;
   if (problems.length === 0) {
-    if (!current) return null;
     return (
       <Notice tone="good">
         <strong>The cluster is healthy.</strong>{" "}
@@ -81,17 +83,19 @@ function withLinks(sentence: string, topics: readonly string[]): (string | VNode
   ];
 }
 
-function Totals({ cluster: { brokers, counts } }: { cluster: Cluster }): VNode {
+function Totals({ cluster: { brokers, counts, stale } }: { cluster: ClusterState }): VNode {
   const alive = brokers.filter(({ state }) => state === "alive").length;
-  const { underReplicatedPartitions: behind, offlinePartitions: offline } = counts;
+  const [behind, offline] = stale
+    ? []
+    : [counts.underReplicatedPartitions, counts.offlinePartitions];
   return (
     <Stats
       stats={[
         {
           label: "Brokers up",
-          value: alive,
+          value: stale ? UNKNOWN : alive,
           unit: `of ${brokers.length}`,
-          tone: alive < brokers.length ? "warn" : undefined,
+          tone: !stale && alive < brokers.length ? "warn" : undefined,
         },
         { label: "Topics", value: number(counts.topics) },
         {
@@ -99,8 +103,8 @@ function Totals({ cluster: { brokers, counts } }: { cluster: Cluster }): VNode {
           value: number(counts.partitions),
           hint: "Includes the partitions of internal topics",
         },
-        { label: "Under-replicated", value: number(behind), tone: behind > 0 ? "warn" : undefined },
-        { label: "Offline", value: number(offline), tone: offline > 0 ? "bad" : undefined },
+        { label: "Under-replicated", value: number(behind), tone: behind ? "warn" : undefined },
+        { label: "Offline", value: number(offline), tone: offline ? "bad" : undefined },
       ]}
     />
   );

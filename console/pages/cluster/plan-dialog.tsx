@@ -115,7 +115,7 @@ function Preview({ plan }: { plan: Plan }): VNode {
         rows={brokers}
         rowKey={({ id }) => id}
         columns={[
-          { title: "Broker", width: 5, cell: ({ id }) => id },
+          { title: "Broker", whole: true, cell: ({ id }) => id },
           column("Replicas", "replicas"),
           column("Leaders", "leaders"),
           column("Size", "bytes", size),

@@ -1,8 +1,9 @@
 /** The live picture of one topic's partitions. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
+import type { ClusterState, SampledBrokers } from "../../lib/cluster-state.ts";
 import { servedBy } from "../../lib/connection.ts";
-import type { Cluster, GroupPage, TopicPage } from "../../lib/contract.ts";
+import type { GroupPage, TopicPage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, param, setParams } from "../../lib/router.ts";
@@ -13,12 +14,18 @@ import { Select } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
+import { AsOf } from "./stale.tsx";
 
 const PARTITIONS_COUNT = 6;
 const LISTS_EVERY_MS = 5000;
 
 /** The lists offer the first page of topics and groups. The URL may name any other. */
-export function Replication({ cluster }: { cluster: Cluster }): VNode {
+export function Replication(props: {
+  cluster: ClusterState;
+  /** Receives the brokers as the picture sees them, while it is live. */
+  onSample: (brokers: SampledBrokers | undefined) => void;
+}): VNode {
+  const { cluster, onSample } = props;
   const [paused, setPaused] = useState(false);
   const topics = useApi<TopicPage>("/topics", {}, LISTS_EVERY_MS);
   const groups = useApi<GroupPage>("/groups", {}, LISTS_EVERY_MS).value?.groups ?? [];
@@ -30,6 +37,8 @@ export function Replication({ cluster }: { cluster: Cluster }): VNode {
   const offset = Math.max(0, Math.trunc(Number(param("from"))) || 0);
   const live = useFrame(topic, { offset, limit: PARTITIONS_COUNT, group }, paused);
   const { frame } = live;
+  const sampled = live.isLive ? frame?.brokers : undefined;
+  useLayoutEffect(() => onSample(sampled), [JSON.stringify(sampled)]);
   if (topic === undefined) {
     return (
       <Card title="Replication">{topics.value || topics.error ? <NoTopic /> : <Loading />}</Card>
@@ -42,7 +51,10 @@ export function Replication({ cluster }: { cluster: Cluster }): VNode {
   };
   const controls = (
     <div class="picture-controls">
-      {frame && (paused ? <Badge>Paused</Badge> : <LiveBadge isLive={live.isLive} />)}
+      <AsOf cluster={cluster} />
+      {frame &&
+        !cluster.stale &&
+        (paused ? <Badge>Paused</Badge> : <LiveBadge isLive={live.isLive} />)}
       <Select
         bare
         label="Topic"
@@ -83,7 +95,11 @@ export function Replication({ cluster }: { cluster: Cluster }): VNode {
   const end = Math.min(offset + PARTITIONS_COUNT, frame.total);
   return (
     <Card title="Replication" aside={controls}>
-      <Picture frame={frame} controllerId={cluster.controllerId} />
+      <Picture
+        frame={frame}
+        controllerId={cluster.controllerId}
+        states={paused ? undefined : cluster.brokers}
+      />
       {(frame.total > PARTITIONS_COUNT || offset > 0) && (
         <div class="card-footer">
           {offset < end ? `Partitions ${offset} to ${end - 1}` : "No partitions"} of{" "}

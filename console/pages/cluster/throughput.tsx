@@ -1,12 +1,14 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { samples } from "../../lib/cluster.ts";
+import type { ClusterState } from "../../lib/cluster-state.ts";
 import { compact, dateTime, number, size } from "../../lib/format.ts";
 import { param, setParams } from "../../lib/router.ts";
 import { totalRate } from "../../lib/throughput.ts";
 import { Segments } from "../../ui/button.tsx";
 import { Chart, type Point } from "../../ui/chart.tsx";
 import { Card } from "../../ui/layout.tsx";
+import { AsOf } from "./stale.tsx";
 
 const SERIES = [
   { name: "recordsIn", label: "Records in", unit: "records/s", format: number, tick: compact },
@@ -14,7 +16,7 @@ const SERIES = [
   { name: "bytesOut", label: "Bytes out", unit: "per second", format: size, tick: size },
 ] as const;
 
-export function Throughput(): VNode {
+export function Throughput({ cluster }: { cluster: ClusterState }): VNode {
   const series = SERIES.find(({ name }) => name === param("chart")) ?? SERIES[0];
   const [hovered, setHovered] = useState<Point>();
   const points = useMemo(
@@ -28,12 +30,15 @@ export function Throughput(): VNode {
     <Card
       title="Throughput"
       aside={
-        <Segments
-          label="Series"
-          options={SERIES.map(({ label }) => label)}
-          value={series.label}
-          onChange={choose}
-        />
+        <>
+          <AsOf cluster={cluster} />
+          <Segments
+            label="Series"
+            options={SERIES.map(({ label }) => label)}
+            value={series.label}
+            onChange={choose}
+          />
+        </>
       }
     >
       <p class="chart-figure">

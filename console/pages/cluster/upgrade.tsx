@@ -2,7 +2,8 @@
 import type { VNode } from "preact";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Cluster, UpgradeResult } from "../../lib/contract.ts";
+import type { ClusterState } from "../../lib/cluster-state.ts";
+import type { UpgradeResult } from "../../lib/contract.ts";
 import { useResource } from "../../lib/resource.ts";
 import { param, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
@@ -10,7 +11,11 @@ import { ActionDialog } from "../../ui/dialog.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 
-export function Upgrade({ cluster: { brokers, metadataVersion } }: { cluster: Cluster }): VNode {
+export function Upgrade({
+  cluster: { brokers, metadataVersion },
+}: {
+  cluster: ClusterState;
+}): VNode {
   const highest = Math.max(...brokers.map(({ metadataVersions }) => metadataVersions?.max ?? 0));
   return (
     <>

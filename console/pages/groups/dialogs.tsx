@@ -155,21 +155,16 @@ function Preview({ plan: { offsets } }: { plan: ResetPlan }): VNode {
           },
           {
             title: "Committed",
-            width: 9.5,
-            narrowWidth: 6,
             number: true,
             cell: ({ currentOffset }) => number(currentOffset),
           },
           {
             title: "New offset",
-            width: 9.5,
-            narrowWidth: 6,
             number: true,
             cell: ({ newOffset }) => <strong>{number(newOffset)}</strong>,
           },
           {
             title: "New lag",
-            width: 7,
             number: true,
             wideOnly: true,
             cell: ({ newLag }) => number(newLag),

@@ -162,6 +162,7 @@ function Offsets({ group }: { group: Group }): VNode {
         columns={[
           {
             title: "Topic",
+            sort: (row) => row.topic,
             cell: ({ topic, partition, currentOffset, logStartOffset }) => (
               <a
                 href={topicHref(topic, undefined, {
@@ -175,25 +176,29 @@ function Offsets({ group }: { group: Group }): VNode {
               </a>
             ),
           },
-          { title: "Partition", width: 5, number: true, cell: ({ partition }) => partition },
+          {
+            title: "Partition",
+            sort: (row) => row.partition,
+            number: true,
+            cell: ({ partition }) => partition,
+          },
           {
             title: isShared ? "Start offset" : "Committed",
-            width: 9.5,
+            sort: (row) => row.currentOffset,
             number: true,
             wideOnly: true,
             cell: ({ currentOffset }) => number(currentOffset),
           },
           {
             title: "Log end",
-            width: 9.5,
+            sort: (row) => row.logEndOffset,
             number: true,
             wideOnly: true,
             cell: ({ logEndOffset }) => number(logEndOffset),
           },
           {
             title: "Lag",
-            width: 12,
-            narrowWidth: 6.5,
+            sort: (row) => row.lag,
             number: true,
             cell: ({ lag }) => (
               <>
@@ -204,7 +209,7 @@ function Offsets({ group }: { group: Group }): VNode {
           },
           {
             title: "Time behind",
-            width: 8,
+            sort: (row) => row.lagMs,
             number: true,
             wideOnly: true,
             cell: ({ lagMs }) => (lagMs === 0 ? <span class="soft">None</span> : duration(lagMs)),
@@ -248,6 +253,7 @@ function Members({ group }: { group: Group }): VNode {
       columns={[
         {
           title: "Client",
+          sort: (row) => row.clientId,
           cell: ({ clientId, memberId, protocol, revoking = [], waitsFor }) => (
             <>
               <strong class="with-badge">{shownId(clientId)}</strong>
@@ -262,6 +268,7 @@ function Members({ group }: { group: Group }): VNode {
         },
         {
           title: "Member id",
+          sort: (row) => row.memberId,
           wideOnly: true,
           cell: ({ memberId }) => (
             <span class="mono soft" title={memberId}>
@@ -271,7 +278,8 @@ function Members({ group }: { group: Group }): VNode {
         },
         {
           title: "Host",
-          width: 11,
+          sort: (row) => row.host,
+          whole: true,
           wideOnly: true,
           cell: ({ host }) => <span class="mono soft">{host}</span>,
         },

@@ -2,18 +2,16 @@
 import type { VNode } from "preact";
 import { ottla } from "../../lib/cluster.ts";
 import type { GroupPage } from "../../lib/contract.ts";
-import { number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { groupHref, href, param, segments, setParams } from "../../lib/router.ts";
+import { href, param, segments, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
-import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
+import { ListSearch, NoMatch, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
-import { Meter, Notice } from "../../ui/status.tsx";
-import { Table } from "../../ui/table.tsx";
-import { GROUP_STATES, GROUP_TYPES, GroupStateBadge, GroupView } from "./group.tsx";
+import { GROUP_STATES, GROUP_TYPES, GroupView } from "./group.tsx";
+import { GroupTable, MissingGroups } from "./group-table.tsx";
 
 const STATE_OPTIONS = [
   ["", "All states"] as const,
@@ -35,9 +33,7 @@ function GroupList(): VNode {
       title="Groups"
       summary="The consumers of a group divide partitions among them. The workers of a share group divide records."
     >
-      {resource.value?.complete === false && (
-        <Notice tone="warn">A coordinator did not answer, so some groups are missing.</Notice>
-      )}
+      <MissingGroups page={resource.value} />
       <Card>
         <div class="toolbar">
           <ListSearch label="Search groups" />
@@ -65,7 +61,7 @@ function GroupList(): VNode {
               <Empty
                 icon="groups"
                 title="No groups yet"
-                actions={<Button label="Connect a consumer" href={href(["connect"])} />}
+                actions={<Button label="Set up a consumer" href={href(["client-setup"])} />}
               >
                 A group appears when a consumer subscribes with a group id.
               </Empty>
@@ -75,56 +71,5 @@ function GroupList(): VNode {
       </Card>
       <Command line={ottla("group list")} />
     </Page>
-  );
-}
-
-function GroupTable({ page }: { page: GroupPage }): VNode {
-  const largest = Math.max(...page.groups.map(({ lag }) => lag ?? 0));
-  return (
-    <>
-      <Table
-        label="List of groups"
-        rows={page.groups}
-        rowKey={({ groupId }) => groupId}
-        rowHref={({ groupId }) => groupHref(groupId)}
-        columns={[
-          {
-            title: "Group",
-            cell: ({ groupId }) => (
-              <a href={groupHref(groupId)} title={groupId}>
-                {shownId(groupId)}
-              </a>
-            ),
-          },
-          { title: "Type", width: 7, wideOnly: true, cell: ({ type }) => GROUP_TYPES[type] },
-          { title: "State", width: 8, cell: ({ state }) => <GroupStateBadge state={state} /> },
-          {
-            title: "Topics",
-            wideOnly: true,
-            cell: ({ topics }) => <span class="soft">{topics.slice(0, 20).join(", ")}</span>,
-          },
-          {
-            title: "Members",
-            width: 6,
-            number: true,
-            wideOnly: true,
-            cell: ({ members }) => number(members),
-          },
-          {
-            title: "Lag",
-            width: 12,
-            narrowWidth: 6,
-            number: true,
-            cell: ({ lag }) => (
-              <>
-                {number(lag)}
-                <Meter value={lag ?? 0} max={largest} />
-              </>
-            ),
-          },
-        ]}
-      />
-      <Pager noun="group" page={page} />
-    </>
   );
 }

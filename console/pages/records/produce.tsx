@@ -8,10 +8,13 @@ import type { ProduceResponse, Topic, TopicRecord } from "../../lib/contract.ts"
 import { isJson } from "../../lib/json-text.ts";
 import { parsePairs } from "../../lib/pairs.ts";
 import { queryString, setParams } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
+import { Notice } from "../../ui/status.tsx";
 import { REGISTRY_OPTION } from "../schemas/command.ts";
 import { useSubjectNames } from "../schemas/subject-names.ts";
+import { loadTemplate } from "../schemas/template/load.ts";
 import { dumpContent } from "./dump.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
 
@@ -44,7 +47,7 @@ export function Produce(props: {
   const [form, setForm] = useState<Form>(original ? formOf(recordValue(original)) : "text");
   const [headers, setHeaders] = useState(originalHeaders);
   const [partition, setPartition] = useState("");
-  const subjects = useSubjectNames(props.topic.name);
+  const subjects = useSubjectNames(props.topic.name) ?? [];
   const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
   // A copy keeps its bytes unless a subject is chosen.
   const subjectOf = (part: "key" | "value"): string => {
@@ -59,6 +62,18 @@ export function Produce(props: {
     if (stored?.decoded === undefined || (subject === "") === (subjectOf(part) === "")) return;
     (part === "key" ? setKey : setValue)(subject === "" ? (stored.data ?? "") : stored.decoded);
     if (part === "value") setForm(subject === "" ? "base64" : "text");
+  }
+  const [templateError, setTemplateError] = useState<string>();
+  function insert(part: "key" | "value"): void {
+    setTemplateError(undefined);
+    loadTemplate(subjectOf(part)).then(
+      (template) => {
+        if (part === "key") return setKey(JSON.stringify(template));
+        setValue(JSON.stringify(template, null, 2));
+        setForm("text");
+      },
+      (error: Error) => setTemplateError(error.message),
+    );
   }
 
   // Fields that were not edited keep their bytes, which the form cannot always express.
@@ -127,7 +142,7 @@ export function Produce(props: {
       <TextField
         label="Value"
         mono
-        rows={5}
+        rows={Math.min(Math.max(value.split("\n").length, 5), 14)}
         disabled={form === "null"}
         value={value}
         onChange={setValue}
@@ -139,6 +154,21 @@ export function Produce(props: {
               : undefined
         }
       />
+      {(keySubject || valueSubject) && (
+        <div class="row">
+          {keySubject && (
+            <Button compact label="Insert key template" onClick={() => insert("key")} />
+          )}
+          {valueSubject && (
+            <Button compact label="Insert value template" onClick={() => insert("value")} />
+          )}
+        </div>
+      )}
+      {templateError && (
+        <Notice tone="warn" alert>
+          No template could be made: {templateError}
+        </Notice>
+      )}
       {subjects.length > 0 && (
         <div class="fields">
           <Select

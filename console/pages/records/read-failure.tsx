@@ -6,9 +6,10 @@ import { Failure } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 
 const EXAMPLES = {
+  "By word": <code>alice</code>,
+  "By phrase": <code>"retry (2 of 3)"</code>,
   "By key": <code>key == "alice"</code>,
   "By JSON field": <code>{'value.total > 100 && value.status == "paid"'}</code>,
-  "By text": <code>text.contains("timeout")</code>,
   "By header": <code>headers.source == "web"</code>,
   "By position": <code>{"partition == 2 && offset >= 1000"}</code>,
 };
@@ -23,7 +24,10 @@ export function ReadFailure({ error, retry }: { error: Error; retry: () => void 
         <pre>{printable(error.message)}</pre>
       </Notice>
       <div class="card-body stack">
-        <p>A filter is a condition in CEL, the Common Expression Language.</p>
+        <p>
+          A filter is text to find in keys and values, or a condition in CEL, the Common Expression
+          Language.
+        </p>
         <Facts facts={EXAMPLES} />
       </div>
     </>

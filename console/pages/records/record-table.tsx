@@ -10,8 +10,6 @@ import { subjectHref, TYPE_NAMES } from "../schemas/names.ts";
 import { bytesOf, hex, type Payload, recordKey, recordValue } from "./payload.ts";
 
 const PREVIEW_LENGTH = 200;
-/** In rem. */
-const DIGIT_WIDTH = 0.56;
 
 export const recordId = ({ partition, offset }: TopicRecord): string => `${partition}-${offset}`;
 const recordHref = (record: TopicRecord): string => hrefWith({ record: recordId(record) });
@@ -41,7 +39,7 @@ export function Preview({ payload }: { payload: Payload }): VNode {
 
 const SCHEMA_COLUMN: Column<TopicRecord> = {
   title: "Schema",
-  width: 7,
+  whole: true,
   wideOnly: true,
   cell: ({ valueSchema: schema }) =>
     schema?.subject &&
@@ -52,24 +50,24 @@ const SCHEMA_COLUMN: Column<TopicRecord> = {
     ),
 };
 
-/** `offsetWidth` is in rem. */
-const columnsOf = (offsetWidth: number, hasSchemas: boolean): readonly Column<TopicRecord>[] => [
+const columnsOf = (hasSchemas: boolean): readonly Column<TopicRecord>[] => [
   {
     title: "Time",
-    width: 13,
+    sort: (row) => row.timestamp,
+    whole: true,
     wideOnly: true,
     cell: ({ timestamp }) => <span class="soft">{dateTime(timestamp)}</span>,
   },
   {
     title: "Partition",
-    width: 5,
+    sort: (row) => row.partition,
     number: true,
-    wideOnly: true,
+    narrowTitle: "Part.",
     cell: ({ partition }) => partition,
   },
   {
     title: "Offset",
-    width: offsetWidth,
+    sort: (row) => row.offset,
     number: true,
     cell: (record) => (
       <a
@@ -82,15 +80,15 @@ const columnsOf = (offsetWidth: number, hasSchemas: boolean): readonly Column<To
   },
   {
     title: "Key",
-    width: 7.5,
-    narrowWidth: 5,
+    sort: (row) => recordKey(row).decoded ?? recordKey(row).data,
+
     cell: (record) => <Preview payload={recordKey(record)} />,
   },
   { title: "Value", cell: (record) => <Preview payload={recordValue(record)} /> },
   ...(hasSchemas ? [SCHEMA_COLUMN] : []),
   {
     title: "Size",
-    width: 5.5,
+    sort: (row) => row.sizeBytes,
     number: true,
     wideOnly: true,
     cell: ({ sizeBytes }) => <span class="soft">{size(sizeBytes)}</span>,
@@ -98,15 +96,11 @@ const columnsOf = (offsetWidth: number, hasSchemas: boolean): readonly Column<To
 ];
 
 export function RecordTable({ records }: { records: readonly TopicRecord[] }): VNode {
-  const digits = String(records.reduce((most, { offset }) => Math.max(most, offset), 0)).length;
   return (
     <div class="records">
       <Table
         label="List of records"
-        columns={columnsOf(
-          Math.max(5, 1.5 + digits * DIGIT_WIDTH),
-          records.some(({ valueSchema }) => valueSchema?.subject),
-        )}
+        columns={columnsOf(records.some(({ valueSchema }) => valueSchema?.subject))}
         rows={records}
         rowKey={recordId}
         rowHref={recordHref}

@@ -83,6 +83,7 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
         <span role="status">
           {count(records.length, "record")}
           {filtered && ` of ${number(list.scanned)} scanned`}
+          {!done && param("sort") !== undefined && ", sorted among those loaded"}
         </span>
         {loading && filtered ? (
           <Button compact label="Stop" onClick={list.stop} />

@@ -1,6 +1,7 @@
 /** Which records the URL selects, as a request and as a command line. */
 import type { Options } from "../../lib/command-line.ts";
 import { param, type Query } from "../../lib/router.ts";
+import { filterExpression } from "./filter.ts";
 
 export const STARTS = [
   ["newest", "Newest first"],
@@ -35,7 +36,7 @@ export function currentSelection(partitionsCount: number): Selection {
 
 /** The part of a request that applies to every page. */
 export function scopeOf({ partition, filter }: Selection): Query {
-  return { partition, filter, encoding: "text" };
+  return { partition, filter: filter && filterExpression(filter), encoding: "text" };
 }
 
 export function startOf({ from, at }: Selection): Query {

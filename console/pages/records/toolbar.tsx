@@ -13,7 +13,7 @@ import { type Selection, STARTS, type Start } from "./selection.ts";
 const LISTED_PARTITIONS = 100;
 const DEFAULT_AGE_MS = 3_600_000;
 const FILTER_HELP =
-  "A CEL expression over key, value, text, headers, partition, offset and timestamp";
+  "Text to find in keys and values, or a CEL expression over key, value, text, headers, partition, offset and timestamp";
 
 function localTime(iso: string): string {
   const ms = Date.parse(iso);
@@ -117,7 +117,7 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           type="text"
           aria-label="Filter"
           title={FILTER_HELP}
-          placeholder="Filter, such as value.total > 100"
+          placeholder="A word, or value.total > 100"
           spellcheck={false}
           autocapitalize="off"
           value={filter}

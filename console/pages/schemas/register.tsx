@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { callRegistry, isNotFound } from "../../lib/api.ts";
 import type { SchemaType, Subject } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
-import { navigate } from "../../lib/router.ts";
+import { navigate, param } from "../../lib/router.ts";
 import { Command } from "../../ui/code.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
@@ -35,7 +35,7 @@ type Trial = { readonly broken: readonly string[] } | { readonly error: string }
 export function Register(props: { subject?: Subject; latest?: StoredSchema | undefined }): VNode {
   const { subject, latest } = props;
   const [draft, setDraft] = useState<Draft>({
-    name: subject?.name ?? "",
+    name: subject?.name ?? param("item") ?? "",
     type: subject?.latest.type ?? "AVRO",
     text: latest?.text ?? "",
     references: latest?.references.map(referenceLine).join("\n") ?? "",

@@ -1,6 +1,6 @@
 /** A schema's text, and the difference between two. */
 import type { VNode } from "preact";
-import { useMemo } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { count, printable } from "../../lib/format.ts";
 import { indentedJson, isJson, type Token } from "../../lib/json-text.ts";
 import { type DiffLine, diffLines } from "../../lib/line-diff.ts";
@@ -11,6 +11,8 @@ const COLOURED_LENGTH = 50_000;
 const PROTO_TOKEN =
   /(\/\/.*)|("[^"\n]*")|\b(\d+)\b|\b(syntax|package|import|option|message|enum|oneof|map|repeated|optional|required|reserved)\b|\w+|[^\w"/]+|./gs;
 const PROTO_KINDS = ["comment", "string", "number", "word"] as const;
+/** How much of the text stays visible above the first change, in pixels. */
+const CONTEXT_HEIGHT = 80;
 const SIGNS = { same: " ", removed: "-", added: "+" };
 const ELEMENTS = { same: "span", removed: "del", added: "ins" } as const;
 
@@ -35,6 +37,12 @@ function tokensOf(text: string): Token[] {
 }
 
 export function SchemaDiff({ before, after }: { before: string; after: string }): VNode {
+  const frame = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const text = frame.current?.querySelector("pre");
+    const change = text?.querySelector<HTMLElement>("ins, del");
+    text?.scrollTo(0, change ? change.offsetTop - CONTEXT_HEIGHT : 0);
+  }, [before, after]);
   return useMemo(() => {
     const lines = diffLines(before, after);
     const runs: { kind: DiffLine["kind"]; text: string }[] = [];
@@ -46,7 +54,7 @@ export function SchemaDiff({ before, after }: { before: string; after: string })
     }
     const total = (wanted: string): number => lines.filter(({ kind }) => kind === wanted).length;
     return (
-      <div class="field diff">
+      <div ref={frame} class="field diff">
         <p class="soft small">
           {count(total("added"), "line")} added, {total("removed")} removed
         </p>

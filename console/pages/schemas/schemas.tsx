@@ -25,6 +25,7 @@ const SUMMARY =
 const COLUMNS: readonly Column<SubjectSummary>[] = [
   {
     title: "Subject",
+    sort: (row) => row.name,
     cell: ({ name, latest }) => (
       <>
         <a class="with-badge" href={subjectHref(name)} title={name}>
@@ -36,13 +37,14 @@ const COLUMNS: readonly Column<SubjectSummary>[] = [
   },
   {
     title: "Type",
-    width: 8.5,
-    narrowWidth: 7.5,
+    sort: (row) => row.latest.type,
+    whole: true,
     cell: ({ latest }) => <Badge>{TYPE_NAMES[latest.type]}</Badge>,
   },
   {
     title: "Compatibility",
-    width: 13,
+    sort: (row) => row.compatibility,
+    whole: true,
     wideOnly: true,
     cell: ({ compatibility, overridden }) => (
       <span class={overridden ? "mono" : "mono soft"}>{compatibility}</span>
@@ -50,12 +52,17 @@ const COLUMNS: readonly Column<SubjectSummary>[] = [
   },
   {
     title: "Versions",
-    width: 6,
-    narrowWidth: 4.75,
+    sort: (row) => row.versionsCount,
     number: true,
     cell: ({ versionsCount }) => number(versionsCount),
   },
-  { title: "Latest id", width: 7, number: true, wideOnly: true, cell: ({ latest }) => latest.id },
+  {
+    title: "Latest id",
+    sort: (row) => row.latest.id,
+    number: true,
+    wideOnly: true,
+    cell: ({ latest }) => latest.id,
+  },
 ];
 
 export function SchemasSection(): VNode {

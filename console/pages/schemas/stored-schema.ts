@@ -18,7 +18,7 @@ export interface StoredSchema {
 
 export async function loadSchema(
   subject: string,
-  { version }: SubjectVersion,
+  { version }: Pick<SubjectVersion, "version">,
 ): Promise<StoredSchema> {
   const { schema, references = [] } = await callRegistry<{
     schema: string;

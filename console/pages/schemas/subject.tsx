@@ -93,7 +93,7 @@ function Versions({ subject }: { subject: Subject }): VNode {
         </>
       ),
     },
-    { title: "Id", width: 5, number: true, cell: ({ id }) => id },
+    { title: "Id", number: true, cell: ({ id }) => id },
   ];
   return (
     <div class="subject">

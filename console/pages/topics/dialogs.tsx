@@ -3,89 +3,13 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type {
-  NewPartitions,
-  NewTopic,
-  Setting,
-  SettingsChange,
-  Topic,
-} from "../../lib/contract.ts";
+import type { NewPartitions, Setting, SettingsChange, Topic } from "../../lib/contract.ts";
 import { count } from "../../lib/format.ts";
-import { parsePairs } from "../../lib/pairs.ts";
-import { href, navigate, param, topicHref } from "../../lib/router.ts";
-import { ActionDialog } from "../../ui/dialog.tsx";
+import { href, navigate, topicHref } from "../../lib/router.ts";
+import { ActionDialog, Dialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { readable } from "../settings.tsx";
-
-export function CreateTopic(): VNode {
-  const [name, setName] = useState(param("item") ?? "");
-  const [partitions, setPartitions] = useState("");
-  const [replicas, setReplicas] = useState("");
-  const [settings, setSettings] = useState("");
-  const pairs = parsePairs(settings);
-  async function run(): Promise<string> {
-    const bare = pairs.find(([, value]) => value === null);
-    if (bare) throw new Error(`The setting "${bare[0]}" has no value. Write it as name=value.`);
-    const topic: NewTopic = {
-      name,
-      partitions: partitions === "" ? undefined : Number(partitions),
-      replicationFactor: replicas === "" ? undefined : Number(replicas),
-      configs: Object.fromEntries(pairs.map(([key, value]) => [key, value?.trim() ?? ""])),
-    };
-    await send("POST", "/topics", topic);
-    return `Created topic ${name}.`;
-  }
-  const command = ottla("topic create", [name || "NAME"], {
-    partitions: partitions || undefined,
-    "replication-factor": replicas || undefined,
-    config: pairs.map(([key, value]) => `${key}=${value?.trim() ?? ""}`),
-  });
-  return (
-    <ActionDialog
-      title="Create a topic"
-      action="Create topic"
-      command={command}
-      run={run}
-      onDone={() => navigate(topicHref(name), { replace: true })}
-    >
-      <TextField
-        label="Name"
-        required
-        value={name}
-        onChange={setName}
-        hint="Letters, digits, dots, underscores and dashes."
-      />
-      <div class="fields">
-        <TextField
-          label="Partitions"
-          min={1}
-          placeholder="Default"
-          value={partitions}
-          onChange={setPartitions}
-          hint="One consumer of a group reads each."
-        />
-        <TextField
-          label="Replication factor"
-          min={1}
-          placeholder="Default"
-          value={replicas}
-          onChange={setReplicas}
-          hint="Copies of each partition."
-        />
-      </div>
-      <TextField
-        label="Settings"
-        mono
-        rows={2}
-        placeholder="retention.ms=86400000"
-        value={settings}
-        onChange={setSettings}
-        hint="Optional. One name=value per line."
-      />
-    </ActionDialog>
-  );
-}
 
 export function DeleteTopic({ topic: { name, records } }: { topic: Topic }): VNode {
   const [typed, setTyped] = useState("");
@@ -107,6 +31,51 @@ export function DeleteTopic({ topic: { name, records } }: { topic: Topic }): VNo
         This deletes the topic and{" "}
         {records === null ? "all its records" : `its ${count(records, "record")}`} from every
         broker. It cannot be undone.
+      </Notice>
+      <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />
+    </ActionDialog>
+  );
+}
+
+export function EmptyTopic(props: { topic: Topic; onEmptied: () => void }): VNode {
+  const { cleanupPolicy, name, partitions, records } = props.topic;
+  const [typed, setTyped] = useState("");
+  const title = `Empty ${name}`;
+  if (!cleanupPolicy.includes("delete")) {
+    return (
+      <Dialog title={title}>
+        <p class="dialog-body">
+          Records cannot be deleted from a topic that is only compacted. First set{" "}
+          <a href={topicHref(name, "settings", { dialog: "setting", item: "cleanup.policy" })}>
+            cleanup.policy
+          </a>{" "}
+          to <code>compact,delete</code>, which also turns retention on.
+        </p>
+      </Dialog>
+    );
+  }
+  async function run(): Promise<string> {
+    await send("DELETE", path`/topics/${name}/records?before=end`);
+    props.onEmptied();
+    return `Emptied topic ${name}.`;
+  }
+  // The shell expands the braces to one option for each partition.
+  const command = ottla("topic delete-records", [name], { before: "0:end" }).replace(
+    "--before 0:end",
+    (first) => (partitions === 1 ? first : `--before={0..${partitions - 1}}:end`),
+  );
+  return (
+    <ActionDialog
+      title={title}
+      action="Empty topic"
+      danger
+      disabled={typed !== name}
+      command={command}
+      run={run}
+    >
+      <Notice tone="bad">
+        This deletes {records === null ? "all records" : count(records, "record")}. It cannot be
+        undone. The topic and its settings stay, and new records continue at the next offsets.
       </Notice>
       <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />
     </ActionDialog>

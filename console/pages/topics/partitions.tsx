@@ -46,7 +46,8 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                 columns={[
                   {
                     title: "Partition",
-                    width: 5.5,
+                    sort: (row) => row.partition,
+                    whole: true,
                     cell: (row) => (
                       <a
                         href={recordsHref(row)}
@@ -56,36 +57,42 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                       </a>
                     ),
                   },
-                  { title: "Replicas on brokers", cell: (row) => <Replicas partition={row} /> },
+                  {
+                    title: "Replicas on brokers",
+                    sort: (row) => row.leader,
+                    cell: (row) => <Replicas partition={row} />,
+                  },
                   {
                     title: "State",
-                    width: 11,
+                    sort: (row) =>
+                      row.leader === null ? -Infinity : row.isr.length - row.replicas.length,
+                    whole: true,
                     wideOnly: true,
                     cell: (row) => <State partition={row} topic={topic} />,
                   },
                   {
                     title: "Leader epoch",
-                    width: 7,
+                    sort: (row) => row.leaderEpoch,
                     number: true,
                     wideOnly: true,
                     cell: ({ leaderEpoch }) => leaderEpoch,
                   },
                   {
                     title: "Start offset",
-                    width: 9.5,
+                    sort: (row) => row.logStartOffset,
                     number: true,
                     wideOnly: true,
                     cell: ({ logStartOffset }) => number(logStartOffset),
                   },
                   {
                     title: "High watermark",
-                    width: 9.5,
+                    sort: (row) => row.highWatermark,
                     number: true,
                     cell: ({ highWatermark }) => number(highWatermark),
                   },
                   {
                     title: "Size",
-                    width: 11.5,
+                    sort: (row) => row.sizeBytes,
                     number: true,
                     wideOnly: true,
                     cell: ({ sizeBytes }) => (

@@ -1,5 +1,6 @@
-/** One topic: its totals, and tabs for records, partitions and settings. */
+/** One topic: its totals, and tabs for records, partitions, consumers and settings. */
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { isNotFound, path } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Settings, Topic } from "../../lib/contract.ts";
@@ -13,13 +14,16 @@ import { Loaded, NotFound } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { Records } from "../records/records.tsx";
 import { SettingsList } from "../settings.tsx";
-import { DeleteTopic, EditSetting } from "./dialogs.tsx";
+import { Consumers } from "./consumers.tsx";
+import { DeleteTopic, EditSetting, EmptyTopic } from "./dialogs.tsx";
 import { Partitions } from "./partitions.tsx";
+import { Related } from "./related.tsx";
 
 const BACK = { label: "Topics", href: href(["topics"]) };
 const TABS = [
   { segment: undefined, label: "Records", View: Records },
   { segment: "partitions", label: "Partitions", View: Partitions },
+  { segment: "consumers", label: "Consumers", View: Consumers },
   { segment: "settings", label: "Settings", View: TopicSettings },
 ] as const;
 
@@ -47,6 +51,8 @@ export function TopicHealth({ topic }: { topic: Topic }): VNode {
 export function TopicView({ name, tab }: { name: string; tab: string | undefined }): VNode {
   const resource = useApi<Topic>(path`/topics/${name}`);
   const topic = resource.value;
+  // The Records tab does not refresh by itself, so it is mounted again.
+  const [emptiedCount, setEmptiedCount] = useState(0);
   const current = TABS.find(({ segment }) => segment === tab) ?? TABS[0];
   if (isNotFound(resource.error)) {
     return (
@@ -66,10 +72,23 @@ export function TopicView({ name, tab }: { name: string; tab: string | undefined
       title={name}
       back={BACK}
       badges={topic && <TopicHealth topic={topic} />}
-      summary={facts?.join(" · ")}
+      summary={
+        topic && (
+          <>
+            {facts?.join(" · ")}
+            <Related topic={topic} />
+          </>
+        )
+      }
       actions={
         topic?.internal === false && (
           <>
+            <Button
+              icon="erase"
+              iconOnly
+              label="Empty topic"
+              href={hrefWith({ dialog: "empty" })}
+            />
             <Button
               icon="trash"
               iconOnly
@@ -96,9 +115,12 @@ export function TopicView({ name, tab }: { name: string; tab: string | undefined
         tabs={TABS.map(({ segment, label }) => ({ label, href: topicHref(name, segment) }))}
       />
       <Loaded resource={resource}>
-        {(value) => <current.View key={value.id} topic={value} />}
+        {(value) => <current.View key={`${value.id} ${emptiedCount}`} topic={value} />}
       </Loaded>
       {topic && param("dialog") === "delete" && <DeleteTopic topic={topic} />}
+      {topic && param("dialog") === "empty" && (
+        <EmptyTopic topic={topic} onEmptied={() => setEmptiedCount(emptiedCount + 1)} />
+      )}
     </Page>
   );
 }

@@ -13,12 +13,13 @@ import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
-import { CreateTopic } from "./dialogs.tsx";
+import { CreateTopic } from "./create-topic.tsx";
 import { TopicHealth, TopicView } from "./topic.tsx";
 
 const COLUMNS: readonly Column<Topic>[] = [
   {
     title: "Topic",
+    sort: (row) => row.name,
     cell: ({ name, internal, cleanupPolicy }) => (
       <>
         <a class="with-badge" href={topicHref(name)} title={name}>
@@ -32,31 +33,35 @@ const COLUMNS: readonly Column<Topic>[] = [
       </>
     ),
   },
-  { title: "Health", width: 12, wideOnly: true, cell: (topic) => <TopicHealth topic={topic} /> },
+  {
+    title: "Health",
+    sort: (row) => -(row.offlinePartitions * 2 ** 32 + row.underReplicatedPartitions),
+    whole: true,
+    wideOnly: true,
+    cell: (topic) => <TopicHealth topic={topic} />,
+  },
   {
     title: "Partitions",
-    width: 6,
-    narrowWidth: 4.75,
+    sort: (row) => row.partitions,
     number: true,
     cell: ({ partitions }) => number(partitions),
   },
   {
     title: "Replicas",
-    width: 7,
+    sort: (row) => row.replicationFactor,
     number: true,
     wideOnly: true,
     cell: ({ replicationFactor }) => replicationFactor,
   },
   {
     title: "Records",
-    width: 9.5,
-    narrowWidth: 6,
+    sort: (row) => row.records,
     number: true,
     cell: ({ records }) => number(records),
   },
   {
     title: "Size",
-    width: 7.5,
+    sort: (row) => row.sizeBytes,
     number: true,
     wideOnly: true,
     cell: ({ sizeBytes }) => size(sizeBytes),

@@ -67,8 +67,8 @@ function Tour({ step }: { step: (typeof STEPS)[number] }): VNode {
       actions={
         <Button
           icon={next ? "right" : "connect"}
-          label={next ? `Next: ${next.name}` : "Connect a client"}
-          href={next?.href ?? href(["connect"])}
+          label={next ? `Next: ${next.name}` : "Set up a client"}
+          href={next?.href ?? href(["client-setup"])}
         />
       }
     >

@@ -22,11 +22,11 @@ const PROTOCOLS = { kafka: "Kafka protocol", grpc: "gRPC", http: "HTTP" } as con
 const SYNTAX =
   /(^# .*)|("[^"\n]*"|'[^'\n]*')|(\b(?:import|const|await|new|for|of|while|if|is|not|try|var|func|package)\b|^from\b)|[\w.-]+|./gm;
 
-export function ConnectPage(): VNode {
+export function ClientSetupPage(): VNode {
   const resource = useCluster(10_000);
   return (
     <Page
-      title="Connect a client"
+      title="Client setup"
       summary="Every protocol reaches the same topics, offsets and groups."
     >
       <Loaded resource={resource}>{(cluster) => <Clients cluster={cluster} />}</Loaded>

@@ -1,0 +1,36 @@
+/** The Consumers tab of a topic: the groups that read it. */
+import type { VNode } from "preact";
+import type { GroupPage, Topic } from "../../lib/contract.ts";
+import { useApi } from "../../lib/resource.ts";
+import { href } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { pageQuery } from "../../ui/paging.tsx";
+import { Empty, Loaded } from "../../ui/states.tsx";
+import { GroupTable, MissingGroups } from "../groups/group-table.tsx";
+
+/** The broker reads the offsets of every group to find those of one topic. */
+const REFRESH_MS = 10_000;
+
+export function Consumers({ topic: { name: topic } }: { topic: Topic }): VNode {
+  const resource = useApi<GroupPage>("/groups", { topic, ...pageQuery() }, REFRESH_MS);
+  const setUp = <Button label="Set up a consumer" href={href(["client-setup"], { topic })} />;
+  return (
+    <>
+      <MissingGroups page={resource.value} />
+      <Card>
+        <Loaded resource={resource}>
+          {(page) =>
+            page.total > 0 ? (
+              <GroupTable page={page} lagTitle="Lag in this topic" />
+            ) : (
+              <Empty icon="groups" title="No group reads this topic" actions={setUp}>
+                A group appears here once it is assigned a partition or has committed an offset.
+              </Empty>
+            )
+          }
+        </Loaded>
+      </Card>
+    </>
+  );
+}

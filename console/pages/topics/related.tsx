@@ -1,0 +1,23 @@
+/** Links from a topic to its schemas and its ACLs. */
+import type { VNode } from "preact";
+import { servedBy } from "../../lib/connection.ts";
+import type { Topic } from "../../lib/contract.ts";
+import { href } from "../../lib/router.ts";
+import { subjectHref } from "../schemas/names.ts";
+import { useSubjectNames } from "../schemas/subject-names.ts";
+
+export function Related({ topic: { internal, name } }: { topic: Topic }): VNode {
+  const subjects = useSubjectNames(name, { others: false });
+  const [key, value] = [`${name}-key`, `${name}-value`];
+  const canHaveSchema = !internal && servedBy.value?.apis.includes("registry");
+  return (
+    <span class="related">
+      {subjects?.includes(key) && <a href={subjectHref(key)}>Key schema</a>}
+      {subjects?.includes(value) && <a href={subjectHref(value)}>Value schema</a>}
+      {canHaveSchema && subjects?.includes(value) === false && (
+        <a href={href(["schemas"], { dialog: "register", item: value })}>Add a schema</a>
+      )}
+      <a href={href(["access", "acls"], { topic: name })}>ACLs</a>
+    </span>
+  );
+}

@@ -10,6 +10,7 @@ import type { PeerChannel } from "../../ports/peer-network.ts";
 const OWN_REQUESTS: ReadonlySet<string> = new Set<ControllerRequestName>([
   "register-broker",
   "alter-partition",
+  "commit-remote-logs",
   "allocate-producer-ids",
   "replicas-failed",
   "assign-directories",

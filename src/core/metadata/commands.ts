@@ -21,6 +21,7 @@ import type {
 } from "../model/ids.ts";
 import type { ReassignmentRequests } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
+import type { RemoteLogRequests } from "./remote-logs.ts";
 import type { SecurityRequests } from "./security-commands.ts";
 
 export interface RegisterBroker {
@@ -227,7 +228,10 @@ export interface QuorumMember {
 }
 
 /** Request and reply by name. */
-export interface ControllerRequests extends SecurityRequests, ReassignmentRequests {
+export interface ControllerRequests
+  extends RemoteLogRequests,
+    SecurityRequests,
+    ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;
     readonly reply: { readonly brokerEpoch: BrokerEpoch; readonly index: LogIndex };

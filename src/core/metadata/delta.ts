@@ -33,6 +33,7 @@ import type {
   PartitionState,
   RegisterBrokerRecord,
 } from "./records.ts";
+import { RemoteDelta, remoteRecords } from "./remote-logs.ts";
 import { storedValue } from "./secret-configs.ts";
 import { SecurityDelta, securityRecords } from "./security-delta.ts";
 
@@ -43,6 +44,7 @@ export class MetadataDelta {
   readonly #topicIds: CopyOnWrite<string, TopicId>;
   readonly #configs: CopyOnWrite<string, ReadonlyMap<string, string>>;
   readonly #security: SecurityDelta;
+  readonly #remote: RemoteDelta;
   /** Partition arrays that this delta made and may change in place. */
   readonly #ownPartitions = new Map<TopicId, PartitionState[]>();
   readonly #changedPartitions = new Map<TopicId, Set<PartitionIndex>>();
@@ -64,6 +66,7 @@ export class MetadataDelta {
     this.#topicIds = new CopyOnWrite(base.topicIds);
     this.#configs = new CopyOnWrite(base.configs);
     this.#security = new SecurityDelta(base);
+    this.#remote = new RemoteDelta(base);
     this.#metadataVersion = base.metadataVersion;
     this.#clusterId = base.clusterId;
     this.#lastBrokerEpoch = base.lastBrokerEpoch;
@@ -93,12 +96,17 @@ export class MetadataDelta {
       const [left, right] = [base.configs.get(resource), next.configs.get(resource)];
       if (!sameConfigs(left, right)) delta.#changedConfigs.add(resource);
     }
+    delta.#remote.compare(next);
     return delta;
   }
 
   /** The changed partitions by topic, including new topics. */
   get changedPartitions(): ReadonlyMap<TopicId, ReadonlySet<PartitionIndex>> {
     return this.#changedPartitions;
+  }
+
+  get changedRemoteLogs(): ReadonlyMap<TopicId, ReadonlySet<PartitionIndex>> {
+    return this.#remote.changed;
   }
 
   get deletedTopics(): ReadonlySet<TopicId> {
@@ -195,6 +203,10 @@ export class MetadataDelta {
       case "reassignment-job-change":
         this.#reassignmentJob = changeJob(this.#reassignmentJob, record);
         return;
+      case "remote-log":
+      case "remote-tokens":
+        this.#remote.replay(record, this.#topics.current);
+        return;
       case "acl":
       case "remove-acl":
       case "scram-credential":
@@ -219,6 +231,7 @@ export class MetadataDelta {
       topicIds: this.#topicIds.current,
       configs: this.#configs.current,
       ...this.#security.current,
+      ...this.#remote.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
@@ -263,6 +276,7 @@ export class MetadataDelta {
     this.#topicIds.change().delete(topic.name);
     this.#changedPartitions.delete(topicId);
     this.#deletedTopics.add(topicId);
+    this.#remote.removeTopic(topicId);
     const resource = configResource("topic", topic.name);
     if (this.#configs.current.has(resource)) {
       this.#configs.change().delete(resource);
@@ -384,6 +398,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       yield { type: "config", resource, name: resourceId.slice(cut + 1), key, value };
     }
   }
+  yield* remoteRecords(image);
   yield* securityRecords(image);
   if (image.reassignmentJob !== undefined)
     yield { type: "reassignment-job", ...image.reassignmentJob };

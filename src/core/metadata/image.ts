@@ -17,6 +17,7 @@ import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
+import type { RemoteLogs } from "./remote-logs.ts";
 
 export interface BrokerRegistration {
   readonly id: BrokerId;
@@ -58,6 +59,9 @@ export interface MetadataImage {
   readonly acls: Acls;
   readonly scramCredentials: ScramCredentials;
   readonly clientQuotas: ClientQuotas;
+  readonly remoteLogs: RemoteLogs;
+  /** The tokens that this cluster may have put into the object store, oldest first. */
+  readonly remoteTokens: readonly string[];
   readonly nextProducerId: number;
   /** The number of unclean elections in the cluster's history, kept so that none goes unnoticed. */
   readonly uncleanElectionsCount: number;
@@ -78,6 +82,8 @@ export const EMPTY_IMAGE: MetadataImage = {
   acls: new Map(),
   scramCredentials: new Map(),
   clientQuotas: new Map(),
+  remoteLogs: new Map(),
+  remoteTokens: [],
   nextProducerId: 0,
   uncleanElectionsCount: 0,
 };

@@ -10,6 +10,7 @@ import { text, utf8 } from "../base/bytes.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
   SECURITY_METADATA_VERSION,
 } from "../model/metadata-version.ts";
@@ -90,6 +91,21 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
   config: { version: 1, since: 1, required: ["resource", "name", "key", "value"] },
   "producer-ids": { version: 1, since: 1, required: ["brokerId", "brokerEpoch", "nextProducerId"] },
   counters: { version: 1, since: 1, required: ["lastBrokerEpoch", "uncleanElectionsCount"] },
+  "remote-log": {
+    version: 1,
+    since: REMOTE_STORAGE_METADATA_VERSION,
+    required: [
+      "topicId",
+      "partition",
+      "revision",
+      "manifest",
+      "startOffset",
+      "endOffset",
+      "lastEpoch",
+      "sizeBytes",
+    ],
+  },
+  "remote-tokens": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["tokens"] },
   acl: { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
   "remove-acl": { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
   "scram-credential": {

@@ -18,6 +18,7 @@ import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
+import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -205,6 +206,8 @@ export type MetadataRecord =
   | ConfigRecord
   | ProducerIdsRecord
   | CountersRecord
+  | RemoteLogRecord
+  | RemoteTokensRecord
   | ReassignmentJobRecord
   | ReassignmentJobChangeRecord
   | SecurityRecord;

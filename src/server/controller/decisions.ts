@@ -15,6 +15,10 @@ import {
   decideThrottleReassignment,
 } from "../../core/metadata/decide/partitions/reassignment-job.ts";
 import { decideAllocateProducerIds } from "../../core/metadata/decide/producer-ids.ts";
+import {
+  decideAddRemoteToken,
+  decideCommitRemoteLogs,
+} from "../../core/metadata/decide/remote-logs.ts";
 import { decideCreateAcls, decideDeleteAcls } from "../../core/metadata/decide/security/acls.ts";
 import { decideAlterClientQuotas } from "../../core/metadata/decide/security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "../../core/metadata/decide/security/scram-credentials.ts";
@@ -42,6 +46,8 @@ export const DECISIONS: {
   "unregister-broker": decideUnregisterBroker,
   "upgrade-cluster": decideUpgradeCluster,
   "alter-partition": decideAlterPartition,
+  "commit-remote-logs": decideCommitRemoteLogs,
+  "add-remote-token": decideAddRemoteToken,
   "create-topics": decideCreateTopics,
   "delete-topics": decideDeleteTopics,
   "create-partitions": decideCreatePartitions,

@@ -76,6 +76,24 @@ export const REQUEST_SHAPES: {
       return lost === undefined ? rest : { ...rest, lost };
     }),
   }),
+  "commit-remote-logs": object({
+    brokerId,
+    brokerEpoch: epoch,
+    partitions: partitions(
+      object({
+        topicId: identifier,
+        partition,
+        leaderEpoch: epoch,
+        revision: integer(1),
+        manifest: nullable(string(128)),
+        startOffset: integer(0),
+        endOffset: integer(0),
+        lastEpoch: epoch,
+        sizeBytes: integer(0),
+      }),
+    ),
+  }),
+  "add-remote-token": object({ token: identifier, stored: list(identifier, 10_000) }),
   "create-topics": object({
     topics: list(
       object({

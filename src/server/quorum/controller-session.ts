@@ -53,6 +53,7 @@ export interface ControllerSessionOptions {
 const REPEATABLE: ReadonlySet<ControllerRequestName> = new Set<ControllerRequestName>([
   "register-broker",
   "alter-partition",
+  "commit-remote-logs",
   "elect-leaders",
   "upgrade-cluster",
   "allocate-producer-ids",

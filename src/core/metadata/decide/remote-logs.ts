@@ -1,0 +1,96 @@
+/**
+ * Decides the commit of an upload. Only the partition's leader may commit, in its epoch, and only the
+ * next revision. A deposed leader can therefore write nothing but orphans.
+ */
+import { OttlaError } from "../../model/errors.ts";
+import { type BrokerId, partitionKey } from "../../model/ids.ts";
+import {
+  REMOTE_STORAGE_METADATA_VERSION,
+  requireMetadataVersion,
+} from "../../model/metadata-version.ts";
+import type { MetadataImage } from "../image.ts";
+import type { MetadataRecord } from "../records.ts";
+import { type RemoteLogCommit, type RemoteLogRequests, remoteRevisionOf } from "../remote-logs.ts";
+import { checkBrokerEpoch, type Decision, itemErrorOf } from "./decision.ts";
+
+type Commit = RemoteLogRequests["commit-remote-logs"];
+type AddToken = RemoteLogRequests["add-remote-token"];
+
+/** The PUT of a token may complete after its timeout, so recent tokens stay although they are not stored. */
+const RECENT_TOKENS_COUNT = 16;
+
+export function decideCommitRemoteLogs(
+  image: MetadataImage,
+  request: Commit["request"],
+): Decision<Commit["reply"]> {
+  requireMetadataVersion(image.metadataVersion, REMOTE_STORAGE_METADATA_VERSION, "remote storage");
+  checkBrokerEpoch(image, request.brokerId, request.brokerEpoch);
+  const records: MetadataRecord[] = [];
+  const seen = new Set<string>();
+  const errors = request.partitions.map((item) =>
+    itemErrorOf(() => {
+      const { leaderEpoch: _epoch, ...log } = item;
+      const key = partitionKey(item.topicId, item.partition);
+      if (seen.has(key)) {
+        throw new OttlaError("DUPLICATE_RESOURCE", `partition ${key} is listed more than once`);
+      }
+      seen.add(key);
+      checkLeader(image, request.brokerId, item);
+      if (isRepeated(image, item)) return;
+      checkRevision(image, item);
+      records.push({ type: "remote-log", ...log });
+    }),
+  );
+  return { records, reply: { errors } };
+}
+
+function checkLeader(image: MetadataImage, brokerId: BrokerId, item: RemoteLogCommit): void {
+  const state = image.topics.get(item.topicId)?.partitions[item.partition];
+  if (state === undefined) {
+    const key = partitionKey(item.topicId, item.partition);
+    throw new OttlaError("UNKNOWN_TOPIC_ID", `partition ${key} is not known`);
+  }
+  if (state.leader !== brokerId || state.leaderEpoch !== item.leaderEpoch) {
+    throw new OttlaError(
+      "FENCED_LEADER_EPOCH",
+      `the leader is broker ${state.leader} in epoch ${state.leaderEpoch}, not broker ${brokerId} in epoch ${item.leaderEpoch}`,
+    );
+  }
+}
+
+/** A request whose response was lost is sent again. */
+function isRepeated(image: MetadataImage, item: RemoteLogCommit): boolean {
+  const current = image.remoteLogs.get(item.topicId)?.get(item.partition);
+  return (
+    current?.revision === item.revision &&
+    current.manifest === item.manifest &&
+    current.startOffset === item.startOffset
+  );
+}
+
+function checkRevision(image: MetadataImage, item: RemoteLogCommit): void {
+  const next = remoteRevisionOf(image, item) + 1;
+  if (item.revision !== next) {
+    throw new OttlaError(
+      "INVALID_UPDATE_VERSION",
+      `the remote log's next revision is ${next}, not ${item.revision}`,
+    );
+  }
+  if (item.startOffset > item.endOffset) {
+    throw new OttlaError(
+      "INVALID_REQUEST",
+      `startOffset ${item.startOffset} is above endOffset ${item.endOffset}`,
+      { field: "startOffset" },
+    );
+  }
+}
+
+export function decideAddRemoteToken(
+  image: MetadataImage,
+  { token, stored }: AddToken["request"],
+): Decision<AddToken["reply"]> {
+  const known = image.remoteTokens;
+  const firstRecent = known.length - RECENT_TOKENS_COUNT;
+  const kept = known.filter((old, at) => at >= firstRecent || stored.includes(old));
+  return { records: [{ type: "remote-tokens", tokens: [...kept, token] }], reply: {} };
+}

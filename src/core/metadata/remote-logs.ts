@@ -1,0 +1,154 @@
+/** What the metadata log knows of the object store: each partition's manifest, and the cluster's tokens. */
+import { assert } from "../base/assert.ts";
+import type {
+  BrokerEpoch,
+  BrokerId,
+  LeaderEpoch,
+  Offset,
+  PartitionIndex,
+  TopicId,
+  TopicPartition,
+} from "../model/ids.ts";
+import { byCodeUnits } from "../security/order.ts";
+import type { ItemError } from "./commands.ts";
+import { CopyOnWrite } from "./copy-on-write.ts";
+import type { MetadataImage } from "./image.ts";
+
+/** The offsets `[startOffset, endOffset)` of a partition are in the store. */
+export interface RemoteLog {
+  /** Rises by one with each commit, from 1. */
+  readonly revision: number;
+  /** The name in the partition's folder. Null if the partition has no objects. */
+  readonly manifest: string | null;
+  /** The first object may begin below it. */
+  readonly startOffset: Offset;
+  /** The tiered end. */
+  readonly endOffset: Offset;
+  /** The leader epoch of the last batch, or -1. */
+  readonly lastEpoch: LeaderEpoch;
+  /** The size of the batches in all listed objects. */
+  readonly sizeBytes: number;
+}
+
+export interface StoredRemoteLog extends RemoteLog {
+  readonly manifest: string;
+}
+
+export type RemoteLogs = ReadonlyMap<TopicId, ReadonlyMap<PartitionIndex, RemoteLog>>;
+
+export interface RemoteLogRecord extends RemoteLog, TopicPartition {
+  readonly type: "remote-log";
+}
+
+/** Replaces the tokens that this cluster may have stored. Any other token is a clone's. */
+export interface RemoteTokensRecord {
+  readonly type: "remote-tokens";
+  readonly tokens: readonly string[];
+}
+
+export interface RemoteLogCommit extends RemoteLog, TopicPartition {
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export interface RemoteLogRequests {
+  readonly "commit-remote-logs": {
+    readonly request: {
+      readonly brokerId: BrokerId;
+      readonly brokerEpoch: BrokerEpoch;
+      readonly partitions: readonly RemoteLogCommit[];
+    };
+    /** In the order of the request. */
+    readonly reply: { readonly errors: readonly (ItemError | null)[] };
+  };
+  readonly "add-remote-token": {
+    /** `stored` has the tokens that the sender found in the store. */
+    readonly request: { readonly token: string; readonly stored: readonly string[] };
+    readonly reply: Record<string, never>;
+  };
+}
+
+/** Undefined if the partition has no objects. */
+export function remoteLogOf(
+  image: MetadataImage,
+  topicId: TopicId,
+  partition: PartitionIndex,
+): StoredRemoteLog | undefined {
+  const log = image.remoteLogs.get(topicId)?.get(partition);
+  return log?.manifest === null ? undefined : (log as StoredRemoteLog | undefined);
+}
+
+/** 0 before the partition's first commit. */
+export function remoteRevisionOf(image: MetadataImage, at: TopicPartition): number {
+  return image.remoteLogs.get(at.topicId)?.get(at.partition)?.revision ?? 0;
+}
+
+type RemoteImage = Pick<MetadataImage, "remoteLogs" | "remoteTokens">;
+
+export class RemoteDelta {
+  readonly changed = new Map<TopicId, Set<PartitionIndex>>();
+  readonly #logs: CopyOnWrite<TopicId, ReadonlyMap<PartitionIndex, RemoteLog>>;
+  /** The maps that this delta made and may change in place. */
+  readonly #own = new Map<TopicId, Map<PartitionIndex, RemoteLog>>();
+  #tokens: readonly string[];
+
+  constructor(base: RemoteImage) {
+    this.#logs = new CopyOnWrite(base.remoteLogs);
+    this.#tokens = base.remoteTokens;
+  }
+
+  get current(): RemoteImage {
+    return { remoteLogs: this.#logs.current, remoteTokens: this.#tokens };
+  }
+
+  /** Notes which partitions differ in a later image. */
+  compare(next: RemoteImage): void {
+    for (const [topicId, logs] of next.remoteLogs) {
+      const old = this.#logs.current.get(topicId);
+      for (const [partition, { revision, manifest }] of logs) {
+        const before = old?.get(partition);
+        if (before?.revision === revision && before.manifest === manifest) continue;
+        this.#touch(topicId, partition);
+      }
+    }
+  }
+
+  replay(record: RemoteLogRecord | RemoteTokensRecord, topics: MetadataImage["topics"]): void {
+    if (record.type === "remote-tokens") {
+      this.#tokens = record.tokens;
+      return;
+    }
+    const { type: _type, topicId, partition, ...log } = record;
+    const exists = topics.get(topicId)?.partitions[partition] !== undefined;
+    assert(exists, `partition ${topicId}-${partition} of a remote log does not exist`);
+    let own = this.#own.get(topicId);
+    if (own === undefined) {
+      own = new Map(this.#logs.current.get(topicId));
+      this.#own.set(topicId, own);
+      this.#logs.change().set(topicId, own);
+    }
+    own.set(partition, log);
+    this.#touch(topicId, partition);
+  }
+
+  removeTopic(topicId: TopicId): void {
+    if (this.#logs.current.has(topicId)) this.#logs.change().delete(topicId);
+    this.#own.delete(topicId);
+    this.changed.delete(topicId);
+  }
+
+  #touch(topicId: TopicId, partition: PartitionIndex): void {
+    this.changed.set(topicId, (this.changed.get(topicId) ?? new Set()).add(partition));
+  }
+}
+
+/** For a snapshot. Equal images give the same records in the same order. */
+export function* remoteRecords(
+  image: RemoteImage,
+): Generator<RemoteLogRecord | RemoteTokensRecord> {
+  for (const [topicId, logs] of [...image.remoteLogs].sort(([a], [b]) => byCodeUnits(a, b))) {
+    for (const [partition, log] of [...logs].sort(([a], [b]) => a - b)) {
+      yield { type: "remote-log", topicId, partition, ...log };
+    }
+  }
+  if (image.remoteTokens.length > 0) yield { type: "remote-tokens", tokens: image.remoteTokens };
+}

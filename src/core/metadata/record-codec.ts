@@ -99,6 +99,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
       "partition",
       "revision",
       "manifest",
+      "tiered",
       "startOffset",
       "endOffset",
       "lastEpoch",

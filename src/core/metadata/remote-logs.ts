@@ -18,9 +18,14 @@ import type { MetadataImage } from "./image.ts";
 export interface RemoteLog {
   /** Rises by one with each commit, from 1. */
   readonly revision: number;
-  /** The name in the partition's folder. Null if the partition has no objects. */
+  /** The name in the partition's folder. Null once the remote log is given up. */
   readonly manifest: string | null;
-  /** The first object may begin below it. */
+  /**
+   * Whether the store is part of the log. Replicas may then drop what it holds, and a new leader
+   * continues it. Otherwise the objects are only a copy for backups.
+   */
+  readonly tiered: boolean;
+  /** The first object may begin below it. DeleteRecords may raise it above `endOffset`. */
   readonly startOffset: Offset;
   /** The tiered end. */
   readonly endOffset: Offset;
@@ -67,7 +72,7 @@ export interface RemoteLogRequests {
   };
 }
 
-/** Undefined if the partition has no objects. */
+/** Undefined if the partition has no manifest. */
 export function remoteLogOf(
   image: MetadataImage,
   topicId: TopicId,

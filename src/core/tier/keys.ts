@@ -1,8 +1,9 @@
 /**
  * Where things lie in the store. A cluster writes and deletes only below its own id.
  *
- *     <clusterId>/data/<topicId>/<partition>/<offset>-<leaderEpoch>-<random>.log|.page|.manifest
+ *     <clusterId>/data/<topicId>/<partition>/<offset>-<epoch>-<revision>-<random>.log|.page|.manifest
  *     <clusterId>/points/<point>.point|.contents
+ *     <clusterId>/tokens/<token>
  */
 import type { ClusterId, LeaderEpoch, Offset, TopicPartition } from "../model/ids.ts";
 
@@ -16,14 +17,30 @@ export function partitionFolder(clusterId: ClusterId, at: TopicPartition): strin
   return `${dataFolder(clusterId)}${at.topicId}/${at.partition}/`;
 }
 
+/** The commit for which an object was written. No other commit may introduce it. */
+export interface Origin {
+  readonly leaderEpoch: LeaderEpoch;
+  readonly revision: number;
+}
+
 /** The random part keeps a PUT that completes late from replacing another object. */
 export function objectName(
   kind: PartitionObjectKind,
   offset: Offset,
-  leaderEpoch: LeaderEpoch,
+  { leaderEpoch, revision }: Origin,
   random: Uint8Array,
 ): string {
-  return `${String(offset).padStart(20, "0")}-${leaderEpoch}-${hex(random)}.${kind}`;
+  return `${String(offset).padStart(20, "0")}-${leaderEpoch}-${revision}-${hex(random)}.${kind}`;
+}
+
+/** Undefined for a name that `objectName` did not make. */
+export function originOf(name: string): Origin | undefined {
+  const match = /^\d{20}-(\d+)-(\d+)-[0-9a-f]+\.(?:log|page|manifest)$/.exec(name);
+  return match === null ? undefined : { leaderEpoch: Number(match[1]), revision: Number(match[2]) };
+}
+
+export function tokensFolder(clusterId: ClusterId): string {
+  return `${clusterId}/tokens/`;
 }
 
 export function pointsFolder(clusterId: ClusterId): string {

@@ -3,7 +3,7 @@
  * the footer, and the footer's length as an int32.
  */
 import { assert } from "../base/assert.ts";
-import { writeInt32 } from "../base/bytes.ts";
+import { concatBytes, writeInt32 } from "../base/bytes.ts";
 import type { Offset } from "../model/ids.ts";
 import { type Batch, lastOffset, splitBatches } from "../record/batch.ts";
 import type { ProducerState } from "../replica/producer-states.ts";
@@ -13,6 +13,8 @@ import type { ObjectEntry } from "./manifest.ts";
 
 export const FOOTER_LENGTH_BYTES = 4;
 const BLOCK_BYTES = 256 * 1024;
+/** More batches in a block are joined: each one costs memory, a checksum call and a write. */
+const BLOCK_PARTS_COUNT = 16;
 
 /** Consecutive whole batches: the smallest part of an object that can be read and checked. */
 export interface Block {
@@ -33,11 +35,13 @@ export interface Footer {
   readonly producers: readonly ProducerState[];
 }
 
-/** Collects the batches of one object without copying them. */
+/** Collects the batches of one object. It copies only small ones. */
 export class LogObjectBuilder {
   readonly #crc32c: Checksum;
   readonly #blockBytes: number;
   readonly #parts: Uint8Array[] = [];
+  /** The batches of the last block. */
+  #open: Uint8Array[] = [];
   readonly #blocks: { -readonly [Field in keyof Block]: Block[Field] }[] = [];
   #dataBytes = 0;
   #endOffset: Offset | undefined;
@@ -61,14 +65,14 @@ export class LogObjectBuilder {
     assert(baseOffset === (this.#endOffset ?? baseOffset), `a gap before offset ${baseOffset}`);
     let block = this.#blocks.at(-1);
     if (block === undefined || block.sizeBytes >= this.#blockBytes) {
+      this.#closeBlock();
       const maxTimestamp = block?.maxTimestamp ?? -1;
       block = { baseOffset, position: this.#dataBytes, sizeBytes: 0, maxTimestamp, crc: 0 };
       this.#blocks.push(block);
     }
     block.sizeBytes += bytes.length;
     block.maxTimestamp = Math.max(block.maxTimestamp, header.maxTimestamp);
-    block.crc = this.#crc32c(bytes, block.crc) >>> 0;
-    this.#parts.push(bytes);
+    this.#open.push(bytes);
     this.#dataBytes += bytes.length;
     this.#endOffset = lastOffset(header) + 1;
   }
@@ -80,7 +84,11 @@ export class LogObjectBuilder {
   ): { readonly parts: readonly Uint8Array[]; readonly entry: ObjectEntry } {
     const [first] = this.#blocks;
     const last = this.#blocks.at(-1);
-    assert(first && last && this.#endOffset !== undefined, "an object without batches");
+    assert(
+      first !== undefined && last !== undefined && this.#endOffset !== undefined,
+      "an object without batches",
+    );
+    this.#closeBlock();
     const footer = encodeDocument("footer", { blocks: this.#blocks, ...state }, this.#crc32c);
     const length = new Uint8Array(FOOTER_LENGTH_BYTES);
     writeInt32(length, 0, footer.length);
@@ -95,6 +103,18 @@ export class LogObjectBuilder {
         maxTimestamp: last.maxTimestamp,
       },
     };
+  }
+
+  #closeBlock(): void {
+    const block = this.#blocks.at(-1);
+    if (block === undefined) return;
+    for (const part of this.#open.length > BLOCK_PARTS_COUNT
+      ? [concatBytes(this.#open)]
+      : this.#open) {
+      block.crc = this.#crc32c(part, block.crc) >>> 0;
+      this.#parts.push(part);
+    }
+    this.#open = [];
   }
 }
 

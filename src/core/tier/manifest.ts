@@ -23,6 +23,8 @@ export interface Span {
 export interface ObjectEntry extends Span {
   /** The size of the whole object. */
   readonly sizeBytes: number;
+  /** Only if no batch has a timestamp. Retention then counts from this time. */
+  readonly uploadedMs?: number | undefined;
 }
 
 export interface Page {
@@ -35,6 +37,11 @@ export interface Manifest {
   readonly objects: readonly ObjectEntry[];
   /** The leader epochs of all listed batches. */
   readonly epochs: readonly EpochStart[];
+  /**
+   * Only for a compacted log. Records below this offset may have replaced older ones in the objects,
+   * so the objects cannot show the log as it was at an earlier offset.
+   */
+  readonly cleanedOffset?: Offset | undefined;
 }
 
 export const EMPTY_MANIFEST: Manifest = { pages: [], objects: [], epochs: [] };

@@ -86,6 +86,7 @@ export const REQUEST_SHAPES: {
         leaderEpoch: epoch,
         revision: integer(1),
         manifest: nullable(string(128)),
+        tiered: boolean,
         startOffset: integer(0),
         endOffset: integer(0),
         lastEpoch: epoch,

@@ -125,6 +125,8 @@ export interface PartitionLog {
   readonly savedHighWatermark: Offset;
   readonly sizeBytes: number;
   readonly segmentsCount: number;
+  /** Oldest first. The last one is active. */
+  readonly segments: readonly SegmentExtent[];
   /** State derived from the batches. `append` and `truncateTo` keep it up to date. */
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
@@ -133,7 +135,7 @@ export interface PartitionLog {
    * read: retention and compaction replace it with a shorter one.
    */
   readonly aborted: AbortedIndex;
-  readonly compaction: CleanedOffsets;
+  readonly compaction: CleanedOffsets & CleaningControl;
   /** Bytes that are queued for writing. */
   readonly queuedBytes: number;
   /** The error that took the replica offline. Undefined while it is online. */
@@ -192,6 +194,24 @@ export interface PartitionLog {
   configure(config: TopicConfig): void;
   /** Settles when everything appended so far is fsynced. */
   flush(): Promise<void>;
+}
+
+export interface SegmentExtent {
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  readonly sizeBytes: number;
+}
+
+/** What a copy of a compacted log needs of the log cleaner. */
+export interface CleaningControl {
+  /** No cleaning begins beyond the offset that this returns. */
+  limit: () => Offset;
+  /** The highest offset that a cleaning may have looked at since the log was opened. */
+  readonly reachedOffset: Offset;
+  /** Rises whenever segments are replaced. */
+  readonly swapsCount: number;
+  /** Aborts the running cleaning, if any, and waits for it to end. */
+  stop(): Promise<void>;
 }
 
 export interface ReadLimits {

@@ -64,6 +64,7 @@ function isRepeated(image: MetadataImage, item: RemoteLogCommit): boolean {
   return (
     current?.revision === item.revision &&
     current.manifest === item.manifest &&
+    current.tiered === item.tiered &&
     current.startOffset === item.startOffset
   );
 }
@@ -74,13 +75,6 @@ function checkRevision(image: MetadataImage, item: RemoteLogCommit): void {
     throw new OttlaError(
       "INVALID_UPDATE_VERSION",
       `the remote log's next revision is ${next}, not ${item.revision}`,
-    );
-  }
-  if (item.startOffset > item.endOffset) {
-    throw new OttlaError(
-      "INVALID_REQUEST",
-      `startOffset ${item.startOffset} is above endOffset ${item.endOffset}`,
-      { field: "startOffset" },
     );
   }
 }

@@ -8,12 +8,16 @@ import type { Offset } from "../../../core/model/ids.ts";
 import type { CleanedOffsets } from "../../../core/replica/cleaned-offsets.ts";
 import { type Cleanable, cleanableOf } from "../cleaner/cleanable.ts";
 import type { CompactableLog } from "../cleaner/compaction-pass.ts";
+import type { CleaningControl } from "../log-api.ts";
 import type { LogParts, LogWriter } from "./write/log-writer.ts";
 
 export type CleaningWork<Result> = (log: CompactableLog, signal: AbortSignal) => Promise<Result>;
 
-export class LogCompaction implements CleanedOffsets {
+export class LogCompaction implements CleanedOffsets, CleaningControl {
   othersCleanedOffset: Offset = 0;
+  limit: () => Offset = () => Number.POSITIVE_INFINITY;
+  reachedOffset: Offset = 0;
+  swapsCount = 0;
   readonly #parts: LogParts;
   readonly #writer: LogWriter;
   readonly #isTruncating: () => boolean;
@@ -40,7 +44,7 @@ export class LogCompaction implements CleanedOffsets {
         config: state.config,
         segments: state.layout.segments,
         logStartOffset: state.logStartOffset,
-        lastStableOffset: state.lastStableOffset(state.savedHighWatermark),
+        lastStableOffset: Math.min(state.lastStableOffset(state.savedHighWatermark), this.limit()),
         cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
       },
       nowMs,
@@ -52,11 +56,12 @@ export class LogCompaction implements CleanedOffsets {
    * during a truncation or another cleaning.
    */
   async clean<Result>(work: CleaningWork<Result>): Promise<Result> {
-    const { context, health } = this.#parts;
+    const { context, health, state } = this.#parts;
     health.assertUsable();
     if (this.#isTruncating() || this.#running !== undefined) {
       throw new OttlaError("CLOSED", `${context.key} is being changed`);
     }
+    this.reachedOffset = Math.max(this.reachedOffset, state.savedHighWatermark);
     const abort = new AbortController();
     const result = work(this.#compactable(), abort.signal);
     const release = (): void => {
@@ -71,7 +76,6 @@ export class LogCompaction implements CleanedOffsets {
     this.#running?.abort.abort();
   }
 
-  /** Aborts the running cleaning, if any, and waits for it to end. */
   async stop(): Promise<void> {
     this.abort();
     await this.#running?.ended;
@@ -96,7 +100,10 @@ export class LogCompaction implements CleanedOffsets {
           changes: () => state.checkpoints.forgetting(from, endOffset),
           isAborted: () => signal.aborted || health.failure !== undefined,
           // The cache must not serve records that were removed from the segments.
-          onSwapped: () => state.cache.evictBelow(endOffset),
+          onSwapped: () => {
+            this.swapsCount++;
+            state.cache.evictBelow(endOffset);
+          },
         });
         return await health.guarded(swapped);
       },

@@ -35,7 +35,15 @@ import type {
 } from "../../../../src/server/storage/log-api.ts";
 
 export class MemoryLog implements PartitionLog {
-  readonly compaction = { cleanedOffset: 0, othersCleanedOffset: 0 };
+  readonly compaction = {
+    cleanedOffset: 0,
+    othersCleanedOffset: 0,
+    limit: (): number => Number.POSITIVE_INFINITY,
+    reachedOffset: 0,
+    swapsCount: 0,
+    stop: (): Promise<void> => Promise.resolve(),
+  };
+  readonly segments = [];
   readonly topicId: string;
   readonly partition: number;
   readonly epochs = new LeaderEpochs();

@@ -30,6 +30,26 @@ export const COUNTERS = {
     help: "Bytes of batches sent to consumers.",
     labels: ["topic"],
   },
+  kafka_server_brokertopicmetrics_remotecopybytes_total: {
+    help: "Bytes of log objects stored in the object store, for tiering and backups.",
+    labels: ["topic"],
+  },
+  kafka_server_brokertopicmetrics_remotecopyrequests_total: {
+    help: "Log objects that were sent to the object store.",
+    labels: ["topic"],
+  },
+  kafka_server_brokertopicmetrics_remotecopyerrors_total: {
+    help: "Failed attempts to bring a partition in the object store up to date.",
+    labels: ["topic"],
+  },
+  kafka_server_brokertopicmetrics_remotedeleterequests_total: {
+    help: "Unused objects that the active controller deleted from the object store.",
+    labels: [],
+  },
+  kafka_server_brokertopicmetrics_remotedeleteerrors_total: {
+    help: "Failed attempts to delete unused objects from the object store.",
+    labels: [],
+  },
   ottla_follower_bytesout_total: {
     help: "Bytes of batches sent to consumers by followers (follower fetching, KIP-392); also counted in bytesout.",
     labels: ["topic"],
@@ -211,6 +231,26 @@ export const COUNTERS = {
 } as const satisfies Record<string, MetricRow>;
 
 export const GAUGES = {
+  kafka_server_brokertopicmetrics_remotelogsizebytes: {
+    help: "Bytes of batches in the object store, of the partitions that this broker leads. Objects that only older restore points need are not counted.",
+    labels: ["topic"],
+  },
+  kafka_server_brokertopicmetrics_remotecopylagbytes: {
+    help: "Estimated bytes that are not in the object store yet, of tiered topics and of those with scheduled backups.",
+    labels: ["topic"],
+  },
+  ottla_remote_log_size_bytes: {
+    help: "Bytes of a partition's batches in the object store, exported by its leader.",
+    labels: ["topic", "partition"],
+  },
+  ottla_remote_upload_pending_seconds: {
+    help: "For how long the oldest pending upload of this broker has been due.",
+    labels: [],
+  },
+  ottla_remote_deletion_stopped: {
+    help: "1 on the active controller while another cluster with the same id uses the object store.",
+    labels: [],
+  },
   ottla_tls_certificate_expiry_timestamp_seconds: {
     help: "When the certificate in use or one of its issuers expires, in Unix time.",
     labels: ["listener"],

@@ -55,6 +55,11 @@ export class LogObjectBuilder {
     return this.#dataBytes;
   }
 
+  /** -1 while it is empty. */
+  get baseOffset(): Offset {
+    return this.#blocks[0]?.baseOffset ?? -1;
+  }
+
   /** Undefined while it is empty. */
   get endOffset(): Offset | undefined {
     return this.#endOffset;

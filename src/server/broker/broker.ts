@@ -28,6 +28,7 @@ import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
 import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
+import { startTiering, type Tiering } from "../tiering/tiering.ts";
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,
@@ -93,6 +94,8 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly brokerId: BrokerId;
   readonly schemaLog: SchemaLog;
   readonly audit: Audit;
+  /** Undefined without an object store. */
+  readonly tiering: Tiering | undefined;
   readonly #guard: Guard;
   readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
@@ -203,7 +206,9 @@ export class Broker implements ListenerApi, BrokerAccess {
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
+    this.tiering = startTiering(ports, lifecycle, () => false);
     lifecycle.onLeaderStarted = (leader) => {
+      this.tiering?.uploader.onLeaderStarted(leader);
       this.#groups.onLeaderStarted(leader);
       this.#transactions.onLeaderStarted(leader);
     };
@@ -254,6 +259,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
     await stopped;
     this.#stopped = true;
+    this.tiering?.close();
     this.#guard.close();
     this.#shares.close();
     this.#shareGroups.links.close();

@@ -1,0 +1,53 @@
+/** Decides which objects of a partition's folder may be garbage, without a clock. */
+import type { MetadataImage } from "../metadata/image.ts";
+import { remoteRevisionOf } from "../metadata/remote-logs.ts";
+import type { TopicPartition } from "../model/ids.ts";
+import { type Origin, originOf } from "./keys.ts";
+
+/**
+ * Whether the object can no longer become part of a remote log, if the image's does not have it. Its
+ * leader epoch has ended, its revision is used, or its topic is deleted. The topic's folder must have
+ * existed before the image was current.
+ */
+export function isSettled(image: MetadataImage, at: TopicPartition, name: string): boolean {
+  const origin = originOf(name);
+  if (origin === undefined) return false;
+  const topic = image.topics.get(at.topicId);
+  if (topic === undefined) return true;
+  const state = topic.partitions[at.partition];
+  if (state === undefined || origin.leaderEpoch > state.leaderEpoch) return false;
+  return origin.leaderEpoch < state.leaderEpoch || origin.revision <= remoteRevisionOf(image, at);
+}
+
+/**
+ * The manifests that must be read to learn which of the `candidates` any of `manifests` names. An
+ * object joins the manifest of its own commit and never returns once it has left. So if any manifest
+ * has it, the first one from that commit on does.
+ */
+export function manifestsToRead(
+  manifests: Iterable<string>,
+  candidates: Iterable<string>,
+): string[] {
+  const sorted = byOrigin(manifests);
+  const needed = new Set<string>();
+  let at = 0;
+  for (const { name, origin } of byOrigin(candidates)) {
+    if (name.endsWith(".manifest")) continue;
+    while (at < sorted.length && compare(sorted[at]!.origin, origin) < 0) at++;
+    if (at < sorted.length) needed.add(sorted[at]!.name);
+  }
+  return [...needed];
+}
+
+function byOrigin(names: Iterable<string>): { name: string; origin: Origin }[] {
+  return [...names]
+    .flatMap((name) => {
+      const origin = originOf(name);
+      return origin === undefined ? [] : [{ name, origin }];
+    })
+    .sort((a, b) => compare(a.origin, b.origin));
+}
+
+function compare(a: Origin, b: Origin): number {
+  return a.leaderEpoch - b.leaderEpoch || a.revision - b.revision;
+}

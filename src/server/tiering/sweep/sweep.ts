@@ -1,0 +1,104 @@
+/** One pass over the store. It deletes what neither an image's remote logs nor a restore point names. */
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { partitionKey, type TopicId, type TopicPartition } from "../../../core/model/ids.ts";
+import { dataFolder, partitionFolder, pointsFolder } from "../../../core/tier/keys.ts";
+import { isSettled, manifestsToRead } from "../../../core/tier/sweep-rules.ts";
+import { inParallel } from "../../storage/in-parallel.ts";
+import type { Bucket } from "../bucket.ts";
+
+export interface SweepOptions {
+  readonly bucket: Bucket;
+  /** No backup was running in it, and it was current after `topicIds` were listed. */
+  readonly image: MetadataImage;
+  readonly topicIds: readonly TopicId[];
+  readonly isStopped: () => boolean;
+  readonly remove: (key: string) => Promise<void>;
+  /** The sweep skips the partition and goes on, unless this throws. */
+  readonly onError: (error: unknown) => void;
+}
+
+const DELETES_AT_ONCE_COUNT = 8;
+
+export async function sweep(options: SweepOptions): Promise<void> {
+  const { bucket } = options;
+  const inPoints = await namesInPoints(bucket);
+  for (const topicId of options.topicIds) {
+    for (const folder of await bucket.store.folders(`${dataFolder(bucket.clusterId)}${topicId}/`)) {
+      if (options.isStopped()) return;
+      if (!/^(0|[1-9]\d*)$/.test(folder)) continue;
+      const at = { topicId, partition: Number(folder) };
+      const roots = new Set(inPoints.get(partitionKey(topicId, at.partition)));
+      const current = remoteLogOf(options.image, topicId, at.partition);
+      if (current !== undefined) roots.add(current.manifest);
+      await sweepPartition(options, at, roots).catch(options.onError);
+    }
+  }
+}
+
+/** The manifests and tail objects of all restore points, by partition. */
+async function namesInPoints(bucket: Bucket): Promise<Map<string, Set<string>>> {
+  const names = new Map<string, Set<string>>();
+  for (const id of await contentsIds(bucket)) {
+    const contents = await bucket.readContents(id).catch(async (error: unknown) => {
+      const isDamaged = error instanceof OttlaError && error.code === "REMOTE_OBJECT_DAMAGED";
+      // It may have expired since it was listed. If not, any object may be one that it names.
+      if (!isDamaged || (await contentsIds(bucket)).includes(id)) throw error;
+      return undefined;
+    });
+    for (const { topicId, partition, manifest, tail } of contents?.partitions ?? []) {
+      const key = partitionKey(topicId, partition);
+      const own = names.get(key) ?? new Set<string>();
+      names.set(key, own);
+      if (manifest !== null) own.add(manifest);
+      for (const { name } of tail) own.add(name);
+    }
+  }
+  return names;
+}
+
+/** A point's summary may be stored late, so its contents count from the start. */
+async function contentsIds(bucket: Bucket): Promise<string[]> {
+  const folder = pointsFolder(bucket.clusterId);
+  const ids: string[] = [];
+  for await (const { key } of bucket.list(folder)) {
+    if (key.endsWith(".contents")) ids.push(key.slice(folder.length, -".contents".length));
+  }
+  return ids.sort();
+}
+
+async function sweepPartition(
+  { bucket, image, isStopped, remove }: SweepOptions,
+  at: TopicPartition,
+  roots: ReadonlySet<string>,
+): Promise<void> {
+  const folder = partitionFolder(bucket.clusterId, at);
+  const garbage = new Set<string>();
+  for await (const { key } of bucket.list(folder)) {
+    const name = key.slice(folder.length);
+    if (!roots.has(name) && isSettled(image, at, name)) garbage.add(name);
+  }
+  const readPages = new Set<string>();
+  const readManifests = new Set<string>();
+  const keep = async (manifest: string): Promise<void> => {
+    if (readManifests.has(manifest)) return;
+    readManifests.add(manifest);
+    const { pages, objects } = await bucket.readManifest(at, manifest);
+    for (const { name } of objects) garbage.delete(name);
+    for (const page of pages) {
+      if (readPages.has(page.name)) continue;
+      readPages.add(page.name);
+      garbage.delete(page.name);
+      for (const { name } of (await bucket.readPage(at, page.name)).objects) garbage.delete(name);
+    }
+  };
+  const manifests = [...roots].filter((name) => name.endsWith(".manifest"));
+  // The newest manifest usually names all objects, and then no other one is read.
+  const newest = manifestsToRead(manifests, garbage).at(-1);
+  if (newest !== undefined) await keep(newest);
+  for (const manifest of manifestsToRead(manifests, garbage)) await keep(manifest);
+  await inParallel([...garbage].sort(), DELETES_AT_ONCE_COUNT, async (name) => {
+    if (!isStopped()) await remove(folder + name);
+  });
+}

@@ -1,0 +1,151 @@
+/**
+ * Deletes objects from the store. It runs on the active controller, and works from one metadata image.
+ * Anything that is committed or backed up after that image is either named by it, or not yet settled in
+ * it. A sweep is therefore safe however long it takes, and even after another controller has taken over.
+ */
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { uuidFrom } from "../../../core/model/ids.ts";
+import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { dataFolder, tokensFolder } from "../../../core/tier/keys.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import { sleep } from "../../storage/cleaner/pace.ts";
+import type { Bucket } from "../bucket.ts";
+import type { ImageWatch } from "../image-watch.ts";
+import { sweep } from "./sweep.ts";
+import { isSoleOwner, storedTokens } from "./tokens.ts";
+
+export interface SweeperOptions {
+  /** `remote.log.manager.task.interval.ms` */
+  readonly taskIntervalMs: number;
+  readonly bucket: () => Bucket;
+  readonly watch: ImageWatch;
+  readonly isActive: () => boolean;
+  readonly isBackupRunning: (image: MetadataImage) => boolean;
+  readonly addToken: (token: string, stored: readonly string[]) => Promise<unknown>;
+}
+
+/** In task intervals. A sweep lists every partition, which a store charges for. */
+const SWEEP_INTERVALS = 60;
+const RETRY_INTERVALS = 10;
+/** Readers with older metadata have this long to finish with an object that was replaced. */
+const GRACE_INTERVALS = 10;
+
+export class Sweeper {
+  readonly #ports: Ports;
+  readonly #options: SweeperOptions;
+  readonly #abort = new AbortController();
+  /** The latest image without a running backup. */
+  #quietImage: MetadataImage | undefined;
+  #hasTwin = false;
+
+  constructor(ports: Ports, options: SweeperOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    ports.meter.onCollect((set) => {
+      if (options.isActive()) set("ottla_remote_deletion_stopped", {}, this.#hasTwin ? 1 : 0);
+    });
+    this.#loop().catch((error: unknown) => ports.fatal("the sweeper failed", error));
+  }
+
+  onMetadata(image: MetadataImage): void {
+    if (!this.#options.isBackupRunning(image)) this.#quietImage = image;
+  }
+
+  close(): void {
+    this.#abort.abort();
+  }
+
+  get #isStopped(): boolean {
+    return this.#abort.signal.aborted || !this.#options.isActive();
+  }
+
+  async #loop(): Promise<void> {
+    for (let intervals = 1; await this.#pause(intervals); ) {
+      const { metadataVersion } = this.#options.watch.image();
+      intervals = 1;
+      if (this.#isStopped || metadataVersion < REMOTE_STORAGE_METADATA_VERSION) continue;
+      try {
+        await this.#sweep();
+        intervals = SWEEP_INTERVALS - GRACE_INTERVALS;
+      } catch (error) {
+        this.#onError(error);
+        intervals = RETRY_INTERVALS;
+      }
+    }
+  }
+
+  async #sweep(): Promise<void> {
+    const { watch } = this.#options;
+    const bucket = this.#options.bucket();
+    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
+    if (topicIds.length === 0) return;
+    // The token's commit also proves that the image is newer than the listing.
+    const { index } = await this.#renewToken(bucket);
+    while ((this.#quietImage?.index ?? 0) < index) {
+      if (!(await this.#pause(1)) || this.#isStopped) return;
+    }
+    const image = this.#quietImage!;
+    if (!(await this.#pause(GRACE_INTERVALS)) || this.#isStopped) return;
+    this.#hasTwin = !(await isSoleOwner(bucket, watch.image));
+    if (this.#hasTwin) {
+      this.#ports.logger.error("another cluster with this id uses the store; nothing is deleted", {
+        store: bucket.store.url,
+        action: `Stop the other cluster, then delete ${tokensFolder(bucket.clusterId)} in the store.`,
+      });
+      return;
+    }
+    await sweep({
+      bucket,
+      image,
+      topicIds,
+      isStopped: () => this.#isStopped,
+      remove: async (key) => {
+        await bucket.store.delete(key);
+        this.#ports.meter.count(
+          "kafka_server_brokertopicmetrics_remotedeleterequests_total",
+          {},
+          1,
+        );
+      },
+      onError: (error) => {
+        if (!(error instanceof OttlaError) || error.code !== "REMOTE_OBJECT_DAMAGED") throw error;
+        this.#onError(error);
+      },
+    });
+  }
+
+  /** Stores a token even beside a foreign one, so that the other cluster stops too. */
+  async #renewToken(bucket: Bucket): Promise<MetadataImage> {
+    const { watch, addToken } = this.#options;
+    const stored = await storedTokens(bucket);
+    const token = uuidFrom(this.#ports.random.bytes(16));
+    await addToken(token, stored);
+    const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
+    const folder = tokensFolder(bucket.clusterId);
+    await bucket.store.put(folder + token, []);
+    for (const old of stored) {
+      if (image.remoteTokens.includes(old)) await bucket.store.delete(folder + old);
+    }
+    return image;
+  }
+
+  /** Returns false once the broker stops. */
+  async #pause(intervals: number): Promise<boolean> {
+    const { signal } = this.#abort;
+    await sleep(this.#ports.timers, intervals * this.#options.taskIntervalMs, signal);
+    return !signal.aborted;
+  }
+
+  /** Rethrows a bug. */
+  #onError(error: unknown): void {
+    if (!(error instanceof OttlaError)) throw error;
+    if (this.#isStopped) return;
+    const { code, message } = error;
+    this.#ports.meter.count("kafka_server_brokertopicmetrics_remotedeleteerrors_total", {}, 1);
+    this.#ports.logger.warn("unused objects could not be deleted from the store", {
+      code,
+      message,
+    });
+  }
+}

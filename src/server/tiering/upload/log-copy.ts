@@ -1,0 +1,177 @@
+/** Reads consecutive objects from a leader's log and stores them. One is read while others are sent. */
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Offset } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { type Batch, isCompacted, lastOffset } from "../../../core/record/batch.ts";
+import { restOfBatch } from "../../../core/record/dense-batches.ts";
+import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
+import { type ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
+import type { AbortedTransaction } from "../../../core/replica/transaction-index.ts";
+import { LogObjectBuilder } from "../../../core/tier/log-object.ts";
+import type { ObjectEntry } from "../../../core/tier/manifest.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { Semaphore } from "../../scheduling/semaphore.ts";
+import { TimeSlices } from "../../scheduling/time-slices.ts";
+import type { Bucket } from "../bucket.ts";
+import { assertLeads } from "./partition-commits.ts";
+
+/** What the copies of all partitions share. */
+export interface CopyResources {
+  readonly ports: Ports;
+  readonly bucket: () => Bucket;
+  /** `remote.log.object.bytes` */
+  readonly objectBytes: number;
+  /** An object holds a permit from the moment that it grows large until it is stored. */
+  readonly largeObjects: Semaphore;
+  /** Waits until the copy rate allows the bytes. Rejects once the broker stops. */
+  readonly pace: (bytes: number) => Promise<void>;
+}
+
+export interface LogCopyOptions {
+  readonly leader: LeaderReplica;
+  readonly from: Offset;
+  /** The producer state at `from`. Undefined if no object ends there. */
+  readonly producers: readonly ProducerState[] | undefined;
+  /** Whether an object ends at `from`. Otherwise the first object begins with the batch that holds it. */
+  readonly continues: boolean;
+  /** Receives the epoch of each batch. */
+  readonly epochs?: LeaderEpochs;
+  readonly nameOf: (baseOffset: Offset) => string;
+  /** Called for a batch from which compaction has removed records. It may throw. */
+  readonly onCompacted: () => void;
+}
+
+const SMALL_OBJECT_BYTES = 512 * 1024;
+/** A read is decoded in one turn of the event loop, at a cost per batch. */
+const READ_BATCHES_COUNT = 256;
+const READ_BYTES_MIN = 32 * 1024;
+const READ_BYTES_MAX = 1024 * 1024;
+
+interface OpenObject {
+  readonly builder: LogObjectBuilder;
+  /** By marker offset. */
+  readonly aborted: Map<Offset, AbortedTransaction>;
+}
+
+export class LogCopy {
+  readonly #shared: CopyResources;
+  readonly #options: LogCopyOptions;
+  readonly #producers = new ProducerStates();
+  #offset: Offset;
+  #isAtBoundary: boolean;
+  #readBytes = READ_BYTES_MIN;
+
+  constructor(shared: CopyResources, options: LogCopyOptions) {
+    const { leader, from, producers } = options;
+    this.#shared = shared;
+    this.#options = options;
+    this.#offset = from;
+    this.#isAtBoundary = options.continues;
+    this.#producers.restore(producers ?? leader.log.producers.idleSince(from));
+  }
+
+  /**
+   * Stores objects below `upTo` for as long as `wantsNext` returns true. It settles only after all its
+   * PUTs have. Rejects as the log's `read` and the store do.
+   */
+  async run(
+    upTo: Offset,
+    wantsNext: (offset: Offset, objectsCount: number) => boolean,
+  ): Promise<ObjectEntry[]> {
+    const { ports, objectBytes, largeObjects } = this.#shared;
+    const stored: Promise<ObjectEntry>[] = [];
+    let hasFailed = false;
+    while (!hasFailed && this.#offset < upTo && wantsNext(this.#offset, stored.length)) {
+      await new Promise<void>((onRead) => {
+        const object = { builder: new LogObjectBuilder(ports.codecs.crc32c), aborted: new Map() };
+        const finish = async (): Promise<ObjectEntry> => {
+          await this.#fill(object, upTo, objectBytes);
+          const put = this.#put(object);
+          onRead();
+          return await put;
+        };
+        const entry = this.#fill(object, upTo, Math.min(SMALL_OBJECT_BYTES, objectBytes)).then(
+          () => (this.#offset < upTo ? largeObjects.run(finish) : finish()),
+        );
+        stored.push(entry);
+        entry.catch(() => {
+          hasFailed = true;
+          onRead();
+        });
+      });
+    }
+    await Promise.allSettled(stored);
+    return await Promise.all(stored);
+  }
+
+  async #fill({ builder, aborted }: OpenObject, upTo: Offset, fullBytes: number): Promise<void> {
+    const { leader } = this.#options;
+    const slices = new TimeSlices(this.#shared.ports);
+    while (this.#offset < upTo && builder.dataBytes < fullBytes) {
+      assertLeads(leader);
+      const from = this.#offset;
+      const index = leader.log.aborted;
+      const maxBytes = Math.min(this.#readBytes, fullBytes - builder.dataBytes);
+      const batches = await leader.log.read(from, { maxBytes, upTo });
+      // A follower may truncate its log, so what was read after the leadership ended proves nothing.
+      assertLeads(leader);
+      if (batches.length === 0) {
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", `the log has no batch at offset ${from}`);
+      }
+      const bytesBefore = builder.dataBytes;
+      for (const batch of batches) {
+        this.#add(builder, batch);
+        if (slices.due) await slices.pause();
+      }
+      for (const one of index.overlapping(from, this.#offset)) aborted.set(one.markerOffset, one);
+      const bytes = builder.dataBytes - bytesBefore;
+      const wantedBytes = Math.ceil(bytes / batches.length) * READ_BATCHES_COUNT;
+      this.#readBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, READ_BYTES_MAX));
+      await this.#shared.pace(bytes);
+    }
+  }
+
+  #add(builder: LogObjectBuilder, read: Batch): void {
+    const { header } = read;
+    if (isCompacted(header)) this.#options.onCompacted();
+    // Compaction may have extended a batch across the end of the previous object, which has its records.
+    const isExtended = this.#isAtBoundary && header.baseOffset < this.#offset;
+    const { crc32c } = this.#shared.ports.codecs;
+    const batch = isExtended ? restOfBatch(header, this.#offset, crc32c) : read;
+    builder.add(batch);
+    this.#producers.apply(batch);
+    this.#options.epochs?.assign(header.leaderEpoch, batch.header.baseOffset);
+    this.#offset = lastOffset(header) + 1;
+    this.#isAtBoundary = true;
+  }
+
+  /** Takes the producer state before it first waits. */
+  async #put({ builder, aborted }: OpenObject): Promise<ObjectEntry> {
+    const { ports, bucket } = this.#shared;
+    const { leader, nameOf } = this.#options;
+    const { parts, entry } = builder.finish(nameOf(builder.baseOffset), {
+      aborted: [...aborted.values()].sort((a, b) => a.markerOffset - b.markerOffset),
+      producers: this.#liveProducers(),
+    });
+    const labels = { topic: leader.name.topic };
+    ports.meter.count("kafka_server_brokertopicmetrics_remotecopyrequests_total", labels, 1);
+    await bucket().store.put(bucket().keyOf(leader.name, entry.name), parts);
+    const { sizeBytes, maxTimestamp } = entry;
+    ports.meter.count("kafka_server_brokertopicmetrics_remotecopybytes_total", labels, sizeBytes);
+    return maxTimestamp < 0 ? { uploadedMs: Math.floor(ports.clock.wallMs()), ...entry } : entry;
+  }
+
+  /** Producers that the log has expired leave the footers too, or each footer would be larger. */
+  #liveProducers(): ProducerState[] {
+    const { producers } = this.#options.leader.log;
+    const states = this.#producers.entries();
+    const firstRecent = states.length - LIMITS.producersKeptCount;
+    return states.filter(
+      ({ producerId, transactionStart }, at) =>
+        at >= firstRecent ||
+        transactionStart !== undefined ||
+        producers.get(producerId) !== undefined,
+    );
+  }
+}

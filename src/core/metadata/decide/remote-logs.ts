@@ -17,7 +17,7 @@ type Commit = RemoteLogRequests["commit-remote-logs"];
 type AddToken = RemoteLogRequests["add-remote-token"];
 
 /** The PUT of a token may complete after its timeout, so recent tokens stay although they are not stored. */
-const RECENT_TOKENS_COUNT = 16;
+const RECENT_TOKENS_COUNT = 32;
 
 export function decideCommitRemoteLogs(
   image: MetadataImage,

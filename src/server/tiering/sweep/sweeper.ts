@@ -30,6 +30,11 @@ const SWEEP_INTERVALS = 60;
 const RETRY_INTERVALS = 10;
 /** Readers with older metadata have this long to finish with an object that was replaced. */
 const GRACE_INTERVALS = 10;
+/**
+ * A clone knows every token from before its disks were copied. It must find a newer one before its first
+ * sweep deletes anything, so this is well below the grace time.
+ */
+const TOKEN_INTERVALS = 4;
 
 export class Sweeper {
   readonly #ports: Ports;
@@ -45,7 +50,12 @@ export class Sweeper {
     ports.meter.onCollect((set) => {
       if (options.isActive()) set("ottla_remote_deletion_stopped", {}, this.#hasTwin ? 1 : 0);
     });
-    this.#loop().catch((error: unknown) => ports.fatal("the sweeper failed", error));
+    Promise.all([
+      this.#repeat(SWEEP_INTERVALS - GRACE_INTERVALS, () => this.#sweep()),
+      this.#repeat(TOKEN_INTERVALS, async () => {
+        if (options.watch.image().remoteLogs.size > 0) await this.#renewToken(options.bucket());
+      }),
+    ]).catch((error: unknown) => ports.fatal("the sweeper failed", error));
   }
 
   onMetadata(image: MetadataImage): void {
@@ -60,14 +70,14 @@ export class Sweeper {
     return this.#abort.signal.aborted || !this.#options.isActive();
   }
 
-  async #loop(): Promise<void> {
+  async #repeat(pauseIntervals: number, work: () => Promise<void>): Promise<void> {
     for (let intervals = 1; await this.#pause(intervals); ) {
       const { metadataVersion } = this.#options.watch.image();
       intervals = 1;
       if (this.#isStopped || metadataVersion < REMOTE_STORAGE_METADATA_VERSION) continue;
       try {
-        await this.#sweep();
-        intervals = SWEEP_INTERVALS - GRACE_INTERVALS;
+        await work();
+        intervals = pauseIntervals;
       } catch (error) {
         this.#onError(error);
         intervals = RETRY_INTERVALS;
@@ -99,7 +109,7 @@ export class Sweeper {
       bucket,
       image,
       topicIds,
-      isStopped: () => this.#isStopped,
+      isStopped: () => this.#isStopped || this.#hasTwin,
       remove: async (key) => {
         await bucket.store.delete(key);
         this.#ports.meter.count(
@@ -123,6 +133,7 @@ export class Sweeper {
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);
+    this.#hasTwin = stored.some((old) => !image.remoteTokens.includes(old));
     await bucket.store.put(folder + token, []);
     for (const old of stored) {
       if (image.remoteTokens.includes(old)) await bucket.store.delete(folder + old);

@@ -14,6 +14,7 @@ import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
+import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FENCING_MUTANTS,
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...UPLOAD_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONSUMER_GROUP_MUTANTS,

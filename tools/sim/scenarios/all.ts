@@ -75,6 +75,7 @@ import { retentionBelowHighWatermark } from "./storage/retention-below-high-wate
 import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
 import { tornLog } from "./storage/torn-log.ts";
+import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
 import { TRANSACTION_SCENARIOS } from "./transactions/transactions.ts";
 
@@ -151,6 +152,7 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
+  ...UPLOAD_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
   ...QUEUE_SCENARIOS,

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { registerAcl } from "./access/acl.ts";
 import { registerQuota } from "./access/quota.ts";
 import { registerUser } from "./access/user.ts";
+import { registerBackup } from "./backup/backup.ts";
 import { registerBroker } from "./broker/broker.ts";
 import { registerHealth } from "./broker/health.ts";
 import { registerLog } from "./broker/log.ts";
@@ -37,6 +38,7 @@ export function makeProgram(): Command {
     registerTransaction,
     registerSchema,
     registerCluster,
+    registerBackup,
     registerMonitor,
     registerConfig,
     registerUser,

@@ -35,6 +35,13 @@ export {
   type TopicDescription,
   type UpgradeClusterOptions,
 } from "./admin/admin.ts";
+export type {
+  BackupStatus,
+  BackupVerification,
+  RestorePoint,
+  RestorePoints,
+  VerifyBackupOptions,
+} from "./admin/backup-types.ts";
 export type { LogDirDescription, ReplicaLogDir, ReplicaSize } from "./admin/broker-calls.ts";
 export type {
   GroupDescription,

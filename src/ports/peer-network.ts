@@ -11,6 +11,7 @@ import type { OffsetsAnswer, OffsetsQuestion } from "../core/replica/offsets-mes
 import type { SharesDown, SharesUp } from "../core/replica/share-messages.ts";
 import type { TransactionAnswers } from "../core/replica/transaction-messages.ts";
 import type { TransactionsUp } from "../core/replica/transaction-stream.ts";
+import type { BackupDown, BackupUp } from "../core/tier/backup-messages.ts";
 import type { GatewayDown, GatewayUp } from "./gateway-messages.ts";
 
 /** The message types of each channel. `up` is sent by the side that opened the stream. */
@@ -27,6 +28,8 @@ export interface PeerChannels {
   readonly transactions: { readonly up: TransactionsUp; readonly down: TransactionAnswers };
   /** Opened by the leader of a share partition, to store its state and to produce dead letters. */
   readonly shares: { readonly up: SharesUp; readonly down: SharesDown };
+  /** Opened by the active controller for one backup, to make the cut and have it uploaded. */
+  readonly backup: { readonly up: BackupUp; readonly down: BackupDown };
   /** One call on behalf of a client. It has its own connections, so that it cannot delay Raft. */
   readonly gateway: { readonly up: GatewayUp; readonly down: GatewayDown };
 }

@@ -32,6 +32,7 @@ const REFUSE: PeerHandlers = {
   offsets: (stream) => stream.close(),
   transactions: (stream) => stream.close(),
   shares: (stream) => stream.close(),
+  backup: (stream) => stream.close(),
 };
 
 function vote(term: number): RaftStreamMessage {

@@ -42,7 +42,7 @@ const LAYERS = {
   "core/share-partition": layer(COMMON),
   "core/tier": layer(`${COMMON} ${core("record metadata replica")}`),
   "core/registry": layer(core("base model")),
-  ports: layer(`${COMMON} ${core("record raft metadata replica")}`),
+  ports: layer(`${COMMON} ${core("record raft metadata replica tier")}`),
   "server/scheduling": layer("core/model ports"),
   "server/storage": layer(`${COMMON} ${core("record raft replica")} ports server/scheduling`),
   "server/quorum": layer(DATA),

@@ -89,7 +89,25 @@ export const PEER_CODECS: PeerCodecs = {
     up: { encode: encodeSharesUp, decode: decodeSharesUp },
     down: { encode: encodeSharesDown, decode: decodeSharesDown },
   },
+  backup: { path: "/ottla.internal.v1.Peer/Backup", up: backupCodec(), down: backupCodec() },
 };
+
+function backupCodec<Message extends { readonly id: number }>(): MessageCodec<Message> {
+  return {
+    encode: (message) =>
+      encodeMessage(v1.BackupFrame, new v1.BackupFrame({ json: JSON.stringify(message) })),
+    decode: (bytes) => {
+      const { json } = decodeMessage(v1.BackupFrame, bytes);
+      try {
+        const message = JSON.parse(json ?? "") as Message;
+        if (Number.isInteger(message.id)) return message;
+      } catch {
+        // It gets the same error as a message without an id.
+      }
+      throw malformed("backup call");
+    },
+  };
+}
 
 function encodeReplicationUp(message: ReplicationUp): Buffer {
   if (message.type === "progress") {

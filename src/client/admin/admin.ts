@@ -16,6 +16,14 @@ import type { ClientStatus, StatusOptions } from "../observability/status.ts";
 import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
 import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
+import * as backups from "./backup-admin.ts";
+import type {
+  BackupStatus,
+  BackupVerification,
+  RestorePoint,
+  RestorePoints,
+  VerifyBackupOptions,
+} from "./backup-types.ts";
 import {
   alterReplicaLogDirs,
   describeConfigs,
@@ -772,6 +780,40 @@ export class Admin implements AsyncDisposable {
     await this.#run(parse.callOptions(options), (call) =>
       transactions.abortPartitionTransaction(this.#cluster, wanted, call),
     );
+  }
+
+  /** Makes a backup, and waits until its point is stored. `timeoutMs` limits each request. */
+  async createBackup(options: CallOptions = {}): Promise<RestorePoint> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      backups.createBackup(this.#cluster, call),
+    );
+  }
+
+  /** Starts a backup unless one is running, and does not wait for it. */
+  async startBackup(options: CallOptions = {}): Promise<BackupStatus> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      backups.startBackup(this.#cluster, call),
+    );
+  }
+
+  /** Returns the schedule and the last backup, without a call to the store. */
+  async describeBackups(options: CallOptions = {}): Promise<BackupStatus> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      backups.describeBackups(this.#cluster, call),
+    );
+  }
+
+  /** Reads this cluster's restore points from the store. */
+  async listRestorePoints(options: CallOptions = {}): Promise<RestorePoints> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      backups.listRestorePoints(this.#cluster, call),
+    );
+  }
+
+  /** Has a broker read every object of a point. Damage is in the result, and does not reject. */
+  async verifyBackup(options: VerifyBackupOptions = {}): Promise<BackupVerification> {
+    const checked = backups.verifyOptions(options);
+    return await this.#run(checked, (call) => backups.verifyBackup(this.#cluster, checked, call));
   }
 
   /**

@@ -4,6 +4,7 @@
  * the broker epoch, and fails with STALE_BROKER_EPOCH once a newer incarnation has registered
  * (KIP-903).
  */
+
 import type { ErrorCode } from "../model/errors.ts";
 import type {
   BrokerEpoch,
@@ -19,6 +20,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../model/ids.ts";
+import type { BackupRequests } from "./backups.ts";
 import type { ReassignmentRequests } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { RemoteLogRequests } from "./remote-logs.ts";
@@ -231,6 +233,7 @@ export interface QuorumMember {
 export interface ControllerRequests
   extends RemoteLogRequests,
     SecurityRequests,
+    BackupRequests,
     ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;

@@ -15,6 +15,7 @@ import {
 } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
 import { byCodeUnits } from "../security/order.ts";
+import type { Backups } from "./backups.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {
   type BrokerRegistration,
@@ -57,6 +58,7 @@ export class MetadataDelta {
   #nextProducerId: number;
   #uncleanElectionsCount: number;
   #reassignmentJob: ReassignmentJob | undefined;
+  #backups: Backups | undefined;
   #recordsCount = 0;
 
   constructor(base: MetadataImage) {
@@ -73,6 +75,7 @@ export class MetadataDelta {
     this.#nextProducerId = base.nextProducerId;
     this.#uncleanElectionsCount = base.uncleanElectionsCount;
     this.#reassignmentJob = base.reassignmentJob;
+    this.#backups = base.backups;
   }
 
   /** Computes the delta between two complete images, for loading a snapshot. */
@@ -203,6 +206,11 @@ export class MetadataDelta {
       case "reassignment-job-change":
         this.#reassignmentJob = changeJob(this.#reassignmentJob, record);
         return;
+      case "backups": {
+        const { type: _type, ...backups } = record;
+        this.#backups = backups;
+        return;
+      }
       case "remote-log":
       case "remote-tokens":
         this.#remote.replay(record, this.#topics.current);
@@ -235,6 +243,7 @@ export class MetadataDelta {
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
+      ...(this.#backups === undefined ? {} : { backups: this.#backups }),
     };
   }
 
@@ -399,6 +408,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
     }
   }
   yield* remoteRecords(image);
+  if (image.backups !== undefined) yield { type: "backups", ...image.backups };
   yield* securityRecords(image);
   if (image.reassignmentJob !== undefined)
     yield { type: "reassignment-job", ...image.reassignmentJob };

@@ -2,6 +2,7 @@
  * The cluster's metadata at one index of the log: immutable, shared freely. Only `MetadataDelta`
  * makes the next one. Equal logs give equal images on every node (C11).
  */
+
 import type {
   BrokerEpoch,
   BrokerId,
@@ -15,6 +16,7 @@ import type {
 import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
+import type { Backups } from "./backups.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 import type { RemoteLogs } from "./remote-logs.ts";
@@ -67,6 +69,8 @@ export interface MetadataImage {
   readonly uncleanElectionsCount: number;
   /** The current or last job. Absent if there has been none. */
   readonly reassignmentJob?: ReassignmentJob;
+  /** Absent until the first backup starts. */
+  readonly backups?: Backups;
 }
 
 export const EMPTY_IMAGE: MetadataImage = {

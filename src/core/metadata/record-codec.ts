@@ -107,6 +107,11 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     ],
   },
   "remote-tokens": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["tokens"] },
+  backups: {
+    version: 1,
+    since: REMOTE_STORAGE_METADATA_VERSION,
+    required: ["running", "last", "failure", "lastCompleteMs", "firstStartedMs"],
+  },
   acl: { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
   "remove-acl": { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
   "scram-credential": {

@@ -3,6 +3,7 @@
  * their meaning, and fields are added only in a new version. A log entry holds the records of one
  * change, which apply atomically. See `record-codec.ts` for the encoding.
  */
+
 import type {
   BrokerEpoch,
   BrokerId,
@@ -17,6 +18,7 @@ import type {
 import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
+import type { BackupsRecord } from "./backups.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
 import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
 
@@ -208,6 +210,7 @@ export type MetadataRecord =
   | CountersRecord
   | RemoteLogRecord
   | RemoteTokensRecord
+  | BackupsRecord
   | ReassignmentJobRecord
   | ReassignmentJobChangeRecord
   | SecurityRecord;

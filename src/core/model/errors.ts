@@ -681,6 +681,18 @@ export const ERRORS = {
     "RESOURCE_EXHAUSTED",
     "Free space in log.dirs. The replica recovers automatically.",
   ),
+  BACKUP_FAILED: row(
+    -1,
+    false,
+    "ABORTED",
+    "Wait until `ottla cluster describe` shows a healthy cluster, and start the backup again.",
+  ),
+  RESTORE_POINT_NOT_FOUND: row(
+    -1,
+    false,
+    "NOT_FOUND",
+    "`ottla backup list` shows the restore points, and `ottla backup create` makes one.",
+  ),
   REMOTE_STORAGE_UNAVAILABLE: row(
     -1,
     true,

@@ -212,6 +212,10 @@ export const COUNTERS = {
     help: "Write time in excess of 100 ms per write, caused by a slow disk or LevelDB compaction.",
     labels: [],
   },
+  ottla_backups_total: {
+    help: "Backups that this node ended as the active controller: complete, incomplete or failed.",
+    labels: ["outcome"],
+  },
   ottla_storage_scrub_bytes_total: {
     help: "Bytes of sealed segments that the scrubber has verified.",
     labels: [],
@@ -249,6 +253,22 @@ export const GAUGES = {
   },
   ottla_remote_deletion_stopped: {
     help: "1 on the active controller while another cluster with the same id uses the object store.",
+    labels: [],
+  },
+  ottla_backup_late: {
+    help: "1 on the active controller while the schedule has missed a complete restore point by more than one interval.",
+    labels: [],
+  },
+  ottla_backup_running: {
+    help: "1 on the active controller while a backup is running.",
+    labels: [],
+  },
+  ottla_backup_last_complete_timestamp_seconds: {
+    help: "The time of the newest complete restore point, in Unix time, or 0. Exported by the active controller.",
+    labels: [],
+  },
+  ottla_backup_size_bytes: {
+    help: "Bytes of batches in the newest restore point. Exported by the active controller.",
     labels: [],
   },
   ottla_tls_certificate_expiry_timestamp_seconds: {

@@ -52,6 +52,10 @@ export function pointId(createdMs: number, random: Uint8Array): string {
   return `${new Date(createdMs).toISOString().replace(/[-:]/g, "")}-${hex(random)}`;
 }
 
+export function timeOfPointId(id: string): number {
+  return Date.parse(id.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(.{7})-.*$/, "$1-$2-$3:$4:$5"));
+}
+
 export function isPointId(text: string): boolean {
   return /^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{1,32}$/.test(text);
 }

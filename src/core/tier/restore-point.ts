@@ -2,22 +2,10 @@
  * A restore point is a consistent cut of a cluster. Its contents are stored first. The small summary
  * follows, and the point exists from then on.
  */
-import type { ClusterId, Offset, TopicPartition } from "../model/ids.ts";
+import type { Offset, TopicPartition } from "../model/ids.ts";
 import type { ObjectEntry } from "./manifest.ts";
 
-export interface PointSummary {
-  readonly id: string;
-  readonly clusterId: ClusterId;
-  /** The time of the cut. */
-  readonly createdMs: number;
-  readonly metadataVersion: number;
-  readonly topicsCount: number;
-  readonly partitionsCount: number;
-  /** The size of all batches that the point names. */
-  readonly sizeBytes: number;
-  /** Why the point is not a complete and consistent cut. Null if it is one. */
-  readonly incomplete: string | null;
-}
+export type { PointSummary } from "../metadata/backups.ts";
 
 export interface PointContents {
   /** The records of a metadata snapshot, as `encodeRecords` writes them. */

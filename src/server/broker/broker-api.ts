@@ -25,6 +25,7 @@ import type {
   DescribedProducers,
   MoveReplicaOne,
 } from "./admin/admin-api.ts";
+import type { BackupApi } from "./backup/backup-api.ts";
 import type {
   FetchMemory,
   FetchOptions,
@@ -52,7 +53,12 @@ export interface BrokerHealth {
 }
 
 /** All operations for listeners, which reach them through a `CallerApi`. */
-export type ListenerApi = BrokerApi & GroupApi & TransactionApi & ShareApi & ShareGroupApi;
+export type ListenerApi = BrokerApi &
+  BackupApi &
+  GroupApi &
+  TransactionApi &
+  ShareApi &
+  ShareGroupApi;
 
 export interface BrokerApi {
   readonly brokerId: BrokerId;

@@ -4,6 +4,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { groupsConfig } from "../../config/groups-config.ts";
 import { transactionsConfig } from "../../config/transactions-config.ts";
 import { utf8 } from "../../core/base/bytes.ts";
+import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type {
   ControllerRequests,
   QuorumDescription,
@@ -41,6 +42,8 @@ import { deleteRecordsOf } from "./admin/delete-records.ts";
 import { describeProducersOf } from "./admin/descriptions.ts";
 import { probeReplicas } from "./admin/replica-probe.ts";
 import { upgradeCluster } from "./admin/upgrade-cluster.ts";
+import type { BackupApi } from "./backup/backup-api.ts";
+import { BrokerBackups } from "./backup/broker-backups.ts";
 import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import type { Caller } from "./caller.ts";
 import type { BrokerAccess, CallerApi } from "./caller-api.ts";
@@ -111,6 +114,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #partitionTransactions: PartitionTransactions;
   readonly #shares: ShareService;
   readonly #shareGroups: ShareCoordination;
+  readonly #backups: BrokerBackups;
   readonly #fetches = new Set<StreamingFetch>();
   readonly #onceFetches = new Set<DelayedFetch>();
   readonly #caughtUp = new CaughtUp(this);
@@ -206,7 +210,13 @@ export class Broker implements ListenerApi, BrokerAccess {
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
-    this.tiering = startTiering(ports, lifecycle, () => false);
+    this.tiering = startTiering(ports, lifecycle, isBackupRunning);
+    this.#backups = new BrokerBackups(ports, {
+      lifecycle,
+      barrier,
+      tiering: this.tiering,
+      transactions: this.#transactions,
+    });
     lifecycle.onLeaderStarted = (leader) => {
       this.tiering?.uploader.onLeaderStarted(leader);
       this.#groups.onLeaderStarted(leader);
@@ -259,6 +269,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
     await stopped;
     this.#stopped = true;
+    this.#backups.close();
     this.tiering?.close();
     this.#guard.close();
     this.#shares.close();
@@ -427,6 +438,28 @@ export class Broker implements ListenerApi, BrokerAccess {
       request,
       timeoutMs,
     );
+  }
+
+  describeBackups(
+    ...call: Parameters<BackupApi["describeBackups"]>
+  ): ReturnType<BackupApi["describeBackups"]> {
+    return this.#backups.describeBackups(...call);
+  }
+
+  startBackup(...call: Parameters<BackupApi["startBackup"]>): ReturnType<BackupApi["startBackup"]> {
+    return this.#backups.startBackup(...call);
+  }
+
+  listRestorePoints(
+    ...call: Parameters<BackupApi["listRestorePoints"]>
+  ): ReturnType<BackupApi["listRestorePoints"]> {
+    return this.#backups.listRestorePoints(...call);
+  }
+
+  verifyRestorePoint(
+    ...call: Parameters<BackupApi["verifyRestorePoint"]>
+  ): ReturnType<BackupApi["verifyRestorePoint"]> {
+    return this.#backups.verifyRestorePoint(...call);
   }
 
   findCoordinator(

@@ -306,6 +306,22 @@ export class CallerApi implements Operations {
     return this.#broker.upgradeCluster(...args);
   }
 
+  describeBackups(...args: Args<"describeBackups">): Result<"describeBackups"> {
+    return this.#broker.describeBackups(...args);
+  }
+
+  startBackup(...args: Args<"startBackup">): Result<"startBackup"> {
+    return this.#broker.startBackup(...args);
+  }
+
+  listRestorePoints(...args: Args<"listRestorePoints">): Result<"listRestorePoints"> {
+    return this.#broker.listRestorePoints(...args);
+  }
+
+  verifyRestorePoint(...args: Args<"verifyRestorePoint">): Result<"verifyRestorePoint"> {
+    return this.#broker.verifyRestorePoint(...args);
+  }
+
   findCoordinator(...args: Args<"findCoordinator">): Result<"findCoordinator"> {
     return this.#broker.findCoordinator(...args);
   }

@@ -77,6 +77,7 @@ export class Lifecycle {
   /** Until this is set, streams are closed, and their senders retry. */
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
   onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
+  onBackupStream: PeerHandlers["backup"] = (stream) => stream.close();
   readonly #ports: Ports;
   readonly #scrubber: LogScrubber;
   readonly #discovery: VoterDiscovery;
@@ -313,6 +314,7 @@ export class Lifecycle {
       offsets: (stream) => serveOffsets(this.#ports, stream, this.leaderHere),
       transactions: (stream) => this.onTransactionsStream(stream),
       shares: (stream) => this.onSharesStream(stream),
+      backup: (stream) => this.onBackupStream(stream),
     });
     this.#discovery.start();
     // The quorum forms meanwhile; the broker registers once it knows which replicas it has lost.

@@ -2,6 +2,7 @@
 
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { decideAlterConfigs } from "../../core/metadata/decide/alter-configs.ts";
+import { decideFinishBackup, decideStartBackup } from "../../core/metadata/decide/backups.ts";
 import { decideReplicasFailed } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import { decideUnregisterBroker } from "../../core/metadata/decide/brokers/unregister-broker.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
@@ -48,6 +49,8 @@ export const DECISIONS: {
   "alter-partition": decideAlterPartition,
   "commit-remote-logs": decideCommitRemoteLogs,
   "add-remote-token": decideAddRemoteToken,
+  "start-backup": decideStartBackup,
+  "finish-backup": decideFinishBackup,
   "create-topics": decideCreateTopics,
   "delete-topics": decideDeleteTopics,
   "create-partitions": decideCreatePartitions,

@@ -1,8 +1,10 @@
 /** Validators for each request and for heartbeats. The bounds come from `LIMITS`. */
+
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
+import { BACKUP_SHAPES } from "./backup-shapes.ts";
 import { SECURITY_SHAPES } from "./security-shapes.ts";
 import {
   boolean,
@@ -62,6 +64,7 @@ export const REQUEST_SHAPES: {
   readonly [Name in ControllerRequestName]: Shape<ControllerRequests[Name]["request"]>;
 } = {
   ...SECURITY_SHAPES,
+  ...BACKUP_SHAPES,
   "register-broker": (value, field) => {
     const { clusterId, ...rest } = REGISTRATION(value, field);
     return { ...rest, clusterId };

@@ -61,6 +61,8 @@ const REPEATABLE: ReadonlySet<ControllerRequestName> = new Set<ControllerRequest
   "assign-directories",
   "describe-quorum",
   "describe-reassignment",
+  "start-backup",
+  "finish-backup",
 ]);
 
 /** Session timeouts that the first registration waits for the previous incarnation to expire. */

@@ -89,31 +89,40 @@ export class Bucket {
   }
 
   /** Oldest first. */
-  async pointIds(): Promise<string[]> {
-    const folder = pointsFolder(this.clusterId);
-    const ids: string[] = [];
-    for await (const { key } of this.list(folder)) {
-      if (key.endsWith(".point")) ids.push(key.slice(folder.length, -".point".length));
-    }
-    return ids.filter(isPointId).sort();
+  pointIds(): Promise<string[]> {
+    return this.#idsOf("point");
+  }
+
+  /** Includes the points whose summary is not stored yet. Oldest first. */
+  contentsIds(): Promise<string[]> {
+    return this.#idsOf("contents");
   }
 
   readSummary(id: string): Promise<PointSummary> {
-    return this.#read("point", this.#pointKey(id, "point"));
+    return this.#read("point", this.pointKey(id, "point"));
   }
 
   readContents(id: string): Promise<PointContents> {
-    return this.#read("contents", this.#pointKey(id, "contents"));
+    return this.#read("contents", this.pointKey(id, "contents"));
+  }
+
+  writeContents(id: string, contents: PointContents): Promise<void> {
+    return this.#write("contents", this.pointKey(id, "contents"), contents);
+  }
+
+  /** The point exists from then on, so its contents must be stored first. */
+  writeSummary(summary: PointSummary): Promise<void> {
+    return this.#write("point", this.pointKey(summary.id, "point"), summary);
   }
 
   async writePoint(summary: PointSummary, contents: PointContents): Promise<void> {
-    await this.#write("contents", this.#pointKey(summary.id, "contents"), contents);
-    await this.#write("point", this.#pointKey(summary.id, "point"), summary);
+    await this.writeContents(summary.id, contents);
+    await this.writeSummary(summary);
   }
 
   async deletePoint(id: string): Promise<void> {
-    await this.store.delete(this.#pointKey(id, "point"));
-    await this.store.delete(this.#pointKey(id, "contents"));
+    await this.store.delete(this.pointKey(id, "point"));
+    await this.store.delete(this.pointKey(id, "contents"));
   }
 
   /** All objects below a folder, in no particular order. */
@@ -126,8 +135,18 @@ export class Bucket {
     } while (continuation !== undefined);
   }
 
-  #pointKey(id: string, kind: "point" | "contents"): string {
+  pointKey(id: string, kind: "point" | "contents"): string {
     return `${pointsFolder(this.clusterId)}${id}.${kind}`;
+  }
+
+  async #idsOf(kind: "point" | "contents"): Promise<string[]> {
+    const folder = pointsFolder(this.clusterId);
+    const suffix = `.${kind}`;
+    const ids: string[] = [];
+    for await (const { key } of this.list(folder)) {
+      if (key.endsWith(suffix)) ids.push(key.slice(folder.length, -suffix.length));
+    }
+    return ids.filter(isPointId).sort();
   }
 
   async #get(key: string, range?: ByteRange): Promise<Uint8Array> {

@@ -98,6 +98,7 @@ export async function startMetadataNode(
       offsets: (stream) => stream.close(),
       transactions: (stream) => stream.close(),
       shares: (stream) => stream.close(),
+      backup: (stream) => stream.close(),
     },
   );
   const session = openSession(ports, options, appliedIndex);

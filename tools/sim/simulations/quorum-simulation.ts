@@ -128,6 +128,7 @@ async function startNode(ports: Ports, config: BrokerConfig): Promise<QuorumNode
       offsets: (stream) => stream.close(),
       transactions: (stream) => stream.close(),
       shares: (stream) => stream.close(),
+      backup: (stream) => stream.close(),
     },
   );
   const api = { image: () => machine.image } as ListenerApi;

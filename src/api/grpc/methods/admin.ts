@@ -21,6 +21,7 @@ import {
   quorumMessage,
   topicMessage,
 } from "../messages/image-messages.ts";
+import { BACKUP_METHODS } from "./backup-admin.ts";
 import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
 
@@ -65,6 +66,7 @@ export const ADMIN_METHODS = {
   ),
   DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
+  ...BACKUP_METHODS,
   ...REASSIGNMENT_METHODS,
   ...SECURITY_METHODS,
 } as const;

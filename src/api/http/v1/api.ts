@@ -8,6 +8,7 @@ import { ApiInfo } from "./contract.ts";
 import { BASE_PATH, openApiDocument } from "./openapi.ts";
 import { type Route, route, SENT } from "./route.ts";
 import { ACCESS_ROUTES } from "./routes/access.ts";
+import { BACKUP_ROUTES } from "./routes/backups.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { GROUP_ROUTES } from "./routes/groups.ts";
 import { OPERATION_ROUTES } from "./routes/operations.ts";
@@ -55,6 +56,7 @@ export const ROUTES: readonly Route[] = [
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,
+  ...BACKUP_ROUTES,
   ...ACCESS_ROUTES,
 ];
 

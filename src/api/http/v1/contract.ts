@@ -195,6 +195,7 @@ export const Topic = z.object({
   minInSyncReplicas: int,
   records: int.nullable().describe("Sum of the offset ranges; null if a leader did not answer"),
   sizeBytes: int.nullable().describe("Of the leaders' replicas; null if a leader did not answer"),
+  remoteSizeBytes: int.describe("In the object store, for backups or tiered storage"),
 });
 export type Topic = z.infer<typeof Topic>;
 
@@ -231,6 +232,7 @@ export const Partition = z.object({
   logStartOffset: int.nullable().describe("Null if the leader did not answer"),
   highWatermark: int.nullable(),
   sizeBytes: int.nullable().describe("Of the leader's replica"),
+  remoteSizeBytes: int.describe("In the object store, for backups or tiered storage"),
   replicaSizes: z.array(z.object({ brokerId: int, sizeBytes: int, offsetLag: int })),
 });
 export type Partition = z.infer<typeof Partition>;

@@ -65,6 +65,10 @@ export class MarkerSender {
     }
   }
 
+  isSending(matches: (marker: Marker) => boolean): boolean {
+    return [...this.#pending].some(({ marker }) => matches(marker));
+  }
+
   close(): void {
     for (const { retry } of this.#pending) retry?.cancel();
     this.#pending.clear();

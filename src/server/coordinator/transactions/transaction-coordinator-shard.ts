@@ -2,7 +2,9 @@
  * Runs the transactions of one partition of `__transaction_state`. It adds to the generic shard the
  * markers of decided transactions.
  */
-import type { LeaderEpoch } from "../../../core/model/ids.ts";
+
+import type { LeaderEpoch, TopicPartition } from "../../../core/model/ids.ts";
+import type { CommitsReport } from "../../../core/tier/backup-messages.ts";
 import {
   type Decision,
   TransactionShard,
@@ -24,6 +26,7 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
   readonly #ports: Ports;
   readonly #context: ShardContext;
   readonly #markers: MarkerSender;
+  #begunCommitsCount = 0;
 
   constructor(ports: Ports, context: ShardContext, options: TransactionCoordinatorShardOptions) {
     super(ports, context, {
@@ -40,6 +43,15 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
 
   onMetadata(): void {
     this.#markers.onMetadata();
+  }
+
+  commitsReport(isAwaited: (partition: TopicPartition) => boolean): CommitsReport {
+    return {
+      partition: this.partition,
+      leaderEpoch: this.coordinatorEpoch,
+      begunCount: this.#begunCommitsCount,
+      isCommitting: this.#markers.isSending((marker) => marker.commit && isAwaited(marker)),
+    };
   }
 
   override close(): void {
@@ -66,6 +78,7 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
   protected override onChanged(): void {
     for (const decision of this.machine.takeDecisions()) {
       this.#report(decision);
+      if (decision.commit) this.#begunCommitsCount++;
       this.#writeMarkers(decision);
     }
   }

@@ -1,4 +1,5 @@
 /** A broker's transaction coordinator: validates each request and passes it to its id's shard. */
+
 import type { GroupsConfig } from "../../../config/groups-config.ts";
 import type { TransactionsConfig } from "../../../config/transactions-config.ts";
 import type { Now, Token } from "../../../core/coordinator/state-machine.ts";
@@ -6,11 +7,17 @@ import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of
 import type { NewTopic } from "../../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import { type BrokerId, NONE, type ProducerId } from "../../../core/model/ids.ts";
+import {
+  type BrokerId,
+  NONE,
+  type ProducerId,
+  type TopicPartition,
+} from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { TRANSACTIONS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Verification, VerifyPartition } from "../../../core/replica/transaction-messages.ts";
+import type { CommitsReport } from "../../../core/tier/backup-messages.ts";
 import type {
   AbortResult,
   AddOffsets,
@@ -41,6 +48,7 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { checkGroupId } from "../groups/group-checks.ts";
 import { newInternalTopic, newTransactionStateTopic } from "../new-internal-topic.ts";
 import { CoordinatorRuntime } from "../runtime.ts";
+import { CommitHold } from "./commit-hold.ts";
 import type { MarkerTransport, PartitionVerifier } from "./partition-links.ts";
 import { type ProducerIdSource, SpareProducerId } from "./spare-producer-id.ts";
 import type { FoundTransactionCoordinator, TransactionApi } from "./transaction-api.ts";
@@ -73,6 +81,7 @@ const NOT_ATTEMPTED: TransactionError = {
 };
 
 export class TransactionCoordinator implements TransactionApi, PartitionVerifier {
+  readonly commitHold: CommitHold;
   readonly #ports: Ports;
   readonly #options: TransactionCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<TransactionCoordinatorShard>;
@@ -82,6 +91,7 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     const { config, image, self } = options;
     this.#ports = ports;
     this.#options = options;
+    this.commitHold = new CommitHold(ports.timers);
     this.#spare = new SpareProducerId(options.producerIds);
     this.#runtime = new CoordinatorRuntime(ports, {
       self,
@@ -119,9 +129,16 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     for (const shard of this.#runtime.shards()) if (shard.active) yield shard.machine;
   }
 
+  /** For a backup's cut. Only markers for awaited partitions count as missing. */
+  commitReports(isAwaited: (partition: TopicPartition) => boolean): CommitsReport[] {
+    const loaded = [...this.#runtime.shards()].filter(({ active }) => active);
+    return loaded.map((shard) => shard.commitsReport(isAwaited));
+  }
+
   /** Waiting calls get NOT_COORDINATOR. */
   close(): void {
     this.#runtime.close();
+    this.commitHold.release();
   }
 
   async findTransactionCoordinator(transactionalId: string): Promise<FoundTransactionCoordinator> {
@@ -211,9 +228,11 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
   }
 
   endTransaction(request: EndTransaction): Promise<ProducerResult> {
-    return this.#write(request.transactionalId, refusedProducer, (machine, token, now) =>
-      machine.end(token, request, now),
-    );
+    const end = (): Promise<ProducerResult> =>
+      this.#write(request.transactionalId, refusedProducer, (machine, token, now) =>
+        machine.end(token, request, now),
+      );
+    return request.commit ? this.commitHold.pass(end) : end();
   }
 
   abortTransaction(transactionalId: string): Promise<AbortResult> {

@@ -16,6 +16,7 @@ const REFUSE: PeerHandlers = {
   offsets: (stream) => stream.close(),
   transactions: (stream) => stream.close(),
   shares: (stream) => stream.close(),
+  backup: (stream) => stream.close(),
 };
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 

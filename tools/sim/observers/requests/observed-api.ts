@@ -123,6 +123,10 @@ export function observedApi(
       if (incarnation.alive) told.emit("onProducerId", where, given);
       return given;
     },
+    describeBackups: (...call) => api.describeBackups(...call),
+    startBackup: (...call) => api.startBackup(...call),
+    listRestorePoints: (...call) => api.listRestorePoints(...call),
+    verifyRestorePoint: (...call) => api.verifyRestorePoint(...call),
     describeQuorum: () => api.describeQuorum(),
     controller: (name, request, timeoutMs) => api.controller(name, request, timeoutMs),
     upgradeCluster: (request, timeoutMs) => api.upgradeCluster(request, timeoutMs),

@@ -67,6 +67,7 @@ export async function twoMachines(
         offsets: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         transactions: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         shares: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
+        backup: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
       },
     ),
   );

@@ -1,8 +1,10 @@
 /** The routes that administer topics. */
+
 import type { TopicDescription } from "../../../../client/index.ts";
 import { resolveConfig } from "../../../../config/values.ts";
 import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
+import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";
 import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
 import { fetchUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
@@ -122,6 +124,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
           logStartOffset,
           highWatermark,
           sizeBytes,
+          remoteSizeBytes: remoteSizeOf(exchange.broker.image(), topic.id, [each]),
           replicaSizes: replicas,
         };
       });
@@ -244,6 +247,7 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
       minInSyncReplicas: configuredMinIsr(image, name),
       records: recordsCount,
       sizeBytes,
+      remoteSizeBytes: remoteSizeOf(image, id, partitions),
     };
   });
 }
@@ -258,4 +262,13 @@ async function applied(
   while (!holds(exchange.broker.image()) && clock.monotonicMs() < deadlineMs) {
     await timers.sleep(POLL_MS);
   }
+}
+
+function remoteSizeOf(
+  image: Parameters<typeof remoteLogOf>[0],
+  topicId: string,
+  partitions: readonly { readonly partition: number }[],
+): number {
+  const logs = partitions.map(({ partition }) => remoteLogOf(image, topicId, partition));
+  return logs.reduce((sum, log) => sum + (log?.sizeBytes ?? 0), 0);
 }

@@ -1,4 +1,5 @@
 /** One rule for every operation of the broker. An operation without a rule does not compile. */
+import { BACKUP_RULES } from "./backups.ts";
 import { CLUSTER_RULES } from "./cluster.ts";
 import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
 import { GROUP_RULES } from "./groups.ts";
@@ -11,6 +12,7 @@ import { TRANSACTION_RULES } from "./transactions.ts";
 
 export const RULES: Rules = {
   ...CLUSTER_RULES,
+  ...BACKUP_RULES,
   ...TOPIC_RULES,
   ...RECORD_RULES,
   ...SHARE_RECORD_RULES,

@@ -1,0 +1,39 @@
+/** The responses of the routes for backups. The console imports their types. */
+import { z } from "zod";
+
+const int = z.int();
+
+export const RestorePoint = z.object({
+  id: z.string(),
+  clusterId: z.string(),
+  createdMs: int,
+  metadataVersion: int,
+  topicsCount: int,
+  partitionsCount: int,
+  sizeBytes: int,
+  incomplete: z.string().nullable().describe("Why the point is not complete and consistent"),
+});
+export type RestorePoint = z.infer<typeof RestorePoint>;
+
+/** `GET /api/v1/backups`. A `POST` starts a backup, and answers 202 with the same body. */
+export const BackupStatus = z.object({
+  storeUrl: z.string().nullable().describe("Null without an object store"),
+  intervalMs: int.describe("0 without a schedule"),
+  retentionMs: int.describe("-1 is unlimited"),
+  running: z.object({ id: z.string(), startedMs: int }).nullable(),
+  last: RestorePoint.nullable(),
+  lastCompleteMs: int.nullable(),
+  failure: z
+    .object({ id: z.string(), atMs: int, code: z.string(), message: z.string() })
+    .nullable()
+    .describe("Set if the last backup stored no point"),
+  late: z.boolean(),
+});
+export type BackupStatus = z.infer<typeof BackupStatus>;
+
+/** `GET /api/v1/backups/points` */
+export const RestorePointList = z.object({
+  points: z.array(RestorePoint).describe("Newest first"),
+  damaged: z.array(z.string()).describe("The ids of points whose summary cannot be read"),
+});
+export type RestorePointList = z.infer<typeof RestorePointList>;

@@ -1,0 +1,86 @@
+/**
+ * The state of backups in the metadata log. A backup is committed as running before its first upload,
+ * so the next controller makes it again after a failover, and no object is swept meanwhile.
+ */
+import type { ErrorCode } from "../model/errors.ts";
+import type { ClusterId, Term } from "../model/ids.ts";
+import type { MetadataImage } from "./image.ts";
+
+export interface PointSummary {
+  readonly id: string;
+  readonly clusterId: ClusterId;
+  /** The time of the cut. */
+  readonly createdMs: number;
+  readonly metadataVersion: number;
+  readonly topicsCount: number;
+  readonly partitionsCount: number;
+  /** The size of all batches that the point names. */
+  readonly sizeBytes: number;
+  /** Why the point is not a complete and consistent cut. Null if it is one. */
+  readonly incomplete: string | null;
+}
+
+export interface BackupRun {
+  /** Chosen by the requester. It is not the id of the point. */
+  readonly id: string;
+  readonly startedMs: number;
+}
+
+export interface BackupError {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+export interface Backups {
+  readonly running: BackupRun | null;
+  /** The last backup that stored a point. */
+  readonly last: (BackupRun & { readonly point: PointSummary }) | null;
+  /** The last backup that ended, if it stored no point. */
+  readonly failure: (BackupError & { readonly id: string; readonly atMs: number }) | null;
+  /** The time of the newest complete point. */
+  readonly lastCompleteMs: number | null;
+  /** When the cluster's first backup started. */
+  readonly firstStartedMs: number | null;
+}
+
+export interface BackupsRecord extends Backups {
+  readonly type: "backups";
+}
+
+export interface BackupRequests {
+  /** Changes nothing while a backup is running, or if the backup with this id has just ended. */
+  readonly "start-backup": { readonly request: { readonly id: string }; readonly reply: Backups };
+  readonly "finish-backup": {
+    readonly request: {
+      readonly id: string;
+      /** The term of the controller that made the backup. */
+      readonly term: Term;
+      readonly point: PointSummary | null;
+      readonly error: BackupError | null;
+    };
+    readonly reply: Backups;
+  };
+}
+
+export interface BackupSettings {
+  /** 0: no schedule. */
+  readonly intervalMs: number;
+  /** -1: unlimited. */
+  readonly retentionMs: number;
+}
+
+export const NO_BACKUPS: Backups = {
+  running: null,
+  last: null,
+  failure: null,
+  lastCompleteMs: null,
+  firstStartedMs: null,
+};
+
+export function backupsOf(image: MetadataImage): Backups {
+  return image.backups ?? NO_BACKUPS;
+}
+
+export function isBackupRunning(image: MetadataImage): boolean {
+  return backupsOf(image).running !== null;
+}

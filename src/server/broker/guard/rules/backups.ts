@@ -1,0 +1,27 @@
+/** The rules for backups. */
+import { audited, type Rules } from "./rule.ts";
+
+export const BACKUP_RULES = {
+  describeBackups({ broker, rights }) {
+    rights.require("DescribeBackups", "describe", "cluster");
+    return broker.describeBackups();
+  },
+
+  async startBackup(call, id, timeoutMs) {
+    const request = "StartBackup";
+    call.rights.require(request, "alter", "cluster");
+    const change = { request, resources: [`backup ${id}`] };
+    return await audited(call, change, call.broker.startBackup(id, timeoutMs));
+  },
+
+  async listRestorePoints({ broker, rights }) {
+    rights.require("ListRestorePoints", "describe", "cluster");
+    return await broker.listRestorePoints();
+  },
+
+  // It changes nothing, but it downloads the whole backup.
+  async verifyRestorePoint({ broker, rights }, step) {
+    rights.require("VerifyRestorePoint", "alter", "cluster");
+    return await broker.verifyRestorePoint(step);
+  },
+} satisfies Partial<Rules>;

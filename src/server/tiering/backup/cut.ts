@@ -1,0 +1,101 @@
+/** One attempt at a consistent cut: a metadata snapshot, and an end offset for every partition. */
+
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
+import {
+  type CutPartition,
+  type CutProblem,
+  commitProblems,
+  excludedTopics,
+  metadataProblems,
+  offlinePartitions,
+  offlineProblem,
+  partitionsOfTopic,
+  positionPartitions,
+  userPartitions,
+} from "../../../core/tier/backup-cut.ts";
+import type { BackupCalls, CommitsReport } from "../../../core/tier/backup-messages.ts";
+import { type BackupCluster, callsByLeader } from "./backup-cluster.ts";
+
+export interface CutEnd extends CutPartition {
+  /** The high watermark. Null if no leader reported it. */
+  readonly endOffset: Offset | null;
+}
+
+export interface Cut {
+  readonly snapshot: MetadataImage;
+  readonly ends: readonly CutEnd[];
+  /** Empty if the cut is consistent. */
+  readonly problems: readonly CutProblem[];
+}
+
+export const NO_QUORUM: CutProblem = {
+  kind: "changed",
+  text: "the metadata quorum did not confirm the controller in time",
+};
+
+export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<Cut> {
+  const before = cluster.image();
+  const excluded = excludedTopics(before);
+  const offline = offlinePartitions(before, excluded);
+  const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
+  const held = await askCoordinators(cluster, coordinators, "hold", {
+    holdMs,
+    excluded,
+    offline: offline.map(({ partition, topicId }) => ({ topicId, partition })),
+  });
+  // A position refers to records, and a record to its schema. So each is read before what it refers to.
+  const positions = await readEnds(cluster, positionPartitions(before));
+  // The snapshot must have every topic that one of those positions is in.
+  const confirmed = await cluster.confirmedImage();
+  const snapshot = confirmed ?? before;
+  const records = await readEnds(cluster, userPartitions(snapshot, excluded));
+  const schemas = await readEnds(cluster, partitionsOfTopic(snapshot, SCHEMAS_TOPIC));
+  const released = await askCoordinators(cluster, coordinators, "release", null);
+  const after = await cluster.confirmedImage();
+  const ends = [...positions, ...records, ...schemas];
+  const exists = ({ topicId }: CutPartition): boolean => (after ?? snapshot).topics.has(topicId);
+  const problems = [
+    ...offline.map(offlineProblem),
+    ...ends.filter((end) => end.endOffset === null && exists(end)).map(missingEnd),
+    ...commitProblems(coordinators, held, released),
+    ...(confirmed === undefined || after === undefined
+      ? [NO_QUORUM]
+      : metadataProblems(before, [...coordinators, ...ends], after)),
+  ];
+  return { snapshot, ends, problems };
+}
+
+async function askCoordinators<Name extends "hold" | "release">(
+  cluster: BackupCluster,
+  coordinators: readonly CutPartition[],
+  name: Name,
+  request: BackupCalls[Name]["request"],
+): Promise<CommitsReport[]> {
+  const brokers = new Set(coordinators.map(({ leader }) => leader).filter((id) => id !== NONE));
+  const replies = await Promise.all([...brokers].map((id) => cluster.ask(id, name, request)));
+  return replies.flatMap((reply) => ("code" in reply ? [] : reply));
+}
+
+async function readEnds(
+  cluster: BackupCluster,
+  partitions: readonly CutPartition[],
+): Promise<CutEnd[]> {
+  const calls = callsByLeader(partitions).map(async ([leader, some]) => {
+    const asked = some.map(({ leaderEpoch, partition, topicId }) => {
+      return { topicId, partition, leaderEpoch };
+    });
+    const reply = leader === NONE ? [] : await cluster.ask(leader, "watermarks", asked);
+    const offsets = "code" in reply ? [] : reply;
+    return some.map((one, index) => ({ endOffset: offsets[index] ?? null, ...one }));
+  });
+  return (await Promise.all(calls)).flat();
+}
+
+function missingEnd(end: CutEnd): CutProblem {
+  if (end.leader === NONE) return offlineProblem(end);
+  const text = `broker ${end.leader} did not report the high watermark of ${end.label}`;
+  return { kind: "unavailable", text };
+}

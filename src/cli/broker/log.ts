@@ -26,6 +26,7 @@ export function registerLog(program: Command): void {
         "after",
         `
 The brokers must be stopped. The exit code is 5 if anything is damaged or differs.
+Of a tiered topic it checks the local records, so LogStartOffset is the local start.
 
 Examples:
   $ ottla log verify .ottla/dev/broker-1/data

@@ -50,6 +50,22 @@ export const COUNTERS = {
     help: "Failed attempts to delete unused objects from the object store.",
     labels: [],
   },
+  kafka_server_brokertopicmetrics_remotefetchbytes_total: {
+    help: "Bytes of tiered batches downloaded for clients.",
+    labels: [],
+  },
+  kafka_server_brokertopicmetrics_remotefetchrequests_total: {
+    help: "Downloads of tiered batches for clients.",
+    labels: [],
+  },
+  kafka_server_brokertopicmetrics_remotefetcherrors_total: {
+    help: "Failed reads of tiered partitions from the object store.",
+    labels: [],
+  },
+  ottla_remote_damaged_reads_total: {
+    help: "Reads of tiered partitions that met a missing or damaged object.",
+    labels: [],
+  },
   ottla_follower_bytesout_total: {
     help: "Bytes of batches sent to consumers by followers (follower fetching, KIP-392); also counted in bytesout.",
     labels: ["topic"],

@@ -360,9 +360,8 @@ export class Broker implements ListenerApi, BrokerAccess {
     items: readonly DeleteRecordsOne[],
     timeoutMs: number,
   ): Promise<readonly DeleteRecordsResult[]> {
-    return Promise.all(
-      items.map((item) => deleteRecordsOf(this.#ports, this.#partitions, item, timeoutMs)),
-    );
+    const context = { partitions: this.#partitions, uploader: this.tiering?.uploader };
+    return Promise.all(items.map((item) => deleteRecordsOf(this.#ports, context, item, timeoutMs)));
   }
 
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {

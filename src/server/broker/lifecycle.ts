@@ -34,6 +34,7 @@ import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
 import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
 import { LevelLogs } from "../storage/manager/level-logs.ts";
 import { openRaftDirectory } from "../storage/raft/directory.ts";
+import { RemoteReader } from "../tiering/read/remote-reader.ts";
 import { Configs } from "./admin/configs.ts";
 import { ReplicaMoves } from "./admin/replica-moves.ts";
 import { DiskWatch } from "./disk-watch.ts";
@@ -143,6 +144,7 @@ export class Lifecycle {
       self: config.nodeId,
       incarnationId,
       logs,
+      tier: new RemoteReader(ports, { config, logs, image: () => loader.image }),
       interBrokerListenerName: config.interBrokerListenerName,
       lagTimeMaxMs: config.replicaLagTimeMaxMs,
       retentionCheckIntervalMs: config.retentionCheckIntervalMs,

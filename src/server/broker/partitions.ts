@@ -201,8 +201,8 @@ export function leaderKnows(replica: ReadableReplica, offset: Offset): ItemError
   return { code: "OFFSET_NOT_AVAILABLE", message };
 }
 
-export function outOfRange({ log, highWatermark }: ReadableReplica, offset: Offset): ItemError {
-  const message = `offset ${offset} is outside ${log.logStartOffset} to ${highWatermark}`;
+export function outOfRange({ whole, highWatermark }: ReadableReplica, offset: Offset): ItemError {
+  const message = `offset ${offset} is outside ${whole.logStartOffset} to ${highWatermark}`;
   return { code: "OFFSET_OUT_OF_RANGE", message };
 }
 

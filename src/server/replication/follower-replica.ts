@@ -17,10 +17,12 @@ import type { ProducerState } from "../../core/replica/producer-states.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
+import type { WholeLog } from "./whole-log.ts";
 
 export interface FollowerReplicaOptions {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  readonly whole: WholeLog;
   readonly leaderId: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly highWatermark: Offset;
@@ -56,6 +58,7 @@ const SHORTEST_ABSENCE_MS = 30_000;
 export class FollowerReplica implements ReadableReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  readonly whole: WholeLog;
   readonly leaderId: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly #ports: Ports;
@@ -75,6 +78,7 @@ export class FollowerReplica implements ReadableReplica {
   constructor(ports: Ports, options: FollowerReplicaOptions) {
     this.#ports = ports;
     this.name = options.name;
+    this.whole = options.whole;
     this.log = options.log;
     this.leaderId = options.leaderId;
     this.leaderEpoch = options.leaderEpoch;
@@ -100,6 +104,10 @@ export class FollowerReplica implements ReadableReplica {
 
   addReader(reader: LeaderListener): void {
     this.#readers.add(reader);
+  }
+
+  wakeReaders(): void {
+    for (const reader of this.#readers) reader.onWatermark();
   }
 
   removeReader(reader: LeaderListener): void {
@@ -192,7 +200,7 @@ export class FollowerReplica implements ReadableReplica {
     if (known > this.#highWatermark) {
       this.#highWatermark = known;
       this.log.saveHighWatermark(known);
-      for (const reader of this.#readers) reader.onWatermark();
+      this.wakeReaders();
     }
     // The leader's log start may be above the local high watermark, which caps what is removed.
     const dueStart = Math.min(this.#leaderLogStart, this.#highWatermark);

@@ -22,6 +22,7 @@ import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { AckQueue, type AckWaiter } from "./ack-queue.ts";
 import type { LeaderTap } from "./leader-tap.ts";
 import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
+import type { WholeLog } from "./whole-log.ts";
 
 export interface FollowerListener extends LeaderListener {
   onAppended(): void;
@@ -31,6 +32,7 @@ export interface LeaderReplicaOptions {
   readonly self: BrokerId;
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  readonly whole: WholeLog;
   readonly state: PartitionState;
   readonly config: TopicConfig;
   readonly highWatermark: Offset;
@@ -51,6 +53,7 @@ function directoryOf({ replicas, directories }: PartitionState, id: BrokerId): s
 export class LeaderReplica implements ReadableReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  readonly whole: WholeLog;
   readonly leaderEpoch: LeaderEpoch;
   readonly #ports: Ports;
   readonly #core: PartitionLeader;
@@ -81,6 +84,7 @@ export class LeaderReplica implements ReadableReplica {
     const { log, state, config } = options;
     this.#ports = ports;
     this.name = options.name;
+    this.whole = options.whole;
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
     this.#config = config;
@@ -255,6 +259,10 @@ export class LeaderReplica implements ReadableReplica {
     this.#readers.add(reader);
   }
 
+  wakeReaders(): void {
+    for (const reader of this.#readers) reader.onWatermark();
+  }
+
   removeReader(reader: LeaderListener): void {
     this.#readers.delete(reader);
   }
@@ -339,7 +347,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#replicated.release(highWatermark);
     this.log.saveHighWatermark(highWatermark);
     for (const feed of this.#feeds.values()) feed.onWatermark();
-    for (const reader of this.#readers) reader.onWatermark();
+    this.wakeReaders();
   }
 
   #armJoining(): void {

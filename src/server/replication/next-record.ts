@@ -17,8 +17,8 @@ const MAX_READS = 16;
 const READ_BYTES = 256 * 1024;
 
 /**
- * Skips markers, aborted batches and empty batches, starting at `from`, which must be in the log. A
- * record of an open transaction is not skipped. Throws as `PartitionLog.read`.
+ * Skips markers, aborted batches and empty batches, starting at `from`, which must be in the local log.
+ * A record of an open transaction is not skipped. Throws as `PartitionLog.read`.
  */
 export async function nextRecord(
   { log, highWatermark }: Pick<ReadableReplica, "log" | "highWatermark">,

@@ -5,10 +5,11 @@
 import type { ErrorCode } from "../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
+import type { WholeLog } from "./whole-log.ts";
 
 /** A consumer's fetch or a follower's feed, which is notified when there may be more to read. */
 export interface LeaderListener {
-  /** Called when the high watermark or the log start offset has advanced. */
+  /** Called when the high watermark or the log start has advanced, or a remote read is ready. */
   onWatermark(): void;
   /** Called when the replica loses its role. No other call follows. */
   onLeaderGone(error: ErrorCode): void;
@@ -16,7 +17,10 @@ export interface LeaderListener {
 
 export interface ReadableReplica {
   readonly name: ReplicaName;
+  /** The local log. */
   readonly log: PartitionLog;
+  /** The log with its tiered records. Clients read this one. */
+  readonly whole: WholeLog;
   /** The leader epoch in which this replica leads or follows. */
   readonly leaderEpoch: LeaderEpoch;
   /** True once the role or the leader has changed and the readers have been notified. */

@@ -22,6 +22,9 @@ import type { Ports } from "../../ports/ports.ts";
 import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { FollowerReplica, type LogChange } from "./follower-replica.ts";
 import { LeaderReplica } from "./leader-replica.ts";
+import type { RestartPoint } from "./remote-part.ts";
+import { ReplicaTier, type TierOwner } from "./replica-tier.ts";
+import { WholeLog } from "./whole-log.ts";
 
 /** Without a reason, each abort builds an exception, which is half the cost of deleting a topic. */
 const REPLICA_CLOSED = new OttlaError("ABORTED", "the replica was closed");
@@ -33,7 +36,7 @@ export interface Assignment {
 }
 
 /** The host's interface to the rest of the broker. The replica manager implements it. */
-export interface ReplicaOwner {
+export interface ReplicaOwner extends TierOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
@@ -81,6 +84,7 @@ export class ReplicaHost {
   readonly firstOpened: Promise<void>;
   readonly #ports: Ports;
   readonly #owner: ReplicaOwner;
+  readonly #tier: ReplicaTier;
   readonly #abort = new AbortController();
   #assignment: Assignment;
   /** A reopened log may lead only in epochs above the last one known before it was reopened. */
@@ -106,6 +110,7 @@ export class ReplicaHost {
     this.#ports = ports;
     this.#owner = owner;
     this.name = options.name;
+    this.#tier = new ReplicaTier(owner, this);
     this.#assignment = options.assignment;
     this.#inheritedEpoch = options.inheritedEpoch;
     let opened = (): void => undefined;
@@ -129,6 +134,10 @@ export class ReplicaHost {
   /** Undefined while the log is being opened or is offline. */
   get log(): PartitionLog | undefined {
     return this.#log;
+  }
+  /** The log start that clients see. Undefined like `log`. */
+  get logStartOffset(): Offset | undefined {
+    return this.#log && new WholeLog(this.#log, this.#tier).logStartOffset;
   }
   get offline(): boolean {
     return this.#offline;
@@ -156,6 +165,19 @@ export class ReplicaHost {
     this.#assignment = assignment;
     if (configChanged) this.#log?.configure(assignment.config);
     this.#reconcile();
+  }
+
+  onRemoteLogChanged(): void {
+    this.#tier.onRemoteLogChanged();
+    const log = this.#leader?.log;
+    // A restore may commit a remote log for a new partition that already has a leader.
+    if (log === undefined || log.logEndOffset > 0 || !this.#tier.mustRestart(log)) return;
+    this.#dropRole("NOT_LEADER_OR_FOLLOWER");
+    this.#reconcile();
+  }
+
+  wakeReaders(): void {
+    (this.#leader ?? this.#follower)?.wakeReaders();
   }
 
   onLossReported(index: LogIndex): void {
@@ -223,6 +245,7 @@ export class ReplicaHost {
     this.#closed = true;
     this.#dropRole(options.error);
     this.#abort.abort(REPLICA_CLOSED);
+    this.#tier.close();
     await this.#work;
     await this.#raisingStart;
     this.#log = undefined;
@@ -239,8 +262,27 @@ export class ReplicaHost {
     if (log === undefined || this.#working) return;
     log.producers.expire(producersIdleSinceMs);
     const before = log.logStartOffset;
-    await log.applyRetention(nowMs, this.highWatermark);
-    if (log.logStartOffset === before) return;
+    await this.#retain(log, nowMs, 0);
+    if (log.logStartOffset > before) this.#onLogStartRaised();
+  }
+
+  /** Deletes the local records of a tiered topic that the store holds and local retention has expired. */
+  async applyLocalRetention(): Promise<void> {
+    const log = this.#log;
+    if (log === undefined || this.#working) return;
+    const confirmedEnd = await this.#tier.confirm(log, this.#leader !== undefined);
+    if (confirmedEnd === 0 || this.#log !== log || this.#working || this.#closed) return;
+    const before = log.logStartOffset;
+    await this.#retain(log, this.#ports.clock.wallMs(), confirmedEnd);
+    if (log.logStartOffset > before) this.#onLogStartRaised();
+  }
+
+  #retain(log: PartitionLog, nowMs: number, confirmedEnd: Offset): Promise<void> {
+    const at = { nowMs, confirmedEnd, highWatermark: this.highWatermark };
+    return this.#tier.applyRetention(log, this.#assignment.config, at);
+  }
+
+  #onLogStartRaised(): void {
     this.#leader?.onLogStartRaised();
     // The follower reports its new log start now. A later frame with the leader's log start would
     // change nothing and trigger no report, so the leader would wait in vain.
@@ -394,10 +436,15 @@ export class ReplicaHost {
       });
       return;
     }
+    if (this.#tier.mustRestart(log)) {
+      this.#restartAtTieredEnd(log, () => this.#tier.leaderRestart());
+      return;
+    }
     this.#leader = new LeaderReplica(this.#ports, {
       self: this.#owner.self,
       name: this.name,
       log,
+      whole: new WholeLog(log, this.#tier),
       state,
       config,
       highWatermark: this.#highWatermark,
@@ -410,9 +457,14 @@ export class ReplicaHost {
 
   #followLeader(log: PartitionLog): void {
     const { state } = this.#assignment;
+    if (this.#tier.skipsTieredRecords(log, state.leaderEpoch)) {
+      this.#restartAtTieredEnd(log, () => this.#tier.followerRestart(log.logEndOffset));
+      return;
+    }
     const follower = new FollowerReplica(this.#ports, {
       name: this.name,
       log,
+      whole: new WholeLog(log, this.#tier),
       leaderId: state.leader,
       leaderEpoch: state.leaderEpoch,
       highWatermark: this.#highWatermark,
@@ -458,12 +510,38 @@ export class ReplicaHost {
       try {
         await this.#raisingStart;
         if (change.action === "cut") await log.truncateTo(change.offset);
-        else await log.resetTo(change.offset, change.producers);
+        else {
+          const skips = change.offset > log.logEndOffset && this.#tier.committed() !== undefined;
+          const point =
+            (skips ? await this.#tier.followerRestart(change.offset) : change) ?? change;
+          await log.resetTo(point.offset, point.producers);
+        }
         if (this.#log !== log) return;
         follower.onLogChanged();
         this.#highWatermark = follower.highWatermark;
       } catch (thrown) {
         // A failed log reports through `onFailure`. Any other error also takes the log offline.
+        if (this.#log === log) this.#onFailure(toOttlaError(thrown));
+      }
+    });
+  }
+
+  #restartAtTieredEnd(log: PartitionLog, find: () => Promise<RestartPoint | undefined>): void {
+    this.#run(async () => {
+      try {
+        await this.#raisingStart;
+        const point = await find();
+        if (point === undefined || this.#closed) return;
+        const { topic, partition } = this.name;
+        const { logStartOffset, logEndOffset } = log;
+        const fields = { topic, partition, offset: point.offset, logStartOffset, logEndOffset };
+        const level = logStartOffset < logEndOffset ? "warn" : "info";
+        this.#ports.logger[level]("restarting the local log at the tiered end", fields);
+        await log.resetTo(point.offset, point.producers);
+        if (this.#log !== log) return;
+        this.#highWatermark = point.offset;
+        log.saveHighWatermark(point.offset);
+      } catch (thrown) {
         if (this.#log === log) this.#onFailure(toOttlaError(thrown));
       }
     });
@@ -487,8 +565,8 @@ export class ReplicaHost {
   #raiseLogStart(offset: Offset): void {
     const log = this.#log;
     if (log === undefined || this.#raisingStart !== undefined) return;
-    this.#raisingStart = log
-      .raiseLogStart(offset)
+    this.#raisingStart = this.#tier
+      .raiseLogStart(log, offset)
       .catch((thrown: unknown) => {
         const { code, message } = toOttlaError(thrown);
         this.#ports.logger.warn("failed to advance the log start offset", { code, message });

@@ -8,6 +8,7 @@ import type { TopicConfig } from "../../config/topic-config.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
+import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
   type BrokerEpoch,
@@ -26,6 +27,7 @@ import { ProducerHistory } from "../../core/replica/producer-history.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { inParallel } from "../storage/in-parallel.ts";
 import type { Logs, ReplicaName } from "../storage/log-api.ts";
 import { ReplicationFetchers } from "./fetchers.ts";
 import type { FollowerReplica } from "./follower-replica.ts";
@@ -34,6 +36,7 @@ import { IsrProposals } from "./isr-proposals.ts";
 import { JobThrottle } from "./job-throttle.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { isListed, ReplicationQuotas } from "./quotas.ts";
+import type { RemoteTier } from "./remote-part.ts";
 import { type Assignment, ReplicaHost, type ReplicaOwner } from "./replica-host.ts";
 import { ReplicaReports } from "./replica-reports.ts";
 import { ReplicationServer } from "./server.ts";
@@ -42,6 +45,7 @@ export interface ReplicaManagerOptions {
   readonly self: BrokerId;
   readonly incarnationId: IncarnationId;
   readonly logs: Logs;
+  readonly tier: RemoteTier;
   readonly interBrokerListenerName: string;
   readonly lagTimeMaxMs: number;
   readonly retentionCheckIntervalMs: number;
@@ -65,10 +69,12 @@ export interface ReplicaManagerOptions {
 const ISR_CHECK_MS = 500;
 /** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
 const FULL_DISK_CHECK_MS = 5_000;
+const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
 
 export class ReplicaManager implements ReplicaOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
+  readonly tier: RemoteTier;
   readonly lagTimeMaxMs: number;
   readonly #ports: Ports;
   readonly #options: ReplicaManagerOptions;
@@ -89,6 +95,7 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #jobThrottle = new JobThrottle();
   #lastCheckMs = 0;
   #retaining = false;
+  #retainingLocally = false;
   #closed = false;
 
   constructor(ports: Ports, options: ReplicaManagerOptions) {
@@ -96,6 +103,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#options = options;
     this.self = options.self;
     this.logs = options.logs;
+    this.tier = options.tier;
     this.lagTimeMaxMs = options.lagTimeMaxMs;
     const { self, interBrokerListenerName, brokerEpoch, request } = options;
     this.#fetchers = new ReplicationFetchers(ports, { self, interBrokerListenerName });
@@ -179,6 +187,12 @@ export class ReplicaManager implements ReplicaOwner {
         if (all || before.topics.get(topic.id) !== topic) this.#sync(topic, NONE);
       }
     }
+    if (image.remoteLogs !== before.remoteLogs) {
+      for (const [topicId, hosts] of this.#hosts) {
+        if (image.remoteLogs.get(topicId) === before.remoteLogs.get(topicId)) continue;
+        for (const host of hosts.values()) host.onRemoteLogChanged();
+      }
+    }
     this.#fetchers.onMetadata(image);
   }
 
@@ -188,6 +202,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#proposals.close();
     this.#reports.close();
     this.#server.close();
+    this.tier.close();
     const hosts = [...this.hosts()];
     this.#hosts.clear();
     await Promise.all(
@@ -198,6 +213,11 @@ export class ReplicaManager implements ReplicaOwner {
   }
 
   // ---- ReplicaOwner ----
+
+  tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
+    const log = this.#image?.remoteLogs.get(topicId)?.get(partition);
+    return log?.tiered === true ? log : undefined;
+  }
 
   follow(replica: FollowerReplica): void {
     this.#fetchers.add(replica);
@@ -453,6 +473,7 @@ export class ReplicaManager implements ReplicaOwner {
 
   #startRetention(): void {
     this.#removeStrays();
+    this.#startLocalRetention();
     if (this.#retaining) return;
     this.#retaining = true;
     this.#retain()
@@ -462,6 +483,29 @@ export class ReplicaManager implements ReplicaOwner {
       .catch((error: unknown) => this.#ports.fatal("retention failed", error));
   }
 
+  /** It has its own loop, so that a slow store does not delay the retention of other topics. */
+  #startLocalRetention(): void {
+    if (this.#retainingLocally || this.#image?.remoteLogs.size === 0) return;
+    this.#retainingLocally = true;
+    const hosts = [...this.hosts()].filter(({ name }) => this.tieredLogOf(name) !== undefined);
+    inParallel(hosts, LOCAL_RETENTIONS_AT_ONCE_COUNT, async (host) => {
+      if (this.#closed) return;
+      await host.applyLocalRetention().catch((thrown: unknown) => {
+        // A failed read of the store is counted and logged already.
+        if (!toOttlaError(thrown).code.startsWith("REMOTE_")) this.#onRetentionFailed(host, thrown);
+      });
+    })
+      .finally(() => {
+        this.#retainingLocally = false;
+      })
+      .catch((error: unknown) => this.#ports.fatal("retention failed", error));
+  }
+
+  #onRetentionFailed({ name: { topic, partition } }: ReplicaHost, thrown: unknown): void {
+    const { code, message } = toOttlaError(thrown);
+    this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
+  }
+
   async #retain(): Promise<void> {
     for (const host of [...this.hosts()]) {
       if (this.#closed) return;
@@ -469,9 +513,7 @@ export class ReplicaManager implements ReplicaOwner {
       try {
         await host.applyRetention(nowMs, nowMs - this.#options.producerIdExpirationMs);
       } catch (thrown) {
-        const { code, message } = toOttlaError(thrown);
-        const { topic, partition } = host.name;
-        this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
+        this.#onRetentionFailed(host, thrown);
       }
     }
   }

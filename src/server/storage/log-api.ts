@@ -115,7 +115,7 @@ export interface RecoveryReport {
 export interface PartitionLog {
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
-  /** First offset that may be read. */
+  /** First offset that may be read here. In a tiered partition, clients see an earlier start. */
   readonly logStartOffset: Offset;
   /** One past the last batch appended, durable or not. */
   readonly logEndOffset: Offset;
@@ -189,8 +189,11 @@ export interface PartitionLog {
    * second.
    */
   saveHighWatermark(highWatermark: Offset): void;
-  /** Rolls by `segment.ms`, drops segments by retention.ms and .bytes, all below `highWatermark`. */
-  applyRetention(nowMs: number, highWatermark: Offset): Promise<void>;
+  /**
+   * Rolls by `segment.ms`, and drops segments below `highWatermark` that exceed `limits`. Default: the
+   * topic's retention.ms and .bytes.
+   */
+  applyRetention(nowMs: number, highWatermark: Offset, limits?: RetentionLimits): Promise<void>;
   configure(config: TopicConfig): void;
   /** Settles when everything appended so far is fsynced. */
   flush(): Promise<void>;
@@ -212,6 +215,11 @@ export interface CleaningControl {
   readonly swapsCount: number;
   /** Aborts the running cleaning, if any, and waits for it to end. */
   stop(): Promise<void>;
+}
+
+export interface RetentionLimits extends Pick<TopicConfig, "retentionMs" | "retentionBytes"> {
+  /** Later records stay. An expired active segment is still rolled, which makes its upload due. */
+  readonly upTo: Offset;
 }
 
 export interface ReadLimits {

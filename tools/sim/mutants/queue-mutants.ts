@@ -173,7 +173,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "window-stays-below-the-log-start",
     file: "src/server/broker/share/share-partition.ts",
-    find: "    window?.removeBelow(this.leader.log.logStartOffset);\n",
+    find: "    window?.removeBelow(this.leader.whole.logStartOffset);\n",
     replace: "",
     scenario: "queue-log-loses-records",
     seeds: "cluster",

@@ -5,10 +5,17 @@ import { NONE } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { Uploader } from "../../tiering/upload/uploader.ts";
 import { checkSettled } from "../fetch/offset-lookup.ts";
 import type { Partitions } from "../partitions.ts";
 import { partitionError } from "../partitions.ts";
 import type { DeleteRecordsOne, DeleteRecordsResult } from "./admin-api.ts";
+
+export interface DeletionContext {
+  readonly partitions: Partitions;
+  /** Undefined without an object store. */
+  readonly uploader?: Pick<Uploader, "deleteBefore"> | undefined;
+}
 
 /**
  * Raises the leader's log start offset, which followers adopt through replication. Settles once
@@ -17,7 +24,7 @@ import type { DeleteRecordsOne, DeleteRecordsResult } from "./admin-api.ts";
  */
 export async function deleteRecordsOf(
   ports: Ports,
-  partitions: Partitions,
+  { partitions, uploader }: DeletionContext,
   item: DeleteRecordsOne,
   timeoutMs: number,
 ): Promise<DeleteRecordsResult> {
@@ -44,8 +51,15 @@ export async function deleteRecordsOf(
     }
     const limitMs = Math.max(0, timeoutMs);
     const deadlineMs = ports.clock.monotonicMs() + limitMs;
-    await within(ports, limitMs, leader.deleteBefore(before, deadlineMs));
-    const { lowWatermark } = leader;
+    const deleteLocally = (): Promise<void> => leader.deleteBefore(before, deadlineMs);
+    // The remote start rises first: records that are only gone locally would be read from the store.
+    // The leader refuses an offset above its high watermark.
+    const work =
+      uploader === undefined || before > leader.highWatermark
+        ? deleteLocally()
+        : uploader.deleteBefore(leader, before).then(deleteLocally);
+    await within(ports, limitMs, work);
+    const lowWatermark = Math.min(leader.lowWatermark, leader.whole.logStartOffset);
     return { topic, partition, error: undefined, lowWatermark, leader: undefined };
   } catch (thrown) {
     return {

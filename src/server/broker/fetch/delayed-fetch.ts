@@ -8,6 +8,7 @@ import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderListener } from "../../replication/readable-replica.ts";
+import type { LogPart } from "../../replication/remote-part.ts";
 import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
 import type { ReadLimits } from "../../storage/log-api.ts";
 import { partitionError } from "../partitions.ts";
@@ -22,6 +23,7 @@ import {
   type FetchContext,
   PartitionReader,
   UNKNOWN_OFFSETS,
+  wasTieredAway,
 } from "./partition-reader.ts";
 import { AbortedList } from "./read-committed.ts";
 import { readRecords } from "./read-records.ts";
@@ -56,6 +58,8 @@ class Part {
   bytesCount = 0;
   /** The partition's limit or the end of a segment stopped a read below the high watermark. */
   hasBacklog = false;
+  /** The fetch offset is remote, and the check for divergence waits for the first download. */
+  isUnchecked = false;
   batches: readonly Batch[] = NO_BATCHES;
   aborted: AbortedList | undefined;
   /** An error, a divergence or a redirect. It stops reads of this partition and ends the wait. */
@@ -78,7 +82,8 @@ class Part {
    */
   get availableBytes(): number {
     if (!this.hasBacklog) return this.bytesCount;
-    if ((this.reader?.replica.log.segmentsCount ?? 0) > 1) return Number.POSITIVE_INFINITY;
+    const { log, whole } = (this.reader as PartitionReader).replica;
+    if (log.segmentsCount > 1 || whole.hasRemoteRecords) return Number.POSITIVE_INFINITY;
     return Math.max(this.bytesCount, this.one.maxBytes);
   }
 }
@@ -89,7 +94,10 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   readonly #options: DelayedFetchOptions;
   readonly #parts: readonly Part[];
   readonly #wake: OncePerTurn;
+  readonly #startedMs: number;
   #waitsUntilMs: number;
+  /** While the response is empty, it waits until this time for a download. */
+  #waitsForStoreUntilMs = Number.NEGATIVE_INFINITY;
   #resolve: (results: readonly PartitionFetchResult[]) => void = () => undefined;
   /** Size of the batches that have records. Some clients cannot advance over the others, and would spin. */
   #bytesCount = 0;
@@ -127,7 +135,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       return new Part(one, reader);
     });
     const waitMs = Math.min(Math.max(0, options.maxWaitMs), WAIT_MOST_MS);
-    this.#waitsUntilMs = ports.clock.monotonicMs() + waitMs;
+    this.#startedMs = ports.clock.monotonicMs();
+    this.#waitsUntilMs = this.#startedMs + waitMs;
     this.#wake = new OncePerTurn(ports, () => this.#gather());
     this.done = new Promise((resolve) => {
       this.#resolve = resolve;
@@ -173,6 +182,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     if (stale !== undefined) return this.#end(part, stale);
     const preferredReadReplica = reader.redirect(offset);
     if (preferredReadReplica !== NONE) return this.#end(part, { preferredReadReplica });
+    part.isUnchecked = reader.replica.whole.isRemote(offset);
+    if (part.isUnchecked) return undefined;
     const lastFetchedEpoch = Math.max(NONE, one.lastFetchedEpoch);
     const divergence = reader.checkDivergence(offset, lastFetchedEpoch, { exactEpoch: true });
     const outside = reader.checkRange(offset);
@@ -260,13 +271,12 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       });
       return undefined;
     }
-    const {
-      replica: { log },
-      endOffset,
-    } = reader;
+    const { endOffset } = reader;
     if (part.offset >= endOffset || part.isFull) return undefined;
     try {
-      const limits = { maxBytes, upTo: endOffset, aborted: reader.aborted };
+      const log = this.#logAt(part, reader);
+      if (log === undefined) return undefined;
+      const limits = { maxBytes, upTo: endOffset, aborted: reader.abortedIn(log) };
       const read = readRecords(log, part.offset, limits);
       if (!(read instanceof Promise)) {
         if (isFirst || this.#fits(read)) this.#take(part, read, limits);
@@ -287,7 +297,27 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     }
   }
 
+  /** Undefined if the part has ended, or waits for a download. That delays no other partition. */
+  #logAt(part: Part, reader: PartitionReader): LogPart | undefined {
+    const { whole } = reader.replica;
+    const log = whole.at(part.offset);
+    if (log === undefined) {
+      this.#waitsForStoreUntilMs = this.#startedMs + Math.min(whole.fetchMaxWaitMs, WAIT_MOST_MS);
+      return undefined;
+    }
+    if (!part.isUnchecked) return log;
+    part.isUnchecked = false;
+    if (!whole.isRemote(part.offset)) return log;
+    const epoch = Math.max(NONE, part.one.lastFetchedEpoch);
+    const divergence = reader.checkDivergence(part.offset, epoch, { exactEpoch: true });
+    return divergence === undefined ? log : this.#end(part, divergence);
+  }
+
   #onReadFailed(part: Part, thrown: unknown): void {
+    if (wasTieredAway((part.reader as PartitionReader).replica, part.offset, thrown)) {
+      this.#wake.schedule();
+      return;
+    }
     const { topic, partition } = part.one;
     const leader = this.#options.partitions.hint(topic, partition);
     this.#end(part, { error: partitionError(topic, partition, thrown), leader });
@@ -344,7 +374,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     if (error !== undefined) countFailedFetch(this.#options.traffic, one.topic, error);
     const offsets =
       error === undefined && reader !== undefined
-        ? { ...reader.watermarks, logStartOffset: reader.replica.log.logStartOffset }
+        ? { ...reader.watermarks, logStartOffset: reader.replica.whole.logStartOffset }
         : UNKNOWN_OFFSETS;
     part.ended = {
       error,
@@ -362,7 +392,11 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     let availableBytes = 0;
     for (const part of this.#parts) availableBytes += part.availableBytes;
     const isEnough = availableBytes >= this.#options.minBytes || this.#bytesCount >= this.#maxBytes;
-    const leftMs = this.#waitsUntilMs - this.#ports.clock.monotonicMs();
+    const mayWaitForStore = this.#bytesCount === 0 && Number.isFinite(this.#waitsUntilMs);
+    const untilMs = mayWaitForStore
+      ? Math.max(this.#waitsUntilMs, this.#waitsForStoreUntilMs)
+      : this.#waitsUntilMs;
+    const leftMs = untilMs - this.#ports.clock.monotonicMs();
     if (isEnough || leftMs <= 0 || this.#mayGrowNoMore()) {
       this.#settle();
       return;
@@ -413,7 +447,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
           highWatermark,
           lastStableOffset,
           // A deposed leader's high watermark is frozen, while its log start may still rise.
-          logStartOffset: Math.min(reader.replica.log.logStartOffset, highWatermark),
+          logStartOffset: Math.min(reader.replica.whole.logStartOffset, highWatermark),
           batches: part.batches,
           leader: undefined,
           diverging: undefined,

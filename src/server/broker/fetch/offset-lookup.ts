@@ -1,7 +1,7 @@
 /** Offset lookups by timestamp and by leader epoch, on a partition's leader. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { LeaderEpoch } from "../../../core/model/ids.ts";
-import { NONE } from "../../../core/model/ids.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { nextRecord } from "../../replication/next-record.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
@@ -19,15 +19,22 @@ import type {
 const LATEST = -1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
+const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
+const EARLIEST_PENDING_UPLOAD = -6;
+
+const NOT_FOUND: TimestampedOffset = { offset: NONE, timestamp: NONE, leaderEpoch: NONE };
 
 /** A lookup by time holds what it has read while it waits for the memory to decompress it. */
 const TIME_LOOKUPS_COUNT = 16;
-/** For each broker. */
+/** For each broker. Lookups that may wait for the object store queue apart from the others. */
 const TIME_LOOKUPS = new WeakMap<Partitions, Semaphore>();
+const REMOTE_TIME_LOOKUPS = new WeakMap<Partitions, Semaphore>();
 
-function timeLookupsOf(partitions: Partitions): Semaphore {
-  const lookups = TIME_LOOKUPS.get(partitions) ?? new Semaphore(TIME_LOOKUPS_COUNT);
-  TIME_LOOKUPS.set(partitions, lookups);
+function timeLookupsOf(partitions: Partitions, { whole }: LeaderReplica): Semaphore {
+  const all = whole.hasRemoteRecords ? REMOTE_TIME_LOOKUPS : TIME_LOOKUPS;
+  const lookups = all.get(partitions) ?? new Semaphore(TIME_LOOKUPS_COUNT);
+  all.set(partitions, lookups);
   return lookups;
 }
 
@@ -39,9 +46,11 @@ export async function listOffset(
   try {
     const leader = partitions.require(topic, partition);
     checkEpoch(leader, item.currentLeaderEpoch ?? NONE);
-    const isByTime = item.timestamp !== LATEST && item.timestamp !== EARLIEST;
+    const isByTime = item.timestamp >= 0 || item.timestamp === MAX_TIMESTAMP;
     const found = await (isByTime
-      ? timeLookupsOf(partitions).run(() => lookUp(partitions.require(topic, partition), item))
+      ? timeLookupsOf(partitions, leader).run(() =>
+          lookUp(partitions.require(topic, partition), item),
+        )
       : lookUp(leader, item));
     return { topic, partition, ...found, error: undefined, leader: undefined };
   } catch (thrown) {
@@ -61,8 +70,12 @@ export function leaderEpochEnd(partitions: Partitions, item: LeaderEpochOne): Le
   try {
     const leader = partitions.require(item.topic, item.partition);
     checkEpoch(leader, item.currentLeaderEpoch);
-    const { log } = leader;
-    const { epoch, endOffset } = log.epochs.endOfForClient(item.leaderEpoch, log.logEndOffset);
+    const { log, whole } = leader;
+    if (item.leaderEpoch !== NONE && !whole.knowsEpoch(item.leaderEpoch)) {
+      const message = `the end of leader epoch ${item.leaderEpoch} is being read from the object store`;
+      throw new OttlaError("REMOTE_STORAGE_UNAVAILABLE", message);
+    }
+    const { epoch, endOffset } = whole.epochEnd(item.leaderEpoch, log.logEndOffset);
     if (epoch < 0) return { error: undefined, leaderEpoch: NONE, endOffset: NONE };
     return { error: undefined, leaderEpoch: epoch, endOffset };
   } catch (thrown) {
@@ -77,18 +90,29 @@ function checkEpoch(leader: LeaderReplica, known: LeaderEpoch): void {
 }
 
 async function lookUp(leader: LeaderReplica, item: ListOffsetOne): Promise<TimestampedOffset> {
-  const { log, highWatermark } = leader;
+  const { log, whole, highWatermark } = leader;
   const { timestamp, fromOffset } = item;
   const isCommitted = item.isolationLevel === "read_committed";
   const endOffset = isCommitted ? log.lastStableOffset(highWatermark) : highWatermark;
   switch (timestamp) {
     case EARLIEST: {
-      let offset = log.logStartOffset;
+      let offset = whole.logStartOffset;
       if (fromOffset !== undefined) {
-        offset = (await nextRecord(leader, Math.max(offset, Math.min(fromOffset, highWatermark))))
-          .offset;
+        offset = Math.max(offset, Math.min(fromOffset, highWatermark));
+        // Lag is not worth a call to the object store.
+        if (!whole.isRemote(offset)) offset = (await nextRecord(leader, offset)).offset;
       }
-      return { offset, timestamp: NONE, leaderEpoch: log.epochs.epochAt(offset) };
+      return at(offset, whole.epochAt(offset));
+    }
+    case EARLIEST_LOCAL:
+      return at(log.logStartOffset, log.epochs.epochAt(log.logStartOffset));
+    case LATEST_TIERED:
+    case EARLIEST_PENDING_UPLOAD: {
+      const { tiered } = whole;
+      if (tiered === undefined || tiered.endOffset <= tiered.startOffset) return NOT_FOUND;
+      if (timestamp === LATEST_TIERED) return at(tiered.endOffset - 1, tiered.lastEpoch);
+      const offset = Math.max(tiered.endOffset, log.logStartOffset);
+      return at(offset, offset < log.logEndOffset ? whole.epochAt(offset) : leader.leaderEpoch);
     }
     case LATEST:
       checkSettled(leader);
@@ -102,20 +126,24 @@ async function lookUp(leader: LeaderReplica, item: ListOffsetOne): Promise<Times
       if (timestamp < MAX_TIMESTAMP || !Number.isInteger(timestamp)) {
         throw new OttlaError(
           "INVALID_REQUEST",
-          `timestamp ${timestamp}; expected -3, -2, -1 or milliseconds since 1970`,
+          `timestamp ${timestamp}; expected -6 to -1, or milliseconds since 1970`,
           { field: "timestamp" },
         );
       }
       const found =
         timestamp === MAX_TIMESTAMP
-          ? await log.offsetOfMaxTimestamp(endOffset)
-          : await log.offsetForTimestamp(timestamp, endOffset);
+          ? await whole.offsetOfMaxTimestamp(endOffset)
+          : await whole.offsetForTimestamp(timestamp, endOffset);
       // The largest timestamp and "not found" depend on the whole log. A match stays the first one
       // regardless.
       if (found === undefined || timestamp === MAX_TIMESTAMP) checkSettled(leader);
-      return found ?? { offset: NONE, timestamp: NONE, leaderEpoch: NONE };
+      return found ?? NOT_FOUND;
     }
   }
+}
+
+function at(offset: Offset, leaderEpoch: LeaderEpoch): TimestampedOffset {
+  return { offset, timestamp: NONE, leaderEpoch };
 }
 
 /**

@@ -7,7 +7,10 @@ import type { IsolationLevel } from "./fetch-api.ts";
 export interface ListOffsetOne {
   readonly topic: string;
   readonly partition: PartitionIndex;
-  /** ms since 1970; -1 latest, -2 earliest, -3 largest timestamp. */
+  /**
+   * ms since 1970; -1 latest, -2 earliest, -3 largest timestamp, -4 earliest local, -5 last tiered,
+   * -6 earliest that is not uploaded yet.
+   */
   readonly timestamp: number;
   /** Refused if it is not the leader's; -1, the default: not known. */
   readonly currentLeaderEpoch?: LeaderEpoch;

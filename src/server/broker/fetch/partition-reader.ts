@@ -3,6 +3,7 @@
  * and divergence checks. Both listeners fetch through it.
  */
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
 import {
   type BrokerId,
   type LeaderEpoch,
@@ -14,6 +15,7 @@ import {
 import type { EpochEnd } from "../../../core/replica/leader-epochs.ts";
 import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
+import type { LogPart } from "../../replication/remote-part.ts";
 import type { Traffic } from "../metrics/traffic.ts";
 import {
   epochRefusal,
@@ -89,9 +91,8 @@ export class PartitionReader {
    * The aborted transactions that this consumer must not see, or undefined if there are none. Take
    * it in the same turn as `endOffset`, before the read.
    */
-  get aborted(): AbortedIndex | undefined {
+  abortedIn({ aborted }: LogPart): AbortedIndex | undefined {
     if (this.#target.isolationLevel !== "read_committed") return undefined;
-    const { aborted } = this.replica.log;
     return aborted.entries.length === 0 ? undefined : aborted;
   }
 
@@ -128,7 +129,8 @@ export class PartitionReader {
    */
   checkRange(offset: Offset): ItemError | Promise<ItemError> | undefined {
     const { replica } = this;
-    const { logStartOffset, logEndOffset } = replica.log;
+    const { logStartOffset } = replica.whole;
+    const { logEndOffset } = replica.log;
     if (offset >= logStartOffset && offset <= logEndOffset) return undefined;
     if (follows(replica)) return leaderKnows(replica, offset);
     if (offset < logStartOffset) return outOfRange(replica, offset);
@@ -138,6 +140,7 @@ export class PartitionReader {
   /**
    * Checks whether the client read records that this log does not have: the epoch of its last record
    * ends here before `offset`. With `exactEpoch`, an epoch that this log lacks diverges too (KIP-595).
+   * A remote offset can be checked only once its part is downloaded.
    */
   checkDivergence(
     offset: Offset,
@@ -146,7 +149,7 @@ export class PartitionReader {
   ): Divergence | undefined {
     if (lastFetchedEpoch === NONE) return undefined;
     const { replica } = this;
-    const end = replica.log.epochs.endOfForClient(lastFetchedEpoch, replica.log.logEndOffset);
+    const end = replica.whole.epochEnd(lastFetchedEpoch, offset);
     const diverges = end.endOffset < offset || (exactEpoch && end.epoch < lastFetchedEpoch);
     if (!diverges) return undefined;
     return follows(replica) ? { error: leaderKnows(replica, offset) } : { diverging: end };
@@ -157,6 +160,11 @@ export class PartitionReader {
     counted.bytesOut += bytesCount;
     if (follows(this.replica)) counted.bytesOutOfFollowers += bytesCount;
   }
+}
+
+/** Whether a local read failed because its records were deleted locally meanwhile. The store has them. */
+export function wasTieredAway(replica: ReadableReplica, offset: Offset, thrown: unknown): boolean {
+  return toOttlaError(thrown).code === "OFFSET_OUT_OF_RANGE" && replica.whole.isRemote(offset);
 }
 
 /** Unknown topics share one counter, so that clients cannot create metric series. */

@@ -25,6 +25,7 @@ import {
   PartitionReader,
   UNKNOWN_OFFSETS,
   type Watermarks,
+  wasTieredAway,
 } from "./partition-reader.ts";
 import { withoutAborted } from "./read-committed.ts";
 
@@ -57,6 +58,8 @@ class Cursor implements LeaderListener {
   answered = false;
   /** The offset was past the end of the log and an error is pending. Later appends must not be read. */
   isBeyond = false;
+  /** The offset is remote, and the check for divergence waits for the first download. */
+  isUnchecked = false;
 
   constructor(stream: StreamingFetch, start: PartitionStreamStart, reader: PartitionReader) {
     this.stream = stream;
@@ -286,12 +289,7 @@ export class StreamingFetch implements FetchStreamControl {
   ): StreamedPartition | Promise<StreamedPartition | undefined> | undefined {
     const { reader, offset, start } = cursor;
     if (reader.replica.closed || cursor.isBeyond) return undefined;
-    const {
-      replica: { log },
-      watermarks,
-      endOffset,
-      aborted,
-    } = reader;
+    const { watermarks, endOffset } = reader;
     const preferredReadReplica = reader.redirect(offset);
     if (preferredReadReplica !== NONE) {
       this.stop(start.handle);
@@ -303,11 +301,14 @@ export class StreamingFetch implements FetchStreamControl {
       else this.#end(cursor, outside);
       return undefined;
     }
-    if (offset >= endOffset) {
-      if (cursor.answered) return undefined;
-      return this.#answer(cursor, watermarks, NO_BATCHES);
-    }
     try {
+      // A download delays no other partition: its end wakes the cursor.
+      const log = offset < endOffset ? reader.replica.whole.at(offset) : undefined;
+      if (log === undefined) {
+        return cursor.answered ? undefined : this.#answer(cursor, watermarks, NO_BATCHES);
+      }
+      if (cursor.isUnchecked && this.#hasDiverged(cursor, true)) return undefined;
+      const aborted = reader.abortedIn(log);
       const read = log.read(offset, { maxBytes: Math.max(1, maxBytes), upTo: endOffset });
       const { crc32c } = this.#ports.codecs;
       if (!(read instanceof Promise))
@@ -343,7 +344,8 @@ export class StreamingFetch implements FetchStreamControl {
 
   #onReadFailed(cursor: Cursor, thrown: unknown): undefined {
     const { handle, topic, partition } = cursor.start;
-    if (this.#cursors.get(handle) === cursor) {
+    if (wasTieredAway(cursor.reader.replica, cursor.offset, thrown)) this.onNews(cursor);
+    else if (this.#cursors.get(handle) === cursor) {
       this.#end(cursor, partitionError(topic, partition, thrown));
     }
     return undefined;
@@ -378,16 +380,17 @@ export class StreamingFetch implements FetchStreamControl {
    * Ends the cursor if the consumer has read records that this log lacks, as after an unclean election.
    * An epoch above the replica's own means that the replica is stale, so the consumer keeps its offset.
    */
-  #hasDiverged(cursor: Cursor): boolean {
+  #hasDiverged(cursor: Cursor, isDownloaded = false): boolean {
     const { lastEpoch, offset } = cursor;
-    const { leaderEpoch, log } = cursor.reader.replica;
+    const { leaderEpoch, whole } = cursor.reader.replica;
     const overtaken =
       lastEpoch > leaderEpoch ? epochRefusal(lastEpoch, cursor.reader.replica) : undefined;
     if (overtaken !== undefined) {
       this.#end(cursor, overtaken);
       return true;
     }
-    if (offset < log.logStartOffset) return false;
+    cursor.isUnchecked = !isDownloaded && whole.isRemote(offset);
+    if (cursor.isUnchecked || offset < whole.logStartOffset) return false;
     const divergence = cursor.reader.checkDivergence(offset, lastEpoch, { exactEpoch: false });
     if (divergence === undefined) return false;
     if ("error" in divergence) {
@@ -396,7 +399,7 @@ export class StreamingFetch implements FetchStreamControl {
     }
     const { endOffset } = divergence.diverging;
     const message = `offset ${offset} was read in leader epoch ${lastEpoch}, which ends at ${endOffset} here: the log was truncated`;
-    const divergedAt = Math.max(endOffset, log.logStartOffset);
+    const divergedAt = Math.max(endOffset, whole.logStartOffset);
     this.#end(cursor, { code: "OFFSET_OUT_OF_RANGE", message }, divergedAt);
     return true;
   }
@@ -420,7 +423,7 @@ export class StreamingFetch implements FetchStreamControl {
       handle: cursor.start.handle,
       error: undefined,
       ...watermarks,
-      logStartOffset: cursor.reader.replica.log.logStartOffset,
+      logStartOffset: cursor.reader.replica.whole.logStartOffset,
       batches,
       leader: undefined,
     };

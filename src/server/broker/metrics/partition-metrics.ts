@@ -14,7 +14,7 @@ import type { Logs, PartitionLog } from "../../storage/log-api.ts";
 
 type ShownReplica = Pick<
   ReplicaHost,
-  "assignment" | "follower" | "leader" | "log" | "name" | "offline"
+  "assignment" | "follower" | "leader" | "log" | "logStartOffset" | "name" | "offline"
 >;
 
 export interface PartitionMetricsOptions {
@@ -117,10 +117,10 @@ class Shown {
     return fits;
   }
 
-  #log({ name: { topic, partition } }: ShownReplica, log: PartitionLog): void {
+  #log({ name: { topic, partition }, logStartOffset }: ShownReplica, log: PartitionLog): void {
     const labels = { topic, partition };
     this.#set("kafka_log_log_logendoffset", labels, log.logEndOffset);
-    this.#set("kafka_log_log_logstartoffset", labels, log.logStartOffset);
+    this.#set("kafka_log_log_logstartoffset", labels, logStartOffset ?? log.logStartOffset);
     this.#set("kafka_log_log_size", labels, log.sizeBytes);
     this.#set("kafka_log_log_numlogsegments", labels, log.segmentsCount);
   }
@@ -158,7 +158,7 @@ class Shown {
     if (!this.#takes(LED_SERIES_COUNT + FOLLOWER_SERIES_COUNT * followersCount)) return;
     const labels = { topic, partition };
     set("kafka_topic_partition_current_offset", labels, leader.highWatermark);
-    set("kafka_topic_partition_oldest_offset", labels, leader.log.logStartOffset);
+    set("kafka_topic_partition_oldest_offset", labels, leader.whole.logStartOffset);
     set("kafka_topic_partition_leader", labels, state.leader);
     set("kafka_topic_partition_replicas", labels, replicasCount);
     set("kafka_topic_partition_in_sync_replica", labels, isrCount);

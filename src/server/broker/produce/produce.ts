@@ -140,7 +140,7 @@ export class ProduceService {
     this.#inFlightBytes -= one.batch.length;
     const seconds = (this.#ports.clock.monotonicMs() - startedMs) / 1_000;
     this.#ports.meter.observe("ottla_request_duration_seconds", PRODUCE_LABELS, seconds);
-    const { logStartOffset } = leader.log;
+    const { logStartOffset } = leader.whole;
     if (error !== undefined) {
       const why = new OttlaError(error, lateMessage(error, one));
       pending.resolve(this.#refuse(one, why, logStartOffset));
@@ -425,7 +425,7 @@ export class ProduceService {
     const error = toOttlaError(thrown);
     // Not a refusal: an invariant broke while the log was being changed.
     if (error.code === "UNKNOWN_SERVER_ERROR") this.#ports.fatal("produce failed", thrown);
-    return this.#refuse(one, error, leader.log.logStartOffset);
+    return this.#refuse(one, error, leader.whole.logStartOffset);
   }
 
   #refuse(one: ProduceOne, error: OttlaError, logStartOffset: Offset): ProduceResult {

@@ -73,11 +73,12 @@ export class DeadLetters {
   }
 
   async #read(dead: readonly DeadRange[]): Promise<Originals> {
-    const { log, highWatermark } = this.#options.replica;
+    const { log, whole, highWatermark } = this.#options.replica;
     const records = new Map<Offset, StoredRecord>();
     const { first } = dead[0] as DeadRange;
-    if (first < log.logStartOffset) return { records, endOffset: log.logStartOffset };
-    const batches = await log.read(first, { maxBytes: BATCH_BYTES, upTo: highWatermark });
+    if (first < whole.logStartOffset) return { records, endOffset: whole.logStartOffset };
+    const part = whole.isRemote(first) ? await whole.download(first) : log;
+    const batches = await part.read(first, { maxBytes: BATCH_BYTES, upTo: highWatermark });
     const final = batches.at(-1);
     if (final === undefined) {
       throw new OttlaError(

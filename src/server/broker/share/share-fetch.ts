@@ -7,6 +7,7 @@ import { Claim } from "../../../core/share-partition/claim.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import type { Acquisition } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { wasTieredAway } from "../fetch/partition-reader.ts";
 import { partitionError } from "../partitions.ts";
 import type { PageBatch } from "./log-pages.ts";
 import {
@@ -151,9 +152,11 @@ export class ShareFetch {
         break;
       }
       try {
+        // The end of a download wakes the fetch, and the other partitions go first.
+        if (leader.whole.at(offset) === undefined) break;
         await pages.load(offset, settings.isolationLevel, request.memory);
       } catch (thrown) {
-        if (offset < leader.log.logStartOffset) continue;
+        if (offset < leader.whole.logStartOffset || wasTieredAway(leader, offset, thrown)) continue;
         if (taken.batches.length > 0) break;
         const error = partitionError(topic, id.partition, thrown);
         return { ...emptySharePartition(id), ...partitions.refusal(id, error) };

@@ -110,7 +110,7 @@ export class SharePartition implements LeaderListener {
   deliverable(): ShareWindow | undefined {
     if (this.#committedVersion < this.#requiredVersion) return undefined;
     const window = this.#current();
-    window?.removeBelow(this.leader.log.logStartOffset);
+    window?.removeBelow(this.leader.whole.logStartOffset);
     return window;
   }
 
@@ -273,13 +273,13 @@ export class SharePartition implements LeaderListener {
   /** Undefined while the high watermark may be below that of the previous leader. */
   async #firstOffset(): Promise<Offset | undefined> {
     const { autoOffsetReset, isolationLevel } = this.#context.settingsOf(this.#groupId);
-    const { log, settled } = this.leader;
-    if (autoOffsetReset === "earliest") return log.logStartOffset;
+    const { whole, settled } = this.leader;
+    if (autoOffsetReset === "earliest") return whole.logStartOffset;
     if (!settled) return undefined;
     const endOffset = this.pages.endOffset(isolationLevel);
     if (autoOffsetReset === "latest") return endOffset;
     const sinceMs = Math.max(0, Math.floor(this.#context.ports.clock.wallMs() - autoOffsetReset));
-    return (await log.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
+    return (await whole.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
   }
 
   /** Changes that arrive during a write share the next one. */

@@ -50,7 +50,7 @@ export async function answerOffsets(
       sliceMs = clock.monotonicMs();
     }
     const { highWatermark, log } = leader;
-    const { logStartOffset } = log;
+    const { logStartOffset } = leader.whole;
     answers.push({
       topicId,
       partition,
@@ -116,9 +116,11 @@ async function waitingAt(
   leader: LeaderReplica,
   offset: Offset,
 ): Promise<Waiting> {
-  const { highWatermark, log } = leader;
-  const from = Math.max(offset, log.logStartOffset);
+  const { highWatermark, whole } = leader;
+  const from = Math.max(offset, whole.logStartOffset);
   if (from >= highWatermark) return NOTHING_WAITS;
+  // A scrape never calls the object store.
+  if (whole.isRemote(from)) return { timestamp: whole.remoteTimestampAt(from), skippedCount: 0 };
   try {
     const next = await nextRecord(leader, from);
     const timestamp = next.header === undefined ? NONE : timestampWithin(next.header, next.offset);

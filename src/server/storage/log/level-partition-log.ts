@@ -12,7 +12,7 @@ import { type Batch, type BatchHeader, lastOffset } from "../../../core/record/b
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
-import type { PartitionLog, ReadLimits, TimestampedOffset } from "../log-api.ts";
+import type { PartitionLog, ReadLimits, RetentionLimits, TimestampedOffset } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
 import { LogCompaction } from "./log-compaction.ts";
 import type { LogContext, SharedResources } from "./log-context.ts";
@@ -226,8 +226,8 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#retention.raiseLogStart(offset);
   }
 
-  applyRetention(nowMs: number, highWatermark: Offset): Promise<void> {
-    return this.#retention.apply(nowMs, highWatermark);
+  applyRetention(nowMs: number, highWatermark: Offset, limits?: RetentionLimits): Promise<void> {
+    return this.#retention.apply(nowMs, highWatermark, limits);
   }
 
   saveHighWatermark(highWatermark: Offset): void {

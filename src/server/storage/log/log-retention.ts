@@ -6,6 +6,7 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
+import type { RetentionLimits } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
 import { Serial } from "../serial.ts";
 import type { LogCompaction } from "./log-compaction.ts";
@@ -52,7 +53,7 @@ export class LogRetention {
   }
 
   /** See `PartitionLog.applyRetention`. */
-  async apply(nowMs: number, highWatermark: Offset): Promise<void> {
+  async apply(nowMs: number, committedEnd: Offset, limits?: RetentionLimits): Promise<void> {
     const { health, state } = this.#parts;
     const { layout } = state;
     const writer = this.#writer;
@@ -60,28 +61,30 @@ export class LogRetention {
     if (this.#isTruncating()) return;
     const deletes = state.config.cleanupPolicy.includes("delete");
     const { active } = layout;
+    const config = (): TopicConfig => (limits ? { ...state.config, ...limits } : state.config);
     const isUnneeded =
       deletes &&
-      active.endOffset <= highWatermark &&
+      active.endOffset <= committedEnd &&
       (active.endOffset <= state.logStartOffset ||
-        expiredCount([active], state.config, { nowMs, logBytes: 0 }) === 1);
+        expiredCount([active], config(), { nowMs, logBytes: 0 }) === 1);
     if (isUnneeded) await this.#roll(active);
     else if (writer.rollIfDue(nowMs, false)) await writer.flush();
     if (!deletes) return;
+    const highWatermark = Math.min(committedEnd, limits?.upTo ?? committedEnd);
     await writer.exclusively(async () => {
       // Under steady load the writer is never idle, and may not have sealed the rolled segment yet.
       if (writer.isSealNext) await writer.writeNext();
       const droppable = layout.segments.filter(
         (segment) => segment.sealed && segment.endOffset <= highWatermark,
       );
-      const count = expiredCount(droppable, state.config, { nowMs, logBytes: layout.sizeBytes });
+      const count = expiredCount(droppable, config(), { nowMs, logBytes: layout.sizeBytes });
       // A segment that was active when the log start passed it is dropped here.
       const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
       const [first] = droppable;
       if (first !== undefined && first.endOffset <= start) await this.#dropBelow(start);
     });
     await this.#trim(async (first) => {
-      await this.#expireWithin(first, nowMs, highWatermark);
+      await this.#expireWithin(first, config(), nowMs, highWatermark);
       await this.#freeDeleted(first, highWatermark);
     });
   }
@@ -138,9 +141,14 @@ export class LogRetention {
   }
 
   /** Moves the log start into the first segment if enough of that has expired. */
-  async #expireWithin(first: Segment, nowMs: number, highWatermark: Offset): Promise<void> {
+  async #expireWithin(
+    first: Segment,
+    config: TopicConfig,
+    nowMs: number,
+    highWatermark: Offset,
+  ): Promise<void> {
     const { state } = this.#parts;
-    const { config } = state;
+    const configured = state.config;
     const { retentionMs, retentionBytes } = config;
     const moment = { nowMs, logBytes: state.layout.sizeBytes };
     const mayExpireBySize =
@@ -160,7 +168,9 @@ export class LogRetention {
         isBatchExpired(header, prefixBytes, config, moment),
     );
     if (first.isGone || this.#isTruncating() || end <= state.logStartOffset) return;
-    if (state.config !== config || !this.#isWorth(first, sizeBytes, "expired")) return;
+    // An earlier pass may have scanned further than this one may delete.
+    if (end > highWatermark) return;
+    if (state.config !== configured || !this.#isWorth(first, sizeBytes, "expired")) return;
     await this.#raiseTo(end);
   }
 

@@ -19,7 +19,7 @@ test.each([
 
   expect((await fixture.produce(fixture.batch("a"), { topic })).error?.code).toBe(refusal);
   const item = { topic, partition: 0, beforeOffset: 1 };
-  const deleting = deleteRecordsOf(fixture.ports, fixture.partitions, item, 1_000);
+  const deleting = deleteRecordsOf(fixture.ports, fixture, item, 1_000);
   expect((await fixture.cluster.member(1).memory.world.settle(deleting)).error?.code).toBe(refusal);
 
   const request = { topic, partitionsCount: 2, assignment: [], validateOnly: false };

@@ -88,7 +88,8 @@ describe("offsets", () => {
     expect(await at(300)).toBe(-1);
     // Java's Long.MAX_VALUE.
     expect(await at(2 ** 63)).toBe(-1);
-    expect(await at(-4)).toBe("INVALID_REQUEST");
+    expect([await at(-4), await at(-5), await at(-6)]).toEqual([0, -1, -1]);
+    expect(await at(-7)).toBe("INVALID_REQUEST");
   });
 
   test("a new leader does not say what is latest before it has caught up", async () => {
@@ -103,7 +104,7 @@ describe("offsets", () => {
     // Nor does it delete "all" up to what it knows, or call an offset that was served out of range.
     for (const beforeOffset of [-1, 1]) {
       const item = { topic: TOPIC, partition: 0, beforeOffset };
-      const removed = await deleteRecordsOf(fixture.ports, fixture.partitions, item, 1_000);
+      const removed = await deleteRecordsOf(fixture.ports, fixture, item, 1_000);
       expect(removed.error?.code).toBe("OFFSET_NOT_AVAILABLE");
     }
     fixture.cluster.log(3).sync();
@@ -119,7 +120,7 @@ describe("offsets", () => {
       world.settle(
         deleteRecordsOf(
           fixture.ports,
-          fixture.partitions,
+          fixture,
           { topic: TOPIC, partition: 0, beforeOffset },
           1_000,
         ),
@@ -141,7 +142,7 @@ describe("offsets", () => {
       fixture.cluster.append(1, "a");
       await fixture.cluster.until(() => fixture.cluster.leader(1)?.highWatermark === 1);
       const item = { topic: TOPIC, partition: 0, beforeOffset: -1 };
-      const removed = deleteRecordsOf(fixture.ports, fixture.partitions, item, 1_000);
+      const removed = deleteRecordsOf(fixture.ports, fixture, item, 1_000);
       const { error } = await fixture.cluster.member(1).memory.world.settle(removed);
       expect(error?.code).toBe(code);
       expect(fixture.cluster.log(1).logStartOffset).toBe(start);
@@ -152,7 +153,7 @@ describe("offsets", () => {
     // The next coordinator would read the log from where it then begins.
     const fixture = await BrokerFixture.start(groupImage());
     const item = { topic: "__consumer_offsets", partition: 0, beforeOffset: -1 };
-    const removed = deleteRecordsOf(fixture.ports, fixture.partitions, item, 1_000);
+    const removed = deleteRecordsOf(fixture.ports, fixture, item, 1_000);
     const { error } = await fixture.cluster.member(1).memory.world.settle(removed);
     expect(error?.code).toBe("INVALID_TOPIC_EXCEPTION");
   });

@@ -11,6 +11,7 @@ import { validateBatchHeader } from "../../../../src/core/record/validate.ts";
 import { serveOffsets } from "../../../../src/server/coordinator/groups/answer-offsets.ts";
 import type { LeaderReplica } from "../../../../src/server/replication/leader-replica.ts";
 import { ReplicaManager } from "../../../../src/server/replication/replica-manager.ts";
+import { RemoteReader } from "../../../../src/server/tiering/read/remote-reader.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { sealedBatch, TOPIC_CONFIG, TOPIC_ID } from "./cluster-image.ts";
 import { type MemoryLog, MemoryLogs } from "./memory-logs.ts";
@@ -68,6 +69,11 @@ export class ReplicaCluster {
         self: id,
         incarnationId: `life-${id}`,
         logs,
+        tier: new RemoteReader(memory.ports, {
+          config: { nodeId: id, properties: new Map() },
+          image: () => EMPTY_IMAGE,
+          logs: { raiseFormat: async () => undefined },
+        }),
         interBrokerListenerName: "INTERNAL",
         lagTimeMaxMs: 10_000,
         retentionCheckIntervalMs,

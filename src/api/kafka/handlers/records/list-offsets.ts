@@ -10,7 +10,6 @@ import { duplicatesOf } from "../common/admin-requests.ts";
 type OffsetResponse = ResponseInputs["ListOffsets"]["topics"][number]["partitions"][number];
 
 const READ_COMMITTED = 1;
-const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
@@ -46,10 +45,7 @@ export const listOffsets: Handler<"ListOffsets"> = async (
       if (timestamp < EARLIEST_PENDING_UPLOAD || version < since) {
         return { partitionIndex, errorCode: errorNumber("UNSUPPORTED_VERSION") };
       }
-      const local = timestamp === EARLIEST_LOCAL ? EARLIEST : timestamp;
-      // Without tiered storage, no offset is uploaded or waiting for upload.
-      if (local < MAX_TIMESTAMP) return { partitionIndex, errorCode: 0 };
-      const one = { topic: name, partition: partitionIndex, timestamp: local, currentLeaderEpoch };
+      const one = { topic: name, partition: partitionIndex, timestamp, currentLeaderEpoch };
       asked.push(
         isolationLevel === READ_COMMITTED ? { ...one, isolationLevel: "read_committed" } : one,
       );

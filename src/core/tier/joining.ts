@@ -1,0 +1,48 @@
+/** How a replica's local log joins the tiered part of its partition. */
+import type { RemoteLog } from "../metadata/remote-logs.ts";
+import { NONE, type Offset } from "../model/ids.ts";
+import { type EpochStart, LeaderEpochs } from "../replica/leader-epochs.ts";
+import type { ProducerState } from "../replica/producer-states.ts";
+
+type TieredRange = Pick<RemoteLog, "startOffset" | "endOffset" | "lastEpoch">;
+
+export interface LocalRange {
+  readonly logStartOffset: Offset;
+  readonly logEndOffset: Offset;
+  readonly epochs: Pick<LeaderEpochs, "epochAt" | "latest">;
+}
+
+/** The log start that clients see. Remote records count only if no gap follows them. */
+export function joinedStart(localStart: Offset, remote: TieredRange | undefined): Offset {
+  if (remote === undefined || remote.endOffset < localStart) return localStart;
+  return Math.min(remote.startOffset, localStart);
+}
+
+/** False after an unclean election, if the local log is too short or has another history. */
+export function continuesRemote(local: LocalRange, remote: TieredRange): boolean {
+  const { logStartOffset, logEndOffset, epochs } = local;
+  const { startOffset, endOffset, lastEpoch } = remote;
+  if (logEndOffset < Math.max(startOffset, endOffset)) return false;
+  if (lastEpoch === NONE) return true;
+  if (logStartOffset < endOffset) return epochs.epochAt(endOffset - 1) === lastEpoch;
+  const next = logStartOffset < logEndOffset ? epochs.epochAt(logStartOffset) : epochs.latest;
+  return next === NONE || next >= lastEpoch;
+}
+
+export function joinedEpochs(
+  remote: readonly EpochStart[],
+  local: readonly EpochStart[],
+): LeaderEpochs {
+  const last = remote.at(-1) ?? { epoch: NONE, startOffset: NONE };
+  const later = local.filter((one) => one.epoch > last.epoch && one.startOffset > last.startOffset);
+  return new LeaderEpochs([...remote, ...later]);
+}
+
+/**
+ * The producers of a footer, for a log that starts at the object's end. Every transaction in an object
+ * is decided, and the footer has its outcome. One that stayed open here would block `read_committed`
+ * for ever if an unclean election has lost its marker.
+ */
+export function withoutOpenTransactions(producers: readonly ProducerState[]): ProducerState[] {
+  return producers.map(({ transactionStart: _start, ...state }) => state);
+}

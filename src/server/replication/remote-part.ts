@@ -1,0 +1,69 @@
+/** What a replica needs of the object store. `src/server/tiering/read` implements it. */
+
+import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
+import type { RemoteSettings } from "../../core/metadata/remote-settings.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import type { ProducerState } from "../../core/replica/producer-states.ts";
+import type { Outline } from "../../core/tier/outline.ts";
+import type { PartitionLog, ReplicaName, TimestampedOffset } from "../storage/log-api.ts";
+
+/** The local log, or a downloaded range of remote batches. A read ends with the part. */
+export type LogPart = Pick<PartitionLog, "aborted" | "read">;
+
+export interface RemoteTier {
+  /** False until this broker knows that the other brokers see the same store. */
+  readonly isVerified: boolean;
+  settings(): RemoteSettings;
+  open(name: ReplicaName, replica: RemotePartOwner): RemotePart;
+  /**
+   * Raises `meta.json`. An older release would take the local start for the log start, so this
+   * precedes every local deletion.
+   */
+  markDirectories(): Promise<void>;
+  close(): void;
+}
+
+export interface RemotePartOwner {
+  /** Undefined once the partition is no longer tiered. */
+  committed(): RemoteLog | undefined;
+  localStart(): Offset;
+  /** Called when a download has ended, or may be tried again. */
+  onLoaded(): void;
+}
+
+/** Where an empty local log may begin. */
+export interface RestartPoint {
+  readonly offset: Offset;
+  readonly producers: readonly ProducerState[];
+}
+
+/**
+ * The tiered records of one partition. Promises reject with REMOTE_STORAGE_UNAVAILABLE or
+ * REMOTE_OBJECT_DAMAGED, and never affect the health of the local log.
+ */
+export interface RemotePart {
+  /** Of the latest manifest that was read. */
+  readonly outline: Outline | undefined;
+  /** Starts to read the current manifest for `outline`. */
+  refreshOutline(): void;
+  /**
+   * The downloaded part that holds `offset`. Otherwise starts its download and returns undefined.
+   * Throws REMOTE_OBJECT_DAMAGED if that has just failed for good.
+   */
+  at(offset: Offset): LogPart | undefined;
+  /** Like `at`, but waits for one download. */
+  load(offset: Offset): Promise<LogPart>;
+  /** As the methods of `PartitionLog`, for the offsets from `from` on. */
+  offsetForTimestamp(
+    timestamp: number,
+    from: Offset,
+    upTo: Offset,
+  ): Promise<TimestampedOffset | undefined>;
+  /** Undefined if the largest timestamp is below `least`. */
+  offsetOfMaxTimestamp(from: Offset, least: number): Promise<TimestampedOffset | undefined>;
+  /** Asks the store now, and returns the offset up to which it holds the local records. */
+  confirm(): Promise<Offset>;
+  /** The first end of an object at or above `offset`. Undefined if the store does not answer soon. */
+  restartPoint(offset: Offset): Promise<RestartPoint | undefined>;
+  close(): void;
+}

@@ -46,6 +46,7 @@ import { uniqueIds } from "./raft/r21-unique-ids.ts";
 import { recovery } from "./storage/s1-recovery.ts";
 import { durableReports } from "./storage/s2-durable-reports.ts";
 import { lostTail } from "./storage/s3-lost-tail.ts";
+import { tieredStorage } from "./storage/u-tiered-storage.ts";
 import { coordinatorLog } from "./transactions/t2-coordinator-log.ts";
 import { markers } from "./transactions/t4-markers.ts";
 import { stableOffset } from "./transactions/t8-stable-offset.ts";
@@ -100,6 +101,7 @@ export function allInvariants(context: RunContext): readonly Invariant[] {
     recovery(context),
     durableReports(context),
     lostTail(context),
+    tieredStorage(context),
     noGrowth(context),
   ];
 }

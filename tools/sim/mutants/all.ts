@@ -13,6 +13,7 @@ import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
+import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 
@@ -23,6 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
   ...UPLOAD_MUTANTS,
+  ...TIERED_READ_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONSUMER_GROUP_MUTANTS,

@@ -39,6 +39,7 @@ import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.
 import type { SimDisk } from "../world/disk/sim-disk.ts";
 import type { SentMessage, StreamOfProcess } from "../world/network/network-events.ts";
 import type { SimNetwork } from "../world/network/sim-network.ts";
+import type { SimBucket } from "../world/objects/sim-bucket.ts";
 import type { Incarnation } from "../world/sim-node.ts";
 import type { World } from "../world/world.ts";
 import type { ObservedBatch } from "./logs/observed-batch.ts";
@@ -245,6 +246,8 @@ export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
 export interface RunContext {
   readonly world: World;
   readonly network: SimNetwork;
+  /** Undefined in a run without an object store. */
+  readonly bucket?: SimBucket | undefined;
   readonly logs: ObservedLogs;
   readonly quorum: ObservedQuorum;
   readonly states: ObservedStates;

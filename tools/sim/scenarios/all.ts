@@ -74,6 +74,7 @@ import { replacedFailedDisk } from "./storage/replaced-failed-disk.ts";
 import { retentionBelowHighWatermark } from "./storage/retention-below-high-watermark.ts";
 import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
+import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
@@ -153,6 +154,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
   ...UPLOAD_SCENARIOS,
+  ...TIERED_READ_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
   ...QUEUE_SCENARIOS,

@@ -13,6 +13,7 @@ import {
   QueueWorkload,
   seedHasQueue,
 } from "../clients/programs/queue-workload.ts";
+import { seedIsTiered, withTiering } from "../clients/tiered-plan.ts";
 import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
 import { Workload } from "../clients/workload.ts";
 import {
@@ -105,11 +106,14 @@ function draw(seed: number, prng: Prng): Drawn {
   const minIsr = prng.chance(1, 6) ? 1 : 2;
   const plain = drawWorkload(prng.fork("workload"), minIsr);
   const hasNewGroups = seed >= FIRST_GROUP_SEED;
-  const hasTransactions = hasNewGroups ? seed % 3 === 0 : seed >= FIRST_TRANSACTION_SEED;
+  const isTiered = seedIsTiered(seed);
+  const hasTransactions =
+    hasNewGroups || isTiered ? seed % 3 === 0 : seed >= FIRST_TRANSACTION_SEED;
   const classic = hasTransactions ? withTransactions(plain, prng.fork("transactions")) : plain;
-  const workload = hasNewGroups
+  const local = hasNewGroups
     ? withConsumerProtocol(classic, prng.fork("consumer protocol"))
     : classic;
+  const workload = isTiered ? withTiering(local, prng.fork("tiering")) : local;
   const extreme = prng.fork("properties");
   return {
     shape: {
@@ -148,6 +152,7 @@ export const FEATURES = {
   transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
   queues: (_workload, seed) => seedHasQueue(seed),
   jobs: (_workload, seed) => seed >= FIRST_JOB_SEED,
+  tiered: (_workload, seed) => seedIsTiered(seed),
   acls: (_workload, seed) => seedHasAcls(seed),
   /** As many faults as any, at half the cost. */
   light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
@@ -223,7 +228,8 @@ class Run implements Play {
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
-      allowed: options.faults ?? FAULTS,
+      allowed:
+        options.faults ?? (seedIsTiered(options.seed) ? [...FAULTS, "store-trouble"] : FAULTS),
       durationMs: options.faultsMs ?? FAULTS_MS,
       brokersCount: drawn.shape.brokersCount,
       mayExceedLossBudget: options.faults === undefined,

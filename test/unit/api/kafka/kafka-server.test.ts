@@ -462,7 +462,7 @@ describe("EndTxn", () => {
 });
 
 describe("ListOffsets and OffsetForLeaderEpoch", () => {
-  it("answers the special timestamps that need no log, each since its version", async () => {
+  it("passes on the special timestamps, each since its version", async () => {
     const asked: ListOffsetOne[] = [];
     await open({
       listOffsets: (items) => {
@@ -485,13 +485,12 @@ describe("ListOffsets and OffsetForLeaderEpoch", () => {
       const { topics } = await ask("ListOffsets", version, body);
       return (topics[0]?.partitions ?? []).map(({ errorCode, offset }) => [errorCode, offset]);
     };
-    const [found, none, refused] = [
+    const [found, refused] = [
       [0, 5],
-      [0, -1],
       [35, -1],
     ];
-    expect(await codesOf(11)).toEqual([found, found, found, found, none, none, refused, found]);
-    expect(asked.map(({ timestamp }) => timestamp)).toEqual([-1, -2, -3, -2, 1_000]);
+    expect(await codesOf(11)).toEqual([found, found, found, found, found, found, refused, found]);
+    expect(asked.map(({ timestamp }) => timestamp)).toEqual([-1, -2, -3, -4, -5, -6, 1_000]);
     expect(await codesOf(7)).toEqual([
       found,
       found,

@@ -47,6 +47,14 @@ const separate = [
     ...timeouts(180_000, 60_000),
   },
   {
+    // Needs micromamba and curl, to run an S3 server. The files share its ports.
+    name: "s3",
+    include: ["test/s3/**/*.test.ts"],
+    fileParallelism: false,
+    setupFiles: [OWN_ENVIRONMENT],
+    ...timeouts(300_000, 60_000),
+  },
+  {
     // Needs Docker. One composed cluster keeps two cores busy.
     name: "containers",
     include: ["test/containers/**/*.test.ts"],

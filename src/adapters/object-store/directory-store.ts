@@ -35,10 +35,12 @@ const RENAME_ATTEMPTS = 10;
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
   readonly #root: string;
+  readonly #pageCount: number;
   readonly #calls = new CallLimit(CALLS_COUNT);
   #isSwept = false;
 
-  constructor(url: string) {
+  constructor(url: string, pageCount: number = PAGE_COUNT) {
+    this.#pageCount = pageCount;
     this.url = url;
     this.#root = fileURLToPath(url);
   }
@@ -88,7 +90,8 @@ export class DirectoryStore implements ObjectStore {
       checkFolder(folder);
       const objects: ListedObject[] = [];
       for await (const key of this.#keysBelow(folder, continuation ?? "")) {
-        if (objects.length === PAGE_COUNT) return { objects, continuation: objects.at(-1)?.key };
+        if (objects.length === this.#pageCount)
+          return { objects, continuation: objects.at(-1)?.key };
         const found = await this.#unlessMissing(stat(join(this.#root, key)));
         if (found === undefined) continue;
         objects.push({ key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });

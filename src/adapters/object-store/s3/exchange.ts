@@ -1,0 +1,105 @@
+/** One HTTP request and its response. A body is sent in small steps, so that other work goes on. */
+import http from "node:http";
+import https from "node:https";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { groupsOf } from "../store-calls.ts";
+
+export interface HttpRequest {
+  readonly method: "GET" | "PUT" | "DELETE";
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: readonly Uint8Array[];
+  /** The largest successful response that is accepted. */
+  readonly responseBytes: number;
+  readonly timeoutMs: number;
+  /** The longest time in which the connection may move no byte. */
+  readonly idleMs: number;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly body: Buffer;
+}
+
+/** Hashing or encrypting so many bytes takes about half a millisecond. */
+export const STEP_BYTES = 256 * 1024;
+const ERROR_BYTES = 64 * 1024;
+/** S3 closes a connection after about 20 idle seconds. */
+const POOL = { keepAlive: true, maxSockets: 64, maxFreeSockets: 8, timeout: 5_000 };
+const AGENTS = { http: new http.Agent(POOL), https: new https.Agent(POOL) };
+
+/** Rejects with Node's error if there is no complete response. Redirects are not followed. */
+export function exchange(request: HttpRequest): Promise<HttpResponse> {
+  const { method, url, headers, timeoutMs, idleMs } = request;
+  const outgoing =
+    url.protocol === "https:"
+      ? https.request(url, { method, headers, agent: AGENTS.https, timeout: idleMs })
+      : http.request(url, { method, headers, agent: AGENTS.http, timeout: idleMs });
+  let timer: NodeJS.Timeout;
+  const outcome = new Promise<HttpResponse>((resolve, reject) => {
+    const fail = (error: unknown): void => {
+      reject(error);
+      outgoing.destroy();
+    };
+    timer = setTimeout(() => fail(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    outgoing.on("timeout", () => fail(new Error(`the connection was silent for ${idleMs} ms`)));
+    outgoing.on("error", fail);
+    outgoing.on("response", (incoming) => {
+      receive(incoming, request.responseBytes).then((response) => {
+        resolve(response);
+        // A store may refuse a request before it has read the body.
+        if (!outgoing.writableEnded) outgoing.destroy();
+      }, fail);
+    });
+    send(outgoing, request.body).catch(fail);
+  });
+  return outcome.finally(() => clearTimeout(timer));
+}
+
+/** The bytes in buffers of `STEP_BYTES`, with a turn of the event loop between two. */
+export async function* stepsOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const group of groupsOf(parts, STEP_BYTES)) {
+    const step = group.length === 1 ? (group[0] as Uint8Array) : Buffer.concat(group);
+    yield step;
+    if (step.length === STEP_BYTES) await nextTurn();
+  }
+}
+
+async function send(outgoing: http.ClientRequest, body: readonly Uint8Array[]): Promise<void> {
+  for await (const step of stepsOf(body)) {
+    if (outgoing.destroyed) return;
+    if (!outgoing.write(step)) await drained(outgoing);
+  }
+  outgoing.end();
+}
+
+function drained(outgoing: http.ClientRequest): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      outgoing.off("drain", done).off("close", done);
+      resolve();
+    };
+    outgoing.on("drain", done).on("close", done);
+  });
+}
+
+/** Node fails the stream if the connection ends before the announced length. */
+async function receive(incoming: http.IncomingMessage, bytesMax: number): Promise<HttpResponse> {
+  const { statusCode: status = 0, headers } = incoming;
+  const limit = status < 300 ? bytesMax : ERROR_BYTES;
+  const announced = Number(headers["content-length"]);
+  // Copying each chunk as it arrives avoids one long copy at the end.
+  const whole = announced <= limit ? Buffer.allocUnsafeSlow(announced) : undefined;
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of incoming as AsyncIterable<Buffer>) {
+    if (whole === undefined) chunks.push(chunk);
+    else chunk.copy(whole, size);
+    size += chunk.length;
+    if (size <= limit) continue;
+    if (status < 300) throw new Error(`the response is larger than ${limit} bytes`);
+    break;
+  }
+  return { status, headers, body: whole?.subarray(0, size) ?? Buffer.concat(chunks) };
+}

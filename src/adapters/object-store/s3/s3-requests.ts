@@ -1,0 +1,132 @@
+/** Signs requests to S3, and retries them within a deadline. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { AwsV4Signer } from "aws4fetch";
+import type { S3Location } from "../../../config/remote/store-url.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { deadlineMs, unavailable } from "../store-calls.ts";
+import { Credentials } from "./credentials.ts";
+import { exchange, type HttpRequest, type HttpResponse } from "./exchange.ts";
+import { type Failure, failureOfConnection } from "./failures.ts";
+
+export interface S3Options {
+  readonly environment: NodeJS.ProcessEnv;
+  /** An attempt ends if its connection moves no byte for this long. Default 20,000. */
+  readonly idleMs?: number;
+  /** The longest wait before the second attempt. It doubles with each further one. Default 100. */
+  readonly backoffMs?: number;
+}
+
+export interface S3Call<Result> extends Pick<HttpRequest, "method" | "responseBytes"> {
+  /** Completes "cannot ...". */
+  readonly what: string;
+  /** With the prefix; "" for the bucket itself. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: readonly Uint8Array[];
+  /** The expected size of the transfer, which extends the deadline. */
+  readonly bytes: number;
+  readonly read: (response: HttpResponse) => Outcome<Result>;
+}
+
+export type Outcome<Result> = { readonly result: Result } | Failure;
+
+const ATTEMPTS_COUNT = 5;
+const THROTTLED_FACTOR = 5;
+const RETRY_AFTER_MAX_MS = 20_000;
+
+export class S3Requests {
+  readonly #location: S3Location;
+  readonly #credentials: Credentials;
+  readonly #idleMs: number;
+  readonly #backoffMs: number;
+  /** The signer derives a key for each day and secret. */
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  /** After the store has asked for fewer requests, all calls wait until then. */
+  #throttledUntilMs = 0;
+
+  constructor(location: S3Location, options: S3Options) {
+    this.#location = location;
+    this.#credentials = new Credentials(location, options.environment);
+    this.#idleMs = options.idleMs ?? 20_000;
+    this.#backoffMs = options.backoffMs ?? 100;
+  }
+
+  /** Every request is idempotent, so one with an unknown outcome may be sent again. */
+  async call<Result>(call: S3Call<Result>): Promise<Result> {
+    const endMs = performance.now() + deadlineMs(call.bytes);
+    let nextMs = 0;
+    for (let attempt = 1; ; attempt++) {
+      const waitMs = Math.max(nextMs, this.#throttledUntilMs) - performance.now();
+      if (waitMs > 0) await sleep(waitMs);
+      const outcome = await this.#attempt(call, endMs);
+      if ("result" in outcome) return outcome.result;
+      const { kind, reason } = outcome;
+      if (kind === "expired" || kind === "config") this.#credentials.forget();
+      if (kind === "config" || (kind === "expired" && attempt > 1)) {
+        throw new OttlaError(
+          "INVALID_CONFIG",
+          `cannot ${call.what} in ${this.#location.url}: ${reason}`,
+        );
+      }
+      nextMs = performance.now() + this.#delayMs(outcome, attempt);
+      if (kind === "throttled") this.#throttledUntilMs = Math.max(this.#throttledUntilMs, nextMs);
+      if (attempt === ATTEMPTS_COUNT || nextMs >= endMs) {
+        throw unavailable(this.#location.url, call.what, `${reason} (attempt ${attempt})`);
+      }
+    }
+  }
+
+  #delayMs({ kind, retryAfterMs = 0 }: Failure, attempt: number): number {
+    const mostMs =
+      this.#backoffMs * 2 ** (attempt - 1) * (kind === "throttled" ? THROTTLED_FACTOR : 1);
+    return Math.max((mostMs * (1 + Math.random())) / 2, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS));
+  }
+
+  async #attempt<Result>(call: S3Call<Result>, endMs: number): Promise<Outcome<Result>> {
+    const { method, responseBytes, body = [] } = call;
+    const url = urlOf(this.#location, call);
+    const { accessKeyId, secretAccessKey, sessionToken = "" } = await this.#credentials.get();
+    if (this.#signingKeys.size > 4) this.#signingKeys.clear();
+    // The body is not signed. Its Content-MD5 is, and the store checks the body against that.
+    const signed = await new AwsV4Signer({
+      method,
+      url: url.href,
+      headers: { ...call.headers },
+      service: "s3",
+      region: this.#location.region,
+      cache: this.#signingKeys,
+      accessKeyId,
+      secretAccessKey,
+      sessionToken,
+    }).sign();
+    const headers = Object.fromEntries(signed.headers);
+    const timeoutMs = Math.max(1, Math.round(endMs - performance.now()));
+    const request = { method, url, headers, body, responseBytes, timeoutMs, idleMs: this.#idleMs };
+    return exchange(request).then(call.read, failureOfConnection);
+  }
+}
+
+export function urlOf(
+  location: S3Location,
+  { key, query = {} }: Pick<S3Call<unknown>, "key" | "query">,
+): URL {
+  const { addressing, bucket, endpoint } = location;
+  const url = new URL(endpoint);
+  const names = key === "" ? [] : key.split("/");
+  if (addressing === "virtual") url.hostname = `${bucket}.${url.hostname}`;
+  else names.unshift(bucket);
+  url.pathname = names.map(encode).join("/");
+  url.search = Object.entries(query)
+    .map(([name, value]) => `${name}=${encode(value)}`)
+    .join("&");
+  return url;
+}
+
+/** As RFC 3986 and the signature do. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}

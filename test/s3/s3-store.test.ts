@@ -1,0 +1,42 @@
+/** The S3 adapter against a real server. */
+import { afterAll, expect, it } from "vitest";
+import { openObjectStore } from "../../src/adapters/object-store/open-object-store.ts";
+import { PAGE_COUNT } from "../../src/adapters/object-store/store-calls.ts";
+import { startS3Server } from "../../tools/s3/s3-server.ts";
+import { objectStoreSuite } from "../conformance/object-store.suite.ts";
+
+const server = await startS3Server();
+afterAll(() => server.stop());
+
+const { environment } = server;
+let stores = 0;
+
+objectStoreSuite("SeaweedFS", async () => ({
+  store: await openObjectStore(server.urlOf(`suite/a=${stores++}`), { environment }),
+  pageCount: PAGE_COUNT,
+}));
+
+it.each([
+  ["AWS_ACCESS_KEY_ID", "the access key id is wrong"],
+  ["AWS_SECRET_ACCESS_KEY", "the secret access key is wrong"],
+])("names a wrong %s", async (name, advice) => {
+  const wrong = { environment: { ...environment, [name]: "wrong" } };
+  const store = await openObjectStore(server.urlOf("keys"), wrong);
+  const refusal = { code: "INVALID_CONFIG", message: expect.stringContaining(advice) };
+  await expect(store.put("a", [Uint8Array.of(1)])).rejects.toMatchObject(refusal);
+  await expect(store.get("a")).rejects.toMatchObject(refusal);
+});
+
+it("does not take a missing bucket for an empty one", async () => {
+  const store = await openObjectStore(server.urlOf("x", "missing"), { environment });
+  const refusal = { code: "INVALID_CONFIG", message: expect.stringContaining("create the bucket") };
+  await expect(store.get("a")).rejects.toMatchObject(refusal);
+  await expect(store.list("")).rejects.toMatchObject(refusal);
+});
+
+it("stores an object of 64 MiB", async () => {
+  const store = await openObjectStore(server.urlOf("large"), { environment });
+  const parts = Array.from({ length: 64 }, (_, index) => new Uint8Array(2 ** 20).fill(index));
+  await store.put("a", parts);
+  expect(Buffer.concat(parts).equals((await store.get("a")) as Uint8Array)).toBe(true);
+});

@@ -1,0 +1,188 @@
+import { createHash } from "node:crypto";
+import { describe, expect, it } from "vitest";
+import { type S3Options, urlOf } from "../../../../src/adapters/object-store/s3/s3-requests.ts";
+import { S3Store } from "../../../../src/adapters/object-store/s3/s3-store.ts";
+import { parseStoreUrl, type S3Location } from "../../../../src/config/remote/store-url.ts";
+import { type Answer, answer, mockServer, STORED, s3Error } from "./mock-server.ts";
+
+const environment = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+const BYTES = [Uint8Array.of(1, 2, 3)];
+
+function storeAt(endpoint: string, options: Partial<S3Options> = {}): S3Store {
+  const location = parseStoreUrl(`s3://bucket/pre?endpoint=${endpoint}`) as S3Location;
+  return new S3Store(location, { environment, backoffMs: 1, ...options });
+}
+
+async function storeWith(...answers: readonly Answer[]) {
+  const mock = await mockServer(...answers);
+  return { ...mock, store: storeAt(mock.endpoint) };
+}
+
+const failure = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+const listing = (inner: string) =>
+  answer(200, `<ListBucketResult xmlns="x">${inner}</ListBucketResult>`);
+const entry = (key: string) =>
+  `<Contents><Key>${key}</Key><LastModified>1970-01-01T00:00:01.000Z</LastModified><Size>7</Size></Contents>`;
+
+it.each([
+  ["s3://logs/a?region=eu-west-1", "https://logs.s3.eu-west-1.amazonaws.com/a/k%20%2B"],
+  ["s3://my.logs/a?region=eu-west-1", "https://s3.eu-west-1.amazonaws.com/my.logs/a/k%20%2B"],
+  ["s3://logs/a?endpoint=http://store:9000", "http://store:9000/logs/a/k%20%2B"],
+  ["s3://logs/a?endpoint=https://store&addressing=virtual", "https://logs.store/a/k%20%2B"],
+])("addresses an object of %s", (url, expected) => {
+  expect(urlOf(parseStoreUrl(url) as S3Location, { key: "a/k +" }).href).toBe(expected);
+});
+
+describe("a put", () => {
+  it("signs the body's MD5, and lets other work run while it hashes", async () => {
+    const { store, seen, server } = await storeWith(STORED);
+    const parts = [new Uint8Array(4 * 2 ** 20).fill(7), Uint8Array.of(1)];
+    let turns = 0;
+    let isHashing = true;
+    const count = (): void => {
+      if (isHashing && ++turns < 16) setImmediate(count);
+    };
+    server.once("connection", () => {
+      isHashing = false;
+    });
+    setImmediate(count);
+    await store.put("k", parts);
+    expect(turns).toBe(16);
+    const whole = Buffer.concat(parts);
+    expect(seen[0]?.body.equals(whole)).toBe(true);
+    expect(seen[0]?.headers).toMatchObject({
+      "content-md5": createHash("md5").update(whole).digest("base64"),
+      authorization: expect.stringMatching(
+        /Credential=id\/\d+\/us-east-1\/s3\/.*SignedHeaders=content-md5;/,
+      ),
+    });
+  });
+
+  it.each<[string, Answer]>([
+    ["InternalError", s3Error(500, "InternalError")],
+    ["SlowDown", s3Error(503, "SlowDown")],
+    ["429", answer(429)],
+    ["a proxy's 502", answer(502, "<html>")],
+    ["RequestTimeout", s3Error(400, "RequestTimeout")],
+    ["BadDigest", s3Error(400, "BadDigest")],
+    ["OperationAborted", s3Error(409, "OperationAborted")],
+    ["TemporaryRedirect", s3Error(307, "TemporaryRedirect")],
+    ["a reset", (response) => response.destroy()],
+  ])("is sent again after %s", async (_name, first) => {
+    const { store, seen } = await storeWith(first, STORED);
+    await store.put("k", BYTES);
+    expect(seen.map(({ body }) => [...body])).toEqual([
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
+  });
+
+  it("gives up after five attempts", async () => {
+    const { store, seen } = await storeWith(
+      s3Error(503, "SlowDown", "<Message>Reduce &amp; wait</Message>"),
+    );
+    await expect(store.put("k", BYTES)).rejects.toMatchObject(
+      failure("REMOTE_STORAGE_UNAVAILABLE", 'HTTP 503 SlowDown "Reduce & wait"'),
+    );
+    expect(seen).toHaveLength(5);
+  });
+
+  it("gives up on a server that never answers", async () => {
+    const { endpoint } = await mockServer(() => {});
+    await expect(storeAt(endpoint, { idleMs: 20 }).put("k", BYTES)).rejects.toMatchObject(
+      failure("REMOTE_STORAGE_UNAVAILABLE", "silent for 20 ms"),
+    );
+  });
+
+  it.each<[string, Answer]>([
+    ["the access key id is wrong", s3Error(403, "InvalidAccessKeyId")],
+    ["s3:ListBucket", s3Error(403, "AccessDenied")],
+    ["create the bucket", s3Error(404, "NoSuchBucket")],
+    ["clock", s3Error(403, "RequestTimeTooSkewed")],
+    [
+      "set region to eu-west-1",
+      s3Error(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>"),
+    ],
+    [
+      "set region to us-west-2",
+      answer(301, "<Code>PermanentRedirect</Code>", { "x-amz-bucket-region": "us-west-2" }),
+    ],
+    ["address of an S3 API", answer(200, "<html>")],
+    ["address of an S3 API", answer(405, "x".repeat(100_000))],
+  ])("is refused at once, with the advice: %s", async (advice, refusal) => {
+    const { store, seen } = await storeWith(refusal);
+    await expect(store.put("k", BYTES)).rejects.toMatchObject(failure("INVALID_CONFIG", advice));
+    expect(seen).toHaveLength(1);
+  });
+
+  it("does not repeat the signed request that an error quotes", async () => {
+    const quoted = "<CanonicalRequest>x-amz-security-token:TOKEN</CanonicalRequest>";
+    const { store } = await storeWith(s3Error(403, "SignatureDoesNotMatch", quoted));
+    await expect(store.put("k", BYTES)).rejects.toThrow(
+      /^(?!.*TOKEN).*secret access key is wrong$/,
+    );
+  });
+
+  it("says so if the endpoint has no TLS", async () => {
+    const { endpoint } = await mockServer(STORED);
+    await expect(storeAt(endpoint.replace("http", "https")).put("k", BYTES)).rejects.toMatchObject(
+      failure("INVALID_CONFIG", "does endpoint need http://"),
+    );
+  });
+});
+
+describe("a get", () => {
+  it("takes only NoSuchKey for a missing object", async () => {
+    const { store } = await storeWith(
+      s3Error(404, "NoSuchKey"),
+      s3Error(404, "NoSuchBucket"),
+      answer(404),
+    );
+    expect(await store.get("k")).toBeUndefined();
+    await expect(store.get("k")).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+    await expect(store.get("k")).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+  });
+
+  it("is sent again if the body is cut", async () => {
+    const cut: Answer = (response) => {
+      response.writeHead(200, { "content-length": "5" }).write("ab", () => response.destroy());
+    };
+    const { store } = await storeWith(cut, answer(200, "abcde"));
+    expect(await store.get("k")).toHaveLength(5);
+  });
+
+  it("cuts the range out itself if the server ignores it", async () => {
+    const { store, seen } = await storeWith(answer(200, "abcde"));
+    expect(await store.get("k", { start: 1, end: 3 })).toEqual(Uint8Array.of(98, 99));
+    expect(seen[0]?.headers.range).toBe("bytes=1-2");
+  });
+});
+
+describe("a listing", () => {
+  it("follows tokens over an empty page, and decodes names", async () => {
+    const more =
+      "<IsTruncated>true</IsTruncated><NextContinuationToken>a+/=</NextContinuationToken>";
+    const last =
+      "<Prefix>pre/</Prefix><CommonPrefixes><Prefix>pre/a&amp;&#x62;/</Prefix></CommonPrefixes>";
+    const { store, seen } = await storeWith(listing(more), listing(last));
+    expect(await store.folders("")).toEqual(["a&b"]);
+    expect(seen[1]?.url).toContain("continuation-token=a%2B%2F%3D");
+  });
+
+  it("is asked for again if its XML is cut, and skips the markers of folders", async () => {
+    const cut = answer(200, `<ListBucketResult>${entry("pre/f/a")}`);
+    const { store } = await storeWith(cut, listing(entry("pre/f/") + entry("pre/f/b")));
+    expect(await store.list("f/")).toEqual({
+      objects: [{ key: "f/b", sizeBytes: 7, modifiedMs: 1_000 }],
+    });
+  });
+
+  it.each([
+    ["is no listing", answer(200, "<html></html>")],
+    ["names no next page", listing("<IsTruncated>true</IsTruncated>")],
+    ["without its size or time", listing("<Contents><Key>pre/a</Key></Contents>")],
+  ])("fails if the response %s", async (text, response) => {
+    const { store } = await storeWith(response);
+    await expect(store.list("")).rejects.toThrow(text);
+  });
+});

@@ -1,5 +1,8 @@
 /** What the brokers of a cluster on one machine are configured with. */
+
 import { createServer } from "node:net";
+import { resolve as absolute } from "node:path";
+import { pathToFileURL } from "node:url";
 import { OttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
 
@@ -144,4 +147,10 @@ export function isPortFree(port: number): Promise<boolean> {
       server.close(() => resolve(true));
     });
   });
+}
+
+/** The object store that the brokers of a local cluster share. The caller creates its directory. */
+export function localStoreOf(clusterDirectory: string): { directory: string; url: string } {
+  const directory = absolute(clusterDirectory, "object-store");
+  return { directory, url: pathToFileURL(directory).href };
 }

@@ -9,7 +9,6 @@ import { auditFile } from "../adapters/logging/audit-file.ts";
 import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
-import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
@@ -29,6 +28,7 @@ import { Broker } from "../server/broker/broker.ts";
 import { type Authenticator, loginOf } from "../server/broker/login/authenticator.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
+import { openCheckedStore } from "./check-store.ts";
 import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
@@ -123,10 +123,10 @@ class RunningBroker {
   static async start(ports: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
     const acceptors = await loadTls(config, ports);
+    const objects = config.remote && (await openCheckedStore(ports, config.remote.location.url));
     const gateway = new GatewayHost(ports, config);
     const file = auditSettingsOf(config)?.file;
     const auditLogger = file === undefined ? undefined : auditFile(file, ports.logger);
-    const objects = config.remote && (await openObjectStore(config.remote.location.url));
     const { network } = gateway;
     const broker = await Broker.start({ ...ports, auditLogger, network, objects }, config);
     gateway.attach(broker);

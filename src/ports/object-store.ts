@@ -9,6 +9,11 @@ export interface ObjectStore {
   /** The URL, for messages. It holds no secret. */
   readonly url: string;
   /**
+   * False until a broker has seen that all running nodes share this store. Until then it cannot write
+   * to the store, and must keep its local records. Undefined outside a broker.
+   */
+  readonly isVerified?: boolean;
+  /**
    * Stores the concatenation of `parts` atomically and durably. After a rejection, the object may
    * still appear at any later time.
    */

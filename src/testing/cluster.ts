@@ -3,6 +3,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describeValue, invalidArgument } from "../client/arguments.ts";
 import { HTTP_APIS } from "../config/http-config.ts";
+import { STORE_URL } from "../config/remote/store-url.ts";
 import { hasOnlyRole } from "../config/roles.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
@@ -12,6 +13,7 @@ import {
   LOOPBACK,
   type LocalBroker,
   localBrokerProperties,
+  localStoreOf,
   votersCountOf,
 } from "../main/local-cluster.ts";
 import { type ClusterSecurity, localSecuritySettings } from "../main/security/local-security.ts";
@@ -126,6 +128,8 @@ export class Cluster implements AsyncDisposable {
       }),
     );
     const security = await prepareSecurity(directory, brokers, options);
+    const store = options.objectStore === true ? localStoreOf(directory) : undefined;
+    if (store !== undefined) await mkdir(store.directory, { recursive: true });
     const members = new Map<BrokerId, Member>();
     for (const broker of brokers) {
       const brokerDirectory = join(directory, `broker-${broker.id}`);
@@ -138,6 +142,7 @@ export class Cluster implements AsyncDisposable {
       if (broker.id > count) properties.set("process.roles", "controller");
       properties.set("http.apis", HTTP_APIS.join());
       if (options.autoCreateTopics === true) properties.set("auto.create.topics.enable", "true");
+      if (store !== undefined) properties.set(STORE_URL, store.url);
       const secured = security ? localSecuritySettings(security.directory, broker) : [];
       for (const [key, value] of secured) properties.set(key, value);
       const own = { ...options.properties, ...options.brokerProperties?.[broker.id] };
@@ -156,6 +161,13 @@ export class Cluster implements AsyncDisposable {
   get security(): ClusterSecurity {
     if (this.#security !== undefined) return this.#security;
     throw new OttlaError("INVALID_REQUEST", "the cluster was started without secure: true");
+  }
+
+  /** The brokers' `remote.log.storage.url`. Throws if they have none. */
+  get objectStoreUrl(): string {
+    const url = this.#member(1).properties.get(STORE_URL);
+    if (url !== undefined) return url;
+    throw new OttlaError("INVALID_REQUEST", "the cluster was started without objectStore: true");
   }
 
   /** Options for any client of the SDK. In a secure cluster they log it in as the super user. */

@@ -40,6 +40,11 @@ export interface StartClusterOptions {
    * credentials of the super user. Default false.
    */
   readonly secure?: boolean | undefined;
+  /**
+   * Gives the brokers a store for backups and tiered storage, in the cluster's directory.
+   * `cluster.objectStoreUrl` names it. Default false.
+   */
+  readonly objectStore?: boolean | undefined;
   /** Settings for every broker, by their Kafka names. They override the generated settings. */
   readonly properties?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** Settings for single brokers, by broker id. They override `properties`. */
@@ -85,6 +90,7 @@ const startOptions = optionsObject<StartClusterOptions>("startCluster()", "call"
   ),
   autoCreateTopics: optional(boolean),
   secure: optional(boolean),
+  objectStore: optional(boolean),
   properties: optional(recordOf(setting)),
   brokerProperties: optional(recordOf(recordOf(setting))),
   directory: optional(systemString),

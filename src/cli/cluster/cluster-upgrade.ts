@@ -42,8 +42,17 @@ Examples:
       admin.upgradeCluster({ metadataVersion: to, validateOnly: dryRun }),
     );
     if (options.output === "json") await writeJson({ ...result, dryRun });
-    else await writeLine(describe(result, options));
+    else await writeLine(describe(result, options) + dormantTieringText(result));
   });
+}
+
+/** Lines to append to the result of an upgrade; "" if no topic is concerned. */
+export function dormantTieringText({ dormantTieringTopics: topics }: ClusterUpgrade): string {
+  if (topics === undefined) return "";
+  return `
+These topics got remote.storage.enable=true while it had no effect. They are not tiered, and keep their local data:
+${topics.map((topic) => `  ${topic}`).join("\n")}
+To tier one, check its local.retention.ms and local.retention.bytes. Then set remote.storage.enable=true again, once the brokers have an object store.`;
 }
 
 function describe(result: ClusterUpgrade, { dryRun, to }: Options): string {

@@ -5,6 +5,7 @@ import { access, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterUpgrade } from "../../client/index.ts";
 import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../config/http-config.ts";
+import { STORE_URL } from "../../config/remote/store-url.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
@@ -14,6 +15,7 @@ import {
   type LocalBroker,
   localBrokerProperties,
   localBrokers,
+  localStoreOf,
   votersCountOf,
 } from "../../main/local-cluster.ts";
 import {
@@ -181,6 +183,7 @@ export class DevSupervisor {
     await this.#checkSettings();
     await this.#refusePortsInUse();
     await prepareData(this.#options);
+    await mkdir(localStoreOf(this.#options.dataDirectory).directory, { recursive: true });
     if (this.#options.secure) await this.#prepareSecurity();
     if (this.#stopping) return;
     try {
@@ -307,6 +310,7 @@ export class DevSupervisor {
     });
     properties.set("auto.create.topics.enable", "true");
     properties.set("http.apis", HTTP_APIS.join());
+    properties.set(STORE_URL, localStoreOf(this.#options.dataDirectory).url);
     const security = this.#securitySettings[member.broker.id - 1] ?? [];
     return new Map([...properties, ...security, ...(this.#options.settings ?? [])]);
   }

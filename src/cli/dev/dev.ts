@@ -6,6 +6,7 @@ import { parseAssignment } from "../../main/properties.ts";
 import { securityFiles } from "../../main/security/layout.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { collect, integer } from "../arguments.ts";
+import { dormantTieringText } from "../cluster/cluster-upgrade.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
@@ -34,7 +35,11 @@ export function registerDev(program: Command): void {
       .command("dev")
       .description("run a local cluster until Ctrl-C; data is kept between runs")
       .option("--brokers <count>", "number of brokers", integer(1, LOCAL_BROKERS_MAX), 3)
-      .option("--data <directory>", "directory for data, configuration and logs", ".ottla/dev")
+      .option(
+        "--data <directory>",
+        "directory for data, backups, configuration and logs",
+        ".ottla/dev",
+      )
       .option(
         "--port-offset <n>",
         "added to every port (Kafka 9092, gRPC 9192, HTTP 9292, internal 9392, each +1 per broker; console 9290)",
@@ -141,7 +146,7 @@ function describeEvent(event: DevEvent, options: Run, began: number): string {
       return `${event.topic}-${event.partition} ${now} (before: ${before}; leader epoch ${event.leaderEpoch})`;
     }
     case "upgraded":
-      return `metadata.version was raised from ${event.previousMetadataVersion} to ${event.metadataVersion}`;
+      return `metadata.version was raised from ${event.previousMetadataVersion} to ${event.metadataVersion}${dormantTieringText(event)}`;
     case "ready":
       return readyText(event, options, performance.now() - began);
     case "stopped":

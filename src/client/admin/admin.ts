@@ -444,8 +444,9 @@ export class Admin implements AsyncDisposable {
     const { metadataVersion: level, validateOnly = false, ...call } = parse.upgradeOptions(options);
     const request = { metadataVersion: level ?? 0, validateOnly };
     const reply = await this.#change("UpgradeCluster", request, call);
-    const { previousMetadataVersion, metadataVersion } = reply;
-    return { previousMetadataVersion, metadataVersion };
+    const { previousMetadataVersion, metadataVersion, dormantTieringTopics: topics } = reply;
+    const dormant = topics.length === 0 ? {} : { dormantTieringTopics: [...topics] };
+    return { previousMetadataVersion, metadataVersion, ...dormant };
   }
 
   /**

@@ -162,6 +162,11 @@ export interface UpgradeClusterOptions extends CallOptions {
 export interface ClusterUpgrade {
   readonly previousMetadataVersion: number;
   readonly metadataVersion: number;
+  /**
+   * Topics that got `remote.storage.enable=true` while it had no effect. They are not tiered until it
+   * is set again. At most 1,000; absent if there are none.
+   */
+  readonly dormantTieringTopics?: string[];
 }
 
 export interface ConfigResource {

@@ -211,6 +211,8 @@ export interface UpgradeCluster {
 export interface UpgradeClusterResult {
   readonly previousMetadataVersion: number;
   readonly metadataVersion: number;
+  /** Added by the broker that was asked, if there are any. */
+  readonly dormantTieringTopics?: string[];
 }
 
 export interface QuorumDescription {

@@ -29,6 +29,7 @@ import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
 import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
+import { StoreGate } from "../tiering/store-gate.ts";
 import { startTiering, type Tiering } from "../tiering/tiering.ts";
 import type {
   DeleteRecordsOne,
@@ -251,7 +252,11 @@ export class Broker implements ListenerApi, BrokerAccess {
    * then nothing is left running.
    */
   static async start(ports: Ports, config: BrokerConfig): Promise<Broker> {
-    return new Broker(ports, await Lifecycle.start(ports, config));
+    const gate = ports.objects && new StoreGate(ports, ports.objects, config.nodeId);
+    const gated = gate === undefined ? ports : { ...ports, objects: gate };
+    const broker = new Broker(gated, await Lifecycle.start(gated, config));
+    gate?.start(() => broker.image());
+    return broker;
   }
 
   as(caller: Caller): CallerApi {
@@ -272,6 +277,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#backups.close();
     this.tiering?.close();
     this.#guard.close();
+    if (this.#ports.objects instanceof StoreGate) this.#ports.objects.close();
     this.#shares.close();
     this.#shareGroups.links.close();
     this.#groups.close();

@@ -91,6 +91,10 @@ export const UpgradeRequest = z.strictObject({
 export const UpgradeResult = z.object({
   previousMetadataVersion: int,
   metadataVersion: int,
+  dormantTieringTopics: z
+    .array(z.string())
+    .optional()
+    .describe("Topics whose remote.storage.enable=true has no effect until it is set again"),
   executed: z.boolean(),
 });
 export type UpgradeResult = z.infer<typeof UpgradeResult>;

@@ -3,12 +3,14 @@
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { aclBypassOf } from "../../../config/security/peer-authentication.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../../../core/metadata/commands.ts";
+import { dormantTopics } from "../../../core/metadata/decide/topics/tiering-checks.ts";
 import { decideUpgradeCluster } from "../../../core/metadata/decide/upgrade-cluster.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import {
   HIGHEST_METADATA_VERSION,
   PEER_AUTHENTICATION_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
 } from "../../../core/model/metadata-version.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
@@ -25,6 +27,7 @@ export interface UpgradeContext {
 }
 
 const RETRY_MS = 100;
+const NAMED_TOPICS_COUNT = 1_000;
 
 /**
  * The controller may run release 0.1.0, which does not know this request. So the broker decides on
@@ -47,7 +50,10 @@ export async function upgradeCluster(
     await ports.timers.sleep(RETRY_MS);
   }
   const { records, reply } = decideUpgradeCluster(image(), request);
-  return records.length === 0 ? reply : await askController(request, remainingMs());
+  const result = records.length === 0 ? reply : await askController(request, remainingMs());
+  if (result.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return result;
+  const dormantTieringTopics = dormantTopics(image()).slice(0, NAMED_TOPICS_COUNT);
+  return dormantTieringTopics.length === 0 ? result : { ...result, dormantTieringTopics };
 }
 
 /** If every broker had this problem, their registrations alone would show no level to upgrade to. */

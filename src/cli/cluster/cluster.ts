@@ -16,6 +16,7 @@ import { registerRecover } from "./cluster-recover.ts";
 import { registerUpgrade } from "./cluster-upgrade.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { printCluster, withLag } from "./print-cluster.ts";
+import { registerRestore } from "./restore/restore.ts";
 
 interface Options extends ClusterOptions, OutputOptions {
   readonly watch: boolean;
@@ -31,7 +32,9 @@ const WATCH_MS = 500;
 export function registerCluster(program: Command): void {
   const cluster = program
     .command("cluster")
-    .description("describe, rebalance, upgrade or recover the cluster, and remove brokers");
+    .description(
+      "describe, rebalance, upgrade, recover or restore the cluster, and remove brokers",
+    );
   withOutput(
     withCluster(
       cluster
@@ -66,6 +69,7 @@ Examples:
   registerUpgrade(cluster);
   registerUnregister(cluster);
   registerRecover(cluster);
+  registerRestore(cluster);
 }
 
 function registerUnregister(cluster: Command): void {

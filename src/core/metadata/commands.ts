@@ -24,6 +24,7 @@ import type { BackupRequests } from "./backups.ts";
 import type { ReassignmentRequests } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { RemoteLogRequests } from "./remote-logs.ts";
+import type { RestoreRequests } from "./restores.ts";
 import type { SecurityRequests } from "./security-commands.ts";
 
 export interface RegisterBroker {
@@ -236,6 +237,7 @@ export interface ControllerRequests
   extends RemoteLogRequests,
     SecurityRequests,
     BackupRequests,
+    RestoreRequests,
     ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;

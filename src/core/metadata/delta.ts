@@ -35,6 +35,7 @@ import type {
   RegisterBrokerRecord,
 } from "./records.ts";
 import { RemoteDelta, remoteRecords } from "./remote-logs.ts";
+import { restoredWith } from "./restores.ts";
 import { storedValue } from "./secret-configs.ts";
 import { SecurityDelta, securityRecords } from "./security-delta.ts";
 
@@ -175,6 +176,14 @@ export class MetadataDelta {
         this.#topicIds.change().set(record.name, record.topicId);
         this.#changedPartitions.set(record.topicId, new Set());
         return;
+      case "topic-restoring": {
+        const topic = this.#topic(record.topicId);
+        this.#topics.change().set(topic.id, { ...topic, restoring: record.source });
+        return;
+      }
+      case "restore-finished":
+        this.#finishRestore(this.#topic(record.topicId));
+        return;
       case "remove-topic":
         this.#removeTopic(record.topicId);
         return;
@@ -293,6 +302,25 @@ export class MetadataDelta {
     }
   }
 
+  #finishRestore(topic: TopicImage): void {
+    assert(topic.restoring !== undefined, `topic ${topic.id} is not being restored`);
+    for (const { restoring: _source, ...done } of restoredWith(
+      topic,
+      this.#topics.current.values(),
+    )) {
+      this.#topics.change().set(done.id, done);
+      for (const [partition, { leader }] of done.partitions.entries()) {
+        this.#changePartition({ type: "partition-change", topicId: done.id, partition, leader });
+      }
+    }
+  }
+
+  #topic(topicId: TopicId): TopicImage {
+    const topic = this.#topics.current.get(topicId);
+    assert(topic !== undefined, `topic ${topicId} does not exist`);
+    return topic;
+  }
+
   #addPartition(record: PartitionRecord): void {
     const { type: _type, topicId, partition, ...state } = record;
     const partitions = this.#partitionsOf(topicId);
@@ -340,13 +368,12 @@ export class MetadataDelta {
   #partitionsOf(topicId: TopicId): PartitionState[] {
     const own = this.#ownPartitions.get(topicId);
     if (own !== undefined) return own;
-    const topic = this.#topics.current.get(topicId);
-    assert(topic !== undefined, `topic ${topicId} does not exist`);
+    const topic = this.#topic(topicId);
     return this.#setTopic(topicId, topic.name, [...topic.partitions]);
   }
 
   #setTopic(id: TopicId, name: string, partitions: PartitionState[]): PartitionState[] {
-    this.#topics.change().set(id, { id, name, partitions });
+    this.#topics.change().set(id, { ...this.#topics.current.get(id), id, name, partitions });
     this.#ownPartitions.set(id, partitions);
     return partitions;
   }
@@ -394,6 +421,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
   for (const topicId of [...image.topics.keys()].sort(byCodeUnits)) {
     const topic = image.topics.get(topicId) as TopicImage;
     yield { type: "topic", topicId, name: topic.name };
+    if (topic.restoring) yield { type: "topic-restoring", topicId, source: topic.restoring };
     for (const [partition, state] of topic.partitions.entries()) {
       yield { type: "partition", topicId, partition, ...state };
     }

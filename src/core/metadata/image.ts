@@ -20,6 +20,7 @@ import type { Backups } from "./backups.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 import type { RemoteLogs } from "./remote-logs.ts";
+import type { RestoreSource } from "./restores.ts";
 
 export interface BrokerRegistration {
   readonly id: BrokerId;
@@ -41,6 +42,8 @@ export interface TopicImage {
   readonly name: string;
   /** The index is the partition's number. */
   readonly partitions: readonly PartitionImage[];
+  /** Present until the restore that created the topic has finished. */
+  readonly restoring?: RestoreSource;
 }
 
 export interface MetadataImage {

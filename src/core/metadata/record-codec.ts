@@ -75,6 +75,12 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
   },
   "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
   topic: { version: 1, since: 1, required: ["topicId", "name"] },
+  "topic-restoring": {
+    version: 1,
+    since: REMOTE_STORAGE_METADATA_VERSION,
+    required: ["topicId", "source"],
+  },
+  "restore-finished": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["topicId"] },
   "remove-topic": { version: 1, since: 1, required: ["topicId"] },
   partition: {
     version: 1,
@@ -160,6 +166,12 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
   },
 };
 
+const PARTS_OF_A_TOPIC: ReadonlySet<RecordType> = new Set([
+  "topic-restoring",
+  "config",
+  "partition",
+]);
+
 /** Throws UNSUPPORTED_VERSION for a record that brokers at the cluster's level could not read. */
 export function checkRecordLevels(records: readonly MetadataRecord[], current: number): void {
   let level = current;
@@ -217,7 +229,7 @@ export function encodeInEntries(
     const user = record.type === "scram-credential" ? record.user : undefined;
     const sameUser = user !== undefined && user === previousUser;
     previousUser = user;
-    if (record.type !== "partition" && record.type !== "config" && !sameUser) closeGroup();
+    if (!PARTS_OF_A_TOPIC.has(record.type) && !sameUser) closeGroup();
     const encoded = encodeRecord(record);
     group.push(encoded);
     // A character takes at most three bytes of UTF-8, and the separator takes two.

@@ -21,6 +21,7 @@ import type { ScramCredential, ScramMechanism } from "../security/scram-credenti
 import type { BackupsRecord } from "./backups.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
 import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
+import type { RestoreFinishedRecord, TopicRestoringRecord } from "./restores.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -202,6 +203,8 @@ export type MetadataRecord =
   | BrokerChangeRecord
   | UnregisterBrokerRecord
   | TopicRecord
+  | TopicRestoringRecord
+  | RestoreFinishedRecord
   | RemoveTopicRecord
   | PartitionRecord
   | PartitionChangeRecord

@@ -705,6 +705,12 @@ export const ERRORS = {
     "DATA_LOSS",
     "Put the object back from a copy of the bucket, or choose a restore point that `ottla backup verify` accepts.",
   ),
+  RESTORE_REFUSED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Follow the advice in the message. `--dry-run` checks a restore without changing anything.",
+  ),
   DIRECTORY_LOCKED: row(
     -1,
     false,

@@ -11,6 +11,7 @@ import type {
   UpgradeClusterResult,
 } from "../../core/metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../../core/metadata/image.ts";
+import type { RestoreRequests } from "../../core/metadata/restores.ts";
 import type { BrokerId, PartitionIndex } from "../../core/model/ids.ts";
 import type { MarkerResult } from "../../core/replica/transaction-messages.ts";
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
@@ -26,6 +27,7 @@ import type {
   MoveReplicaOne,
 } from "./admin/admin-api.ts";
 import type { BackupApi } from "./backup/backup-api.ts";
+import type { RestoreBatches, RestoredBatches } from "./admin/restore-batches.ts";
 import type {
   FetchMemory,
   FetchOptions,
@@ -92,6 +94,8 @@ export interface BrokerApi {
     items: readonly DeleteRecordsOne[],
     timeoutMs: number,
   ): Promise<readonly DeleteRecordsResult[]>;
+  /** Appends to a partition that is being restored. */
+  restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches>;
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[];
   /** The producers of partitions that have a replica on this broker. */
   describeProducers(
@@ -129,6 +133,7 @@ export type AdminRequestName =
   | "describe-reassignment"
   | "throttle-reassignment"
   | "cancel-reassignment"
+  | keyof RestoreRequests
   | "elect-leaders"
   | "unregister-broker"
   | "create-acls"

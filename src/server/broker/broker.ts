@@ -13,6 +13,7 @@ import type {
 } from "../../core/metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
+import { RESTORE_PRODUCER_ID_STEP } from "../../core/metadata/restores.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -42,6 +43,11 @@ import type {
 import { deleteRecordsOf } from "./admin/delete-records.ts";
 import { describeProducersOf } from "./admin/descriptions.ts";
 import { probeReplicas } from "./admin/replica-probe.ts";
+import {
+  type RestoreBatches,
+  type RestoredBatches,
+  restoreBatches,
+} from "./admin/restore-batches.ts";
 import { upgradeCluster } from "./admin/upgrade-cluster.ts";
 import type { BackupApi } from "./backup/backup-api.ts";
 import { BrokerBackups } from "./backup/broker-backups.ts";
@@ -220,7 +226,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     });
     lifecycle.onLeaderStarted = (leader) => {
       this.tiering?.uploader.onLeaderStarted(leader);
-      this.#groups.onLeaderStarted(leader);
+      if (!this.#partitions.isRestoring(leader.name.topicId)) this.#groups.onLeaderStarted(leader);
       this.#transactions.onLeaderStarted(leader);
     };
     for (const { leader } of replicas.hosts()) {
@@ -229,6 +235,9 @@ export class Broker implements ListenerApi, BrokerAccess {
     loader.subscribe((delta) => {
       this.#guard.onMetadata();
       this.#topics.onMetadata();
+      if (image().nextProducerId - delta.base.nextProducerId >= RESTORE_PRODUCER_ID_STEP) {
+        this.#producerIds.discard();
+      }
       this.#groups.onMetadata(delta);
       this.#transactions.onMetadata();
     });
@@ -368,6 +377,10 @@ export class Broker implements ListenerApi, BrokerAccess {
   ): Promise<readonly DeleteRecordsResult[]> {
     const context = { partitions: this.#partitions, uploader: this.tiering?.uploader };
     return Promise.all(items.map((item) => deleteRecordsOf(this.#ports, context, item, timeoutMs)));
+  }
+
+  restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches> {
+    return restoreBatches(this.#ports, this.#partitions, this.tiering, request, timeoutMs);
   }
 
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {

@@ -267,6 +267,10 @@ export class CallerApi implements Operations {
     return this.#broker.deleteRecords(...args);
   }
 
+  restoreBatches(...args: Args<"restoreBatches">): Result<"restoreBatches"> {
+    return this.#broker.restoreBatches(...args);
+  }
+
   describeConfigs(...args: Args<"describeConfigs">): Result<"describeConfigs"> {
     return this.#broker.describeConfigs(...args);
   }

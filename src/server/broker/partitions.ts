@@ -45,7 +45,7 @@ export class Partitions {
   /** The leader replica, if it is on this broker and has started. */
   leader(topic: string, partition: PartitionIndex): LeaderReplica | undefined {
     const topicId = this.#options.image().topicIds.get(topic);
-    return topicId === undefined
+    return topicId === undefined || this.isRestoring(topicId)
       ? undefined
       : this.#options.replicas.get(topicId, partition)?.leader;
   }
@@ -57,9 +57,28 @@ export class Partitions {
     anyReplica: boolean,
   ): ReadableReplica | undefined {
     const topicId = this.#options.image().topicIds.get(topic);
-    if (topicId === undefined) return undefined;
+    if (topicId === undefined || this.isRestoring(topicId)) return undefined;
     const host = this.#options.replicas.get(topicId, partition);
     return host?.leader ?? (anyReplica ? host?.follower : undefined);
+  }
+
+  /** Such a topic has no leader and no readable replica for clients. */
+  isRestoring(topicId: TopicId): boolean {
+    return this.#options.image().topics.get(topicId)?.restoring !== undefined;
+  }
+
+  /** As `require`, for the restore itself. */
+  requireRestoring(topic: string, partition: PartitionIndex): LeaderReplica {
+    const topicId = this.#options.image().topicIds.get(topic);
+    const leader =
+      topicId === undefined ? undefined : this.#options.replicas.get(topicId, partition)?.leader;
+    if (leader !== undefined && this.isRestoring(leader.name.topicId)) return leader;
+    if (leader !== undefined) {
+      // This may be the deleted topic of the same name, on a broker whose metadata lags.
+      throw new OttlaError("LEADER_NOT_AVAILABLE", `topic ${topic} is not being restored`);
+    }
+    const { code, message } = this.refusal(topic, partition).error;
+    throw new OttlaError(code, message);
   }
 
   /** The leader according to this broker's metadata, if there is one. */
@@ -92,6 +111,9 @@ export class Partitions {
     }
     if (replicas.get(topicId, partition)?.offline === true && state.leader === self) {
       return refuse("KAFKA_STORAGE_ERROR", `the replica of ${topic}-${partition} here is offline`);
+    }
+    if (found.restoring !== undefined && state.leader === self) {
+      return refuse("LEADER_NOT_AVAILABLE", `topic ${topic} is being restored`);
     }
     if (state.leader === NONE || state.leader === self) {
       return refuse("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader at the moment`);

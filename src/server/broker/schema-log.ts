@@ -9,6 +9,7 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../core/met
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset, type TopicId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { OWNER_KEY, ownerValue, SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import {
   compressionOf,
   isControl,
@@ -26,7 +27,7 @@ import { epochRefusal, itemError, type Partitions, topicRefusal } from "./partit
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import type { Topics } from "./topics.ts";
 
-export const SCHEMAS_TOPIC = "_schemas";
+export { SCHEMAS_TOPIC };
 
 /** A lost record would free an id, so the topic ignores the cluster's relaxed defaults. */
 export const SCHEMAS_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
@@ -37,8 +38,6 @@ export const SCHEMAS_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
   "unclean.leader.election.enable": "false",
 };
 
-/** Its value has the topic's id, so a copy of the topic does not count as Ottla's until it is adopted. */
-const OWNER_KEY = '{"keytype":"NOOP","subject":"__ottla_owner","magic":0}';
 const PAGE_BYTES = 256 * 1024;
 const decoder = new TextDecoder();
 
@@ -170,7 +169,9 @@ export class SchemaLog {
   ): Promise<boolean> {
     const leader = this.#options.partitions.leader(SCHEMAS_TOPIC, 0);
     if (leader?.name.topicId !== end.topicId) return false;
-    const mark: TextRecord[] = this.#owned.has(leader) ? [] : [[OWNER_KEY, ownerValue(leader)]];
+    const mark: TextRecord[] = this.#owned.has(leader)
+      ? []
+      : [[OWNER_KEY, ownerValue(leader.name.topicId)]];
     const proposals = [...mark, ...records].map(([key, value]) => [
       { key: utf8(key), value: value === null ? null : utf8(value) },
     ]);
@@ -207,7 +208,7 @@ export class SchemaLog {
   #scan(leader: LeaderReplica): Promise<void> {
     const scan = async (): Promise<void> => {
       const { logEndOffset, logStartOffset } = leader.log;
-      const mark = ownerValue(leader);
+      const mark = ownerValue(leader.name.topicId);
       for (let at = logStartOffset; at < logEndOffset && !this.#owned.has(leader); ) {
         // Retention may delete the beginning of a user's topic during the scan.
         const from = Math.max(at, leader.log.logStartOffset);
@@ -252,10 +253,6 @@ export class SchemaLog {
       offset: last === undefined ? upTo : Math.max(from + 1, lastOffset(last.header) + 1),
     };
   }
-}
-
-function ownerValue({ name }: LeaderReplica): string {
-  return JSON.stringify({ topicId: name.topicId });
 }
 
 function leaderChanged(): OttlaError {

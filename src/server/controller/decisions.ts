@@ -20,6 +20,12 @@ import {
   decideAddRemoteToken,
   decideCommitRemoteLogs,
 } from "../../core/metadata/decide/remote-logs.ts";
+import {
+  decideCancelRestore,
+  decideDescribeRestores,
+  decideFinishRestore,
+  decideStartRestore,
+} from "../../core/metadata/decide/restore.ts";
 import { decideCreateAcls, decideDeleteAcls } from "../../core/metadata/decide/security/acls.ts";
 import { decideAlterClientQuotas } from "../../core/metadata/decide/security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "../../core/metadata/decide/security/scram-credentials.ts";
@@ -60,6 +66,10 @@ export const DECISIONS: {
   "describe-reassignment": decideDescribeReassignment,
   "throttle-reassignment": decideThrottleReassignment,
   "cancel-reassignment": decideCancelReassignment,
+  "describe-restores": decideDescribeRestores,
+  "start-restore": decideStartRestore,
+  "finish-restore": decideFinishRestore,
+  "cancel-restore": decideCancelRestore,
   "elect-leaders": decideElectLeaders,
   "allocate-producer-ids": decideAllocateProducerIds,
   "replicas-failed": decideReplicasFailed,

@@ -142,8 +142,8 @@ export class RequestHandler {
   ): Promise<ControllerRequests[Name]["reply"]> {
     const request = REQUEST_SHAPES[name](body, "");
     const topicsCount =
-      name === "create-topics"
-        ? (request as ControllerRequests["create-topics"]["request"]).topics.length
+      name === "create-topics" || name === "start-restore"
+        ? (request as { readonly topics: readonly unknown[] }).topics.length
         : 0;
     const context = this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount));
     const { reply } = await this.#decided<ControllerRequests[Name]["reply"]>(

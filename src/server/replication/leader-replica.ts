@@ -145,11 +145,14 @@ export class LeaderReplica implements ReadableReplica {
     };
   }
 
-  /** Assigns the batch its offsets and leader epoch, appends it and returns its base offset. */
-  append(batch: Batch): Offset {
+  /**
+   * Assigns the batch its offsets and leader epoch, appends it and returns its base offset. Only a
+   * restore passes an older epoch: every leader appends the same batch at that offset.
+   */
+  append(batch: Batch, leaderEpoch: LeaderEpoch = this.leaderEpoch): Offset {
     const baseOffset = this.log.logEndOffset;
     try {
-      this.log.append([placeBatch(batch, { baseOffset, leaderEpoch: this.leaderEpoch })]);
+      this.log.append([placeBatch(batch, { baseOffset, leaderEpoch })]);
     } catch (thrown) {
       if (toOttlaError(thrown).code === "DISK_FULL") this.#onDiskFull();
       throw thrown;

@@ -71,6 +71,12 @@ const ISR_CHECK_MS = 500;
 const FULL_DISK_CHECK_MS = 5_000;
 const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
 
+/** Retention and compaction wait until a restore has finished. Tiering does not. */
+function keepingAll(config: TopicConfig): TopicConfig {
+  const minCompactionLagMs = Number.MAX_SAFE_INTEGER;
+  return { ...config, retentionMs: -1, retentionBytes: -1, minCompactionLagMs };
+}
+
 export class ReplicaManager implements ReplicaOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
@@ -317,7 +323,10 @@ export class ReplicaManager implements ReplicaOwner {
     for (const [partition, state] of topic.partitions.entries()) {
       if (!state.replicas.includes(this.self)) continue;
       config ??= this.#options.topicConfig(this.#image as MetadataImage, topic.name);
-      const assignment: Assignment = { state, config };
+      const assignment: Assignment = {
+        state,
+        config: topic.restoring ? keepingAll(config) : config,
+      };
       const host = this.get(topic.id, partition);
       if (host !== undefined) {
         host.assign(assignment);

@@ -23,6 +23,7 @@ import {
 } from "../messages/image-messages.ts";
 import { BACKUP_METHODS } from "./backup-admin.ts";
 import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
+import { RESTORE_METHODS } from "./restore-admin.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
 
 const v1 = ottla.v1;
@@ -68,6 +69,7 @@ export const ADMIN_METHODS = {
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
   ...BACKUP_METHODS,
   ...REASSIGNMENT_METHODS,
+  ...RESTORE_METHODS,
   ...SECURITY_METHODS,
 } as const;
 

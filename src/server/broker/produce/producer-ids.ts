@@ -42,6 +42,12 @@ export class ProducerIds {
     return { producerId, producerEpoch: 0 };
   }
 
+  /** After a restore, clients of the backup's cluster may still use the ids of this broker's blocks. */
+  discard(): void {
+    this.#next = this.#end;
+    this.#prefetched = undefined;
+  }
+
   #fetch(): Promise<void> {
     this.#allocating ??= this.#allocate()
       .then((block) => {

@@ -114,6 +114,7 @@ export function observedApi(
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: reportListed,
     deleteRecords: reportDeleted,
+    restoreBatches: (request, timeoutMs) => api.restoreBatches(request, timeoutMs),
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
     moveReplicas: (items) => api.moveReplicas(items),

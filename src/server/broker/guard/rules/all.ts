@@ -4,6 +4,7 @@ import { CLUSTER_RULES } from "./cluster.ts";
 import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
 import { GROUP_RULES } from "./groups.ts";
 import { RECORD_RULES } from "./records.ts";
+import { RESTORE_RULES } from "./restores.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
 import { SHARE_GROUP_RULES } from "./share-groups.ts";
 import { SHARE_RECORD_RULES } from "./share-records.ts";
@@ -13,6 +14,7 @@ import { TRANSACTION_RULES } from "./transactions.ts";
 export const RULES: Rules = {
   ...CLUSTER_RULES,
   ...BACKUP_RULES,
+  ...RESTORE_RULES,
   ...TOPIC_RULES,
   ...RECORD_RULES,
   ...SHARE_RECORD_RULES,

@@ -8,6 +8,7 @@ import type {
 import type { SecurityRequests } from "../../../../core/metadata/security-commands.ts";
 import { type AclOperation, formatAcl } from "../../../../core/security/acl/binding.ts";
 import type { AdminRequestName } from "../../broker-api.ts";
+import { RESTORE_ADMIN_RULES } from "./restores.ts";
 import {
   type AdminRule,
   audited,
@@ -61,6 +62,7 @@ export const ADMIN_RULES: {
     | keyof SecurityRequests
     | keyof ReassignmentRequests]: AdminRule<Name>;
 } = {
+  ...RESTORE_ADMIN_RULES,
   "create-topics": createTopics,
   "delete-topics": deleteTopics,
   "create-partitions": createPartitions,

@@ -1,0 +1,111 @@
+/** Runs `ottla cluster restore` and prints its plan, progress and result. */
+import { openObjectStore } from "../../../adapters/object-store/open-object-store.ts";
+import { ClusterClient } from "../../../client/cluster/cluster-client.ts";
+import {
+  cancelRestore,
+  prepareRestore,
+  type RestoreContext,
+  type RestoreOptions,
+  type RestorePlan,
+  type RestoreProgress,
+} from "../../../server/tiering/restore/restore.ts";
+import { configs } from "../../arguments.ts";
+import type { ClusterOptions, OutputOptions } from "../../common.ts";
+import { count, formatTable, note, writeJson, writeLine } from "../../output.ts";
+import { formatSize } from "../../topic/topic-usage.ts";
+import { grpcTarget } from "./grpc-target.ts";
+
+export interface RestoreCommandOptions
+  extends Omit<RestoreOptions, "configs">,
+    ClusterOptions,
+    OutputOptions {
+  readonly config?: readonly string[];
+  readonly dryRun: boolean;
+  readonly cancel: boolean;
+}
+
+const PROGRESS_MS = 2_000;
+
+/** Without a URL, it cancels the restore. */
+export async function runRestore(
+  url: string | undefined,
+  options: RestoreCommandOptions,
+): Promise<void> {
+  const store = url === undefined ? undefined : await openObjectStore(url, { field: "the URL" });
+  const cluster = new ClusterClient({
+    bootstrapServers: options.bootstrapServer,
+    ...options.security,
+    requestTimeoutMs: options.timeoutMs,
+  });
+  try {
+    const target = grpcTarget(cluster, options.timeoutMs);
+    if (store !== undefined) await restore({ ports: cluster.environment, store, target }, options);
+    else {
+      const deletedTopicsCount = await cancelRestore(target, options);
+      if (options.output === "json") await writeJson({ cancelled: true, deletedTopicsCount });
+      else
+        await writeLine(`cancelled the restore and deleted ${count(deletedTopicsCount, "topic")}`);
+    }
+  } finally {
+    cluster.close();
+  }
+}
+
+async function restore(context: RestoreContext, options: RestoreCommandOptions): Promise<void> {
+  const { dryRun, output } = options;
+  const { plan, run } = await prepareRestore(context, { ...options, configs: configs(options.config ?? []) });
+  if (output === "table") await writeLine(formatPlan(plan));
+  for (const text of plan.notes) note(`warning: ${text}`);
+  const { clock } = context.ports;
+  const startMs = clock.monotonicMs();
+  const seconds = (): number => (clock.monotonicMs() - startMs) / 1_000;
+  let progress: RestoreProgress | undefined;
+  const timer = setInterval(() => progress && note(formatProgress(progress)), PROGRESS_MS);
+  let skipped: readonly string[] = [];
+  try {
+    if (!dryRun) {
+      skipped = await run((now) => {
+        progress = now;
+      });
+    }
+  } catch (thrown) {
+    note("The restore has not finished. Run the command again to continue, or add --cancel.");
+    throw thrown;
+  } finally {
+    clearInterval(timer);
+  }
+  for (const text of skipped) note(`warning: ${text}`);
+  if (output === "json") await writeJson({ ...plan, notes: [...plan.notes, ...skipped], dryRun });
+  else if (dryRun) await writeLine("dry run: the restore can start, and nothing was changed");
+  else
+    await writeLine(`restored ${count(plan.topics.length, "topic")} in ${seconds().toFixed(1)} s`);
+}
+
+function formatPlan(plan: RestorePlan): string {
+  const { point, topics, usersCount, aclsCount, quotasCount } = plan;
+  const made = new Date(point.createdMs).toISOString();
+  const lines = [
+    `${plan.isResumed ? "continuing with " : ""}point ${point.id} of cluster ${point.clusterId}, made ${made}`,
+    formatTable(
+      ["TOPIC", "PARTITIONS", "REPLICAS", "SIZE"],
+      topics.map(({ name, partitionsCount, replicationFactor, sizeBytes }) => [
+        name,
+        partitionsCount,
+        replicationFactor,
+        formatSize(sizeBytes),
+      ]),
+    ),
+  ];
+  if (usersCount + aclsCount + quotasCount > 0) {
+    lines.push(
+      `${count(usersCount, "user")}, ${count(aclsCount, "ACL")}, ${count(quotasCount, "quota")}`,
+    );
+  }
+  return lines.join("\n");
+}
+
+function formatProgress(progress: RestoreProgress): string {
+  const { bytesDone, bytesTotal, partitionsDone, partitionsTotal } = progress;
+  const percent = Math.floor((100 * bytesDone) / Math.max(1, bytesTotal));
+  return `${percent}%: ${formatSize(bytesDone)} of ${formatSize(bytesTotal)}, ${partitionsDone} of ${count(partitionsTotal, "partition")}`;
+}

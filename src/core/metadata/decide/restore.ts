@@ -1,0 +1,244 @@
+/** Starts, finishes and cancels restores. The command drives them, and may repeat every request. */
+import { OttlaError } from "../../model/errors.ts";
+import { NONE, type TopicId } from "../../model/ids.ts";
+import { isInternalTopic } from "../../model/internal-topics.ts";
+import {
+  REMOTE_STORAGE_METADATA_VERSION,
+  requireMetadataVersion,
+} from "../../model/metadata-version.ts";
+import { formatAcl } from "../../security/acl/binding.ts";
+import { quotaEntityKey } from "../../security/quota/entity.ts";
+import { MetadataDelta } from "../delta.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
+import { configResource } from "../image-configs.ts";
+import type { MetadataRecord } from "../records.ts";
+import {
+  type FinishRestore,
+  isOfClusterRestore,
+  RESTORE_PRODUCER_ID_STEP,
+  type RestoredConfig,
+  type RestoreRequests,
+  type RestoreSource,
+  restoredWith,
+  type StartedTopic,
+  type StartRestore,
+} from "../restores.ts";
+import type { ItemOutcome } from "../security-commands.ts";
+import { decideAlterConfigs } from "./alter-configs.ts";
+import type { DecideContext, Decision } from "./decision.ts";
+import { decideCreateAcls } from "./security/acls.ts";
+import { decideAlterClientQuotas } from "./security/client-quotas.ts";
+import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
+import { decideCreateTopics } from "./topics/create-topics.ts";
+
+type Decided<Name extends keyof RestoreRequests> = Decision<RestoreRequests[Name]["reply"]>;
+
+const NAMED_TOPICS_COUNT = 5;
+
+export function decideDescribeRestores(image: MetadataImage): Decided<"describe-restores"> {
+  requireRestores(image);
+  const topics = [...image.topics.values()];
+  const ofCluster = topics.find(isOfClusterRestore);
+  const restores = topics
+    .filter((topic) => topic === ofCluster || !isOfClusterRestore(topic))
+    .flatMap(({ id, name, restoring }) =>
+      restoring === undefined ? [] : [{ source: restoring, name, topicId: id }],
+    );
+  return { records: [], reply: { clusterId: image.clusterId ?? "", restores } };
+}
+
+export function decideStartRestore(
+  image: MetadataImage,
+  request: StartRestore,
+  { limit: _limit, ...context }: DecideContext,
+): Decided<"start-restore"> {
+  requireRestores(image);
+  const { source, topics, validateOnly } = request;
+  const records = source.topic === null ? prepareCluster(image, request) : [];
+  if (source.topic !== null) checkSingleTopic(image, request);
+  const prepared = imageAfter(image, records);
+  const started: StartedTopic[] = [];
+  const missing = topics.filter(({ name }) => {
+    const topic = topicByName(prepared, name);
+    if (topic === undefined) return true;
+    checkResumable(topic, source);
+    const replicationFactor = topic.partitions[0]?.replicas.length ?? 0;
+    started.push({ name, topicId: topic.id, replicationFactor });
+    return false;
+  });
+  const newTopics = missing.map((topic) => ({
+    ...topic,
+    clampReplicationFactor: true,
+    assignment: [],
+  }));
+  const creation = decideCreateTopics(prepared, { topics: newTopics, validateOnly }, context);
+  const epochs = new Map<TopicId, number>();
+  for (const [index, created] of creation.reply.topics.entries()) {
+    const { error, name, replicationFactor, topicId } = created;
+    if (error !== null) throw new OttlaError(error.code, `topic ${name}: ${error.message}`);
+    epochs.set(topicId, missing[index]!.leaderEpoch);
+    started.push({ name, topicId, replicationFactor });
+  }
+  for (const record of creation.records) {
+    if (record.type === "partition") {
+      records.push({ ...record, leaderEpoch: epochs.get(record.topicId)! });
+    } else if (record.type === "topic") {
+      records.push(record, { type: "topic-restoring", topicId: record.topicId, source });
+    } else records.push(record);
+  }
+  return { records: validateOnly ? [] : records, reply: { topics: started } };
+}
+
+/** The coordinators' topics do not count as contents: any client that connects may have made them. */
+function prepareCluster(image: MetadataImage, request: StartRestore): MetadataRecord[] {
+  const { source } = request;
+  if (source.clusterId === image.clusterId) {
+    throw refusal(
+      `the cluster has the id ${source.clusterId} of the backup's cluster, and would write to its objects; restore into a new cluster with another id, or restore single topics with --topic`,
+    );
+  }
+  const topics = [...image.topics.values()];
+  const running = topics.find(isOfClusterRestore);
+  if (running !== undefined) {
+    checkResumable(running, source);
+    return [];
+  }
+  const names = [...image.topicIds.keys()].filter(
+    (name) => !isInternalTopic(name, image.metadataVersion),
+  );
+  if (names.length > 0) {
+    const more = names.length - NAMED_TOPICS_COUNT;
+    const shown = names.sort().slice(0, NAMED_TOPICS_COUNT).join(", ");
+    throw refusal(
+      `the cluster is not empty: it has the topics ${shown}${more > 0 ? ` and ${more} more` : ""}; restore into a new cluster, or restore single topics with --topic`,
+    );
+  }
+  const nextProducerId =
+    Math.max(image.nextProducerId, request.nextProducerId) + RESTORE_PRODUCER_ID_STEP;
+  return [
+    ...topics.map(({ id }): MetadataRecord => ({ type: "remove-topic", topicId: id })),
+    { type: "producer-ids", brokerId: NONE, brokerEpoch: NONE, nextProducerId },
+  ];
+}
+
+function checkSingleTopic(image: MetadataImage, { topics }: StartRestore): void {
+  const internal = topics.find(({ name }) => isInternalTopic(name, image.metadataVersion));
+  if (internal !== undefined) {
+    throw refusal(
+      `topic ${internal.name} is internal, and is restored only with the whole cluster`,
+    );
+  }
+}
+
+function checkResumable({ name, restoring }: TopicImage, source: RestoreSource): void {
+  if (restoring === undefined) {
+    const advice = source.topic === null ? "" : ", or choose another name with --as";
+    const message = `topic ${name} exists already; delete it${advice}`;
+    throw new OttlaError("TOPIC_ALREADY_EXISTS", message, { field: "name" });
+  }
+  const { clusterId, point, topic } = restoring;
+  if (clusterId === source.clusterId && point === source.point && topic === source.topic) return;
+  const what = topic === null ? "the cluster" : `topic ${name}`;
+  throw refusal(
+    `${what} is being restored from point ${point} of cluster ${clusterId}; finish that restore, or end it with --cancel`,
+  );
+}
+
+/** The settings come first: retention must not run on the topics with the wrong defaults. */
+export function decideFinishRestore(
+  image: MetadataImage,
+  request: FinishRestore,
+  { properties }: DecideContext,
+): Decided<"finish-restore"> {
+  requireRestores(image);
+  const topic = request.topicId === null ? undefined : requireTopic(image, request.topicId);
+  const skipped: string[] = [];
+  const report = (outcomes: readonly ItemOutcome[], nameOf: (index: number) => string): void => {
+    for (const [index, error] of outcomes.entries()) {
+      if (error !== null) skipped.push(`${nameOf(index)} was not restored: ${error.message}`);
+    }
+  };
+  const resources = newConfigs(image, request.configs, skipped);
+  const configs = decideAlterConfigs(image, { resources, validateOnly: false }, { properties });
+  report(
+    configs.reply.resources.map(({ error }) => error),
+    (index) => `the configuration of ${describeResource(resources[index]!)}`,
+  );
+  const entries = request.quotas.filter(
+    ({ entity }) => !image.clientQuotas.has(quotaEntityKey(entity)),
+  );
+  const quotas = decideAlterClientQuotas(image, { entries, validateOnly: false });
+  report(quotas.reply.errors, (index) => `the quota of ${JSON.stringify(entries[index]!.entity)}`);
+  const newUsers = request.users.filter(({ name, credentials }) => {
+    const own = image.scramCredentials.get(name);
+    const differs = credentials.some(
+      ({ mechanism, credential }) => own?.get(mechanism)?.storedKey !== credential?.storedKey,
+    );
+    if (own !== undefined && differs) skipped.push(`user ${name} keeps its present password`);
+    return own === undefined;
+  });
+  const users = decideAlterUserScramCredentials(image, { users: newUsers });
+  report(users.reply.errors, (index) => `user ${newUsers[index]!.name}`);
+  const acls = decideCreateAcls(image, request);
+  report(acls.reply.errors, (index) => `the ACL ${formatAcl(request.acls[index]!)}`);
+  const records = [configs, quotas, users, acls].flatMap((decision) => decision.records);
+  if (topic?.restoring !== undefined) records.push({ type: "restore-finished", topicId: topic.id });
+  return { records, reply: { skipped } };
+}
+
+/** Groups the keys that the cluster does not set yet by their resource. */
+function newConfigs(image: MetadataImage, configs: readonly RestoredConfig[], skipped: string[]) {
+  type Resource = Pick<RestoredConfig, "resource" | "name"> & {
+    readonly operations: { key: string; operation: "set"; value: string }[];
+  };
+  const resources = new Map<string, Resource>();
+  for (const config of configs) {
+    const { resource, name, key, value } = config;
+    const id = configResource(resource, name);
+    const own = image.configs.get(id)?.get(key);
+    if (own === undefined) {
+      const entry = resources.get(id) ?? { resource, name, operations: [] };
+      entry.operations.push({ key, operation: "set", value });
+      resources.set(id, entry);
+    } else if (own !== value) {
+      skipped.push(`${key} of ${describeResource(config)} stays ${own}; the backup has ${value}`);
+    }
+  }
+  return [...resources.values()];
+}
+
+function describeResource({ resource, name }: Pick<RestoredConfig, "resource" | "name">): string {
+  return resource === "broker" && name === "" ? "all brokers" : `${resource} ${name}`;
+}
+
+export function decideCancelRestore(
+  image: MetadataImage,
+  { topicId }: RestoreRequests["cancel-restore"]["request"],
+): Decided<"cancel-restore"> {
+  const topic = requireTopic(image, topicId);
+  if (topic.restoring === undefined) throw refusal(`the restore of ${topic.name} has finished`);
+  const records = restoredWith(topic, image.topics.values()).map(
+    ({ id }): MetadataRecord => ({ type: "remove-topic", topicId: id }),
+  );
+  return { records, reply: { topicsCount: records.length } };
+}
+
+function requireTopic(image: MetadataImage, topicId: TopicId): TopicImage {
+  const topic = image.topics.get(topicId);
+  if (topic !== undefined) return topic;
+  throw refusal(`the restore was cancelled, or its topic with the id ${topicId} was deleted`);
+}
+
+function requireRestores({ metadataVersion }: MetadataImage): void {
+  requireMetadataVersion(metadataVersion, REMOTE_STORAGE_METADATA_VERSION, "a restore");
+}
+
+function imageAfter(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
+  const delta = new MetadataDelta(image);
+  delta.replayAll(records);
+  return delta.apply(image.index, image.term);
+}
+
+function refusal(message: string): OttlaError {
+  return new OttlaError("RESTORE_REFUSED", message);
+}

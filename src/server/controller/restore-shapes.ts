@@ -1,0 +1,61 @@
+/** Validators for the requests of a restore. */
+import type { RestoreRequests } from "../../core/metadata/restores.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { SECURITY_LIMITS } from "../../core/security/limits.ts";
+import { SECURITY_SHAPES } from "./security-shapes.ts";
+import {
+  boolean,
+  dictionary,
+  integer,
+  list,
+  nullable,
+  object,
+  oneOf,
+  type Shape,
+  string,
+} from "./shapes.ts";
+
+const identifier = string(64);
+const name = string(1_000);
+const VALUE_CHARACTERS = 2 * LIMITS.configValueCharacters;
+/** Epochs are int32s, and must have space to grow. */
+const leaderEpoch = integer(0, 2 ** 30);
+
+export const RESTORE_SHAPES: {
+  readonly [Name in keyof RestoreRequests]: Shape<RestoreRequests[Name]["request"]>;
+} = {
+  "describe-restores": object({}),
+  "start-restore": object({
+    source: object({ clusterId: name, point: identifier, topic: nullable(name) }),
+    nextProducerId: integer(0, 2 ** 50),
+    topics: list(
+      object({
+        name,
+        partitionsCount: integer(1),
+        replicationFactor: integer(1),
+        leaderEpoch,
+        configs: dictionary(1_000, VALUE_CHARACTERS),
+      }),
+      LIMITS.topicsPerRequestCount,
+    ),
+    validateOnly: boolean,
+  }),
+  "finish-restore": object({
+    topicId: nullable(identifier),
+    configs: list(
+      object({
+        resource: oneOf("broker", "group"),
+        name: string(32_767),
+        key: name,
+        value: string(VALUE_CHARACTERS),
+      }),
+      SECURITY_LIMITS.itemsPerRequestCount,
+    ),
+    quotas: (entries, field) =>
+      SECURITY_SHAPES["alter-client-quotas"]({ entries, validateOnly: false }, field).entries,
+    users: (users, field) =>
+      SECURITY_SHAPES["alter-user-scram-credentials"]({ users }, field).users,
+    acls: (acls, field) => SECURITY_SHAPES["create-acls"]({ acls }, field).acls,
+  }),
+  "cancel-restore": object({ topicId: identifier }),
+};

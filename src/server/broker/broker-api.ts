@@ -26,8 +26,8 @@ import type {
   DescribedProducers,
   MoveReplicaOne,
 } from "./admin/admin-api.ts";
-import type { BackupApi } from "./backup/backup-api.ts";
 import type { RestoreBatches, RestoredBatches } from "./admin/restore-batches.ts";
+import type { BackupApi } from "./backup/backup-api.ts";
 import type {
   FetchMemory,
   FetchOptions,

@@ -12,6 +12,7 @@ import type { Mutant } from "./mutant.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
+import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...UPLOAD_MUTANTS,
   ...TIERED_READ_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONSUMER_GROUP_MUTANTS,

@@ -207,6 +207,8 @@ export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
   onFrame?(frame: FetchingFrame): void;
   onRefusal?(fetching: Fetching, refusal: FetchRefusal): void;
   onProduceCall?(call: ProduceCall): void;
+  /** A restore sends a batch with this checksum. */
+  onRestoreCall?(key: string, crc: number): void;
   onProduced?(call: ProduceCall, result: ProduceResult): void;
   onAcknowledged?(acknowledged: Acknowledged): void;
   onHighWatermark?(shown: HighWatermarkExposed): void;

@@ -76,6 +76,7 @@ import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
 import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
+import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
 import { TRANSACTION_SCENARIOS } from "./transactions/transactions.ts";
@@ -155,6 +156,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...JOURNAL_SCENARIOS,
   ...UPLOAD_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
+  ...RESTORE_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
   ...QUEUE_SCENARIOS,

@@ -53,7 +53,10 @@ export async function runRestore(
 
 async function restore(context: RestoreContext, options: RestoreCommandOptions): Promise<void> {
   const { dryRun, output } = options;
-  const { plan, run } = await prepareRestore(context, { ...options, configs: configs(options.config ?? []) });
+  const { plan, run } = await prepareRestore(context, {
+    ...options,
+    configs: configs(options.config ?? []),
+  });
   if (output === "table") await writeLine(formatPlan(plan));
   for (const text of plan.notes) note(`warning: ${text}`);
   const { clock } = context.ports;

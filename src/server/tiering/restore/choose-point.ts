@@ -75,7 +75,7 @@ async function chooseCluster(
   if (candidates.length === 0) {
     const what = point === undefined ? "no restore point" : `no point ${point}`;
     const whose = clusterId === undefined ? "" : ` of cluster ${clusterId}`;
-    throw refusal(`${store.url} has ${what}${whose}`);
+    throw new OttlaError("RESTORE_POINT_NOT_FOUND", `${store.url} has ${what}${whose}`);
   }
   const clusters = candidates.map(({ bucket, ids }) => `${bucket.clusterId} (newest: ${ids[0]})`);
   throw refusal(

@@ -10,15 +10,22 @@ import { partitionSteps } from "../controller/partition-steps.ts";
 export function leaderEpochs(context: RunContext): Invariant {
   /** By partition and leader epoch. */
   const leaders = new Map<string, Map<number, number>>();
+  /** A restored partition's first epoch. The batches of its backup keep their earlier ones. */
+  const restoredBelow = new Map<string, number>();
   return {
     onMetadata(step) {
-      for (const { key, after } of partitionSteps(step)) {
+      for (const { key, after, record } of partitionSteps(step)) {
+        const isNew = record.type === "partition" && !leaders.has(key);
+        if (isNew && step.records.some(({ type }) => type === "topic-restoring")) {
+          restoredBelow.set(key, after.leaderEpoch);
+        }
         const ofKey = entryOf(leaders, key, newMap);
         if (after.leader !== -1) ofKey.set(after.leaderEpoch, after.leader);
       }
     },
     onWritten(log, batch, _index, restored) {
       if (restored || leaders.get(log.key)?.has(batch.leaderEpoch) !== false) return;
+      if (batch.leaderEpoch < (restoredBelow.get(log.key) ?? 0)) return;
       context.fail(
         "P11 each epoch has its leader",
         `${log.node} wrote ${log.key}:${batch.baseOffset} of epoch ${batch.leaderEpoch}, which had no leader`,

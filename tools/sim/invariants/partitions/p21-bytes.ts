@@ -47,13 +47,17 @@ export function storedBytes(context: RunContext): Invariant {
     );
   }
 
+  function noteSent(key: string, crc: number): void {
+    const crcs = sent.get(key);
+    if (crcs === undefined) sent.set(key, new Set([crc]));
+    else crcs.add(crc);
+  }
+
   return {
     onProduceCall({ key, header }) {
-      if (key === undefined || header === undefined) return;
-      const crcs = sent.get(key);
-      if (crcs === undefined) sent.set(key, new Set([header.crc]));
-      else crcs.add(header.crc);
+      if (key !== undefined && header !== undefined) noteSent(key, header.crc);
     },
+    onRestoreCall: noteSent,
     onWritten(log, batch, _index, restored) {
       const { baseOffset, leaderEpoch } = batch;
       const known = first.get(log.key, leaderEpoch, baseOffset);

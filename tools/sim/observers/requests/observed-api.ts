@@ -3,11 +3,13 @@
  * in which it does, whoever carries it and whether the client ever hears of it.
  */
 
+import { partitionKey } from "../../../../src/core/model/ids.ts";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
   MAGIC_V2,
   readBatchHeader,
+  splitBatches,
 } from "../../../../src/core/record/batch.ts";
 import type { BrokerApi, ListenerApi } from "../../../../src/server/broker/broker-api.ts";
 import type {
@@ -114,7 +116,12 @@ export function observedApi(
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: reportListed,
     deleteRecords: reportDeleted,
-    restoreBatches: (request, timeoutMs) => api.restoreBatches(request, timeoutMs),
+    restoreBatches: (request, timeoutMs) => {
+      const key = partitionKey(request.topicId, request.partition);
+      for (const { header } of splitBatches(request.batches))
+        told.emit("onRestoreCall", key, header.crc);
+      return api.restoreBatches(request, timeoutMs);
+    },
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
     moveReplicas: (items) => api.moveReplicas(items),

@@ -1,0 +1,254 @@
+/** A cluster, or one topic, is lost and comes back from a restore point. */
+import { grpcTarget } from "../../../../src/cli/cluster/restore/grpc-target.ts";
+import { ClusterClient } from "../../../../src/client/cluster/cluster-client.ts";
+import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
+import { text } from "../../../../src/core/base/bytes.ts";
+import { topicByName } from "../../../../src/core/metadata/image.ts";
+import { partitionKey } from "../../../../src/core/model/ids.ts";
+import {
+  prepareRestore,
+  type RestoreOptions,
+} from "../../../../src/server/tiering/restore/restore.ts";
+import type { RestoreBatches } from "../../../../src/server/tiering/restore/target.ts";
+import { SimTransport } from "../../clients/transport/sim-transport.ts";
+import { Cluster } from "../../cluster/cluster.ts";
+import { bootstrapServers } from "../../cluster/cluster-config.ts";
+import { startProductionBroker } from "../../cluster/production-broker.ts";
+import { allInvariants } from "../../invariants/all.ts";
+import { SimNode } from "../../world/sim-node.ts";
+import { createIncarnation } from "../../world/sim-ports.ts";
+import { type Script, scenario, TOPIC } from "../script/script.ts";
+import {
+  ScriptedTransactor,
+  settle,
+  TRANSACTIONAL,
+  untilMarked,
+} from "../script/scripted-transactions.ts";
+
+const SHAPE = {
+  ...TRANSACTIONAL,
+  properties: { ...TRANSACTIONAL.properties, "remote.log.storage.url": "s3://sim/x?region=sim" },
+};
+const OUTPUTS = ["left", "right"];
+const GROUP = "billing";
+
+/** A process on a new machine, and the options of its SDK clients. */
+function processOn(cluster: Cluster, name: string) {
+  const { world } = cluster;
+  const node = new SimNode({ world, name, prng: world.prng.fork(name) });
+  cluster.network.attach(node);
+  const { ports } = createIncarnation(node, cluster.network, cluster.bucket);
+  const { clock, codecs, network, random, timers } = ports;
+  const transport = new SimTransport({ clock, network, timers });
+  const environment = { clock, timers, random, codecs, transport };
+  const options = { bootstrapServers: bootstrapServers(cluster.shape), environment };
+  return { node, ports, options };
+}
+
+/** Runs the command. `onAppended` sees each request that added records. */
+function startRestore(
+  cluster: Cluster,
+  name: string,
+  choice: RestoreOptions,
+  onAppended: (request: RestoreBatches, command: SimNode) => void = () => undefined,
+): Promise<unknown> {
+  const { node, options, ports } = processOn(cluster, name);
+  const target = grpcTarget(new ClusterClient(options), 60_000);
+  const append = async (request: RestoreBatches) => {
+    const reply = await target.append(request);
+    if (reply.isAppended && request.batches.length > 0) onAppended(request, node);
+    return reply;
+  };
+  const context = { ports, store: ports.objects!, target: { ...target, append } };
+  return prepareRestore(context, choice).then(({ run }) => run());
+}
+
+/** Copies each input to both outputs, in transactions that also commit the group's offset. */
+function startTransform(script: Script, cluster: Cluster, name: string) {
+  const { node, options, ports } = processOn(cluster, name);
+  const seen: string[] = [];
+  const run = async (): Promise<void> => {
+    const producer = new Producer({ ...options, transactionalId: "transform" });
+    const consumer = new Consumer({ ...options, groupId: GROUP, autoOffsetReset: "earliest" });
+    await producer.initTransactions();
+    await consumer.subscribe({ topics: [TOPIC] });
+    await consumer.transform({
+      producer,
+      commitIntervalMs: 100,
+      async eachMessage({ value }, transaction) {
+        for (const topic of OUTPUTS) {
+          await transaction.send({ topic, value });
+          await ports.timers.sleep(15);
+        }
+        seen.push(text(value!));
+      },
+    });
+  };
+  run().catch((thrown: unknown) => script.world.fail("the transform goes on", String(thrown)));
+  return { node, seen };
+}
+
+/** What a read_committed consumer gets within two seconds, as `[offset, value]`. */
+async function readAll(script: Script, cluster: Cluster, topic: string) {
+  const { node, options } = processOn(cluster, `reader-${script.world.eventsCount}`);
+  const records: [number, string][] = [];
+  const read = async (): Promise<void> => {
+    const consumer = new Consumer({ ...options, isolationLevel: "read_committed" });
+    await consumer.assign([{ topic, partition: 0, offset: "beginning" }]);
+    for await (const { offset, value } of consumer) records.push([offset, text(value!)]);
+  };
+  read().catch((thrown: unknown) => script.world.fail(`${topic} is readable`, String(thrown)));
+  await script.wait(2_000);
+  node.crash();
+  return records;
+}
+
+async function expectOutputs(script: Script, cluster: Cluster, what: string, wanted: string[]) {
+  for (const topic of OUTPUTS) {
+    const values = (await readAll(script, cluster, topic)).map(([, value]) => value);
+    script.expectEqual(`${topic} has ${what}`, values, wanted);
+  }
+}
+
+/** Three new machines on a network of their own, with the same bucket. */
+async function newCluster(script: Script): Promise<Cluster> {
+  const cluster = new Cluster({
+    world: script.world,
+    shape: { ...script.cluster.shape, brokersCount: 3, votersCount: 3 },
+    startBroker: (ports, config) =>
+      startProductionBroker(ports, { ...config, clusterId: "UmVzdG9yZWRDbHVzdGVyAA" }),
+  });
+  cluster.watch(allInvariants(cluster));
+  for (const broker of cluster.brokers) cluster.start(broker);
+  await script.until("the new cluster is ready", () => cluster.atRest, 30_000);
+  return cluster;
+}
+
+const lostCluster = scenario(
+  "lost-cluster",
+  "a cluster is lost amid a transform; its restore survives two kills, and each input counts once",
+  SHAPE,
+  async (script) => {
+    const source = script.cluster;
+    const sourceOptions = processOn(source, "admin").options;
+    const admin = new Admin(sourceOptions);
+    const outputs = OUTPUTS.map((name) => ({ name, partitions: 1, replicationFactor: 3 }));
+    await settle(script, "the outputs exist", admin.createTopics(outputs));
+    const inputs = Array.from({ length: 60 }, (_, index) => `m${index}`);
+    await script.produce(...inputs);
+    const open = await ScriptedTransactor.start(script, "open", { flow: 1 });
+    await open.send("never committed");
+    await open.sendOffset("audit", 5);
+    const first = startTransform(script, source, "transform-1");
+    await script.until("the transform is under way", () => first.seen.length >= 15, 30_000);
+    await settle(script, "the backup is made", admin.createBackup());
+    await script.wait(300);
+    first.node.crash();
+    script.kill(1, 2, 3, 4);
+
+    const target = await newCluster(script);
+    let isKilled = false;
+    const interrupted = startRestore(target, "command-1", {}, ({ topic }, command) => {
+      if (topic !== TOPIC) return;
+      const { leader } = topicByName(target.newestImage(), TOPIC)!.partitions[0]!;
+      target.kill(target.broker(leader), "power loss");
+      command.crash();
+      isKilled = true;
+    });
+    interrupted.catch((thrown: unknown) => script.world.fail("the restore starts", String(thrown)));
+    await script.until("the command and a leader are killed", () => isKilled, 30_000);
+    await settle(script, "the restore ends", startRestore(target, "command-2", {}));
+    for (const broker of target.brokers) target.start(broker);
+    await script.until("the new cluster is at rest", () => target.atRest, 60_000);
+
+    const { options } = processOn(target, "operator");
+    const offsetsOf = async (groupId: string) => {
+      const listed = new Admin(options).listGroupOffsets(groupId);
+      return (await settle(script, "offsets are listed", listed)).map(({ offset }) => offset);
+    };
+    script.expectEqual("an open transaction's offset is dropped", await offsetsOf("audit"), []);
+    const [position = 0] = await offsetsOf(GROUP);
+    script.expect("the point is amid the inputs", position > 0 && position < 60, `${position}`);
+    await expectOutputs(script, target, "the inputs below the offset", inputs.slice(0, position));
+    const sent = new Producer(options).send({ topic: TOPIC, value: "after" });
+    await settle(script, "the restored topic takes a record", sent);
+    const second = startTransform(script, target, "transform-2");
+    await script.until("the transform catches up", () => second.seen.includes("after"), 30_000);
+    await expectOutputs(script, target, "each input once", [...inputs, "after"]);
+
+    // The script's last checks read the first cluster.
+    second.node.crash();
+    for (const broker of target.brokers) target.kill(broker, "crash");
+    script.start(1, 2, 3, 4);
+    await script.untilAtRest();
+    await open.abort();
+    const fencing = new Producer({ ...sourceOptions, transactionalId: "transform" });
+    await settle(script, "the last transaction is aborted", fencing.initTransactions());
+    await untilMarked(script);
+  },
+);
+
+const deletedTopic = scenario(
+  "restored-topic",
+  "a deleted topic comes back into the running cluster, with its offsets and its log start",
+  SHAPE,
+  async (script) => {
+    const { cluster } = script;
+    const topic = "events";
+    const { options } = processOn(cluster, "operator");
+    const [admin, producer] = [new Admin(options), new Producer(options)];
+    const lose = async (): Promise<void> => {
+      await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3 }]);
+      await producer.send({ topic, value: "e0" });
+      // One batch, so that the log starts in the middle of it.
+      await Promise.all(["e1", "e2", "e3"].map((value) => producer.send({ topic, value })));
+      await admin.deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]);
+      await admin.createBackup();
+      await admin.deleteTopics([topic]);
+      await admin.createBackup();
+    };
+    await settle(script, "the topic is backed up and deleted", lose());
+    await settle(script, "the restore ends", startRestore(cluster, "command", { topic }));
+    await settle(script, "the old producer goes on", producer.send({ topic, value: "e4" }));
+    const wanted = [2, 3, 4].map((offset) => [offset, `e${offset}`]);
+    script.expectEqual("the records are back", await readAll(script, cluster, topic), wanted);
+  },
+);
+
+const tieredTopic = scenario(
+  "restored-tiered-topic",
+  "a copy of a topic whose records are only in the bucket is tiered again, and keeps its log start",
+  {
+    ...SHAPE,
+    properties: { ...SHAPE.properties, "remote.log.manager.task.interval.ms": "200" },
+    overrides: { retentionCheckIntervalMs: 200 },
+  },
+  async (script) => {
+    const { cluster } = script;
+    const topic = "events";
+    const { options } = processOn(cluster, "operator");
+    const [admin, producer] = [new Admin(options), new Producer(options)];
+    const untilTiered = (name: string): Promise<void> =>
+      script.until(`${name} has no local records`, () => {
+        const { id, partitions } = topicByName(script.image, name)!;
+        const log = cluster.logs.log(cluster.nodeOf(partitions[0]!.leader), partitionKey(id, 0));
+        return log?.startOffset === 5;
+      });
+    const fill = async (): Promise<void> => {
+      const configs = { "remote.storage.enable": "true", "local.retention.ms": "500" };
+      await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3, configs }]);
+      for (let index = 0; index < 5; index++) await producer.send({ topic, value: `e${index}` });
+      await admin.deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]);
+    };
+    await settle(script, "the topic is filled", fill());
+    await untilTiered(topic);
+    await settle(script, "the backup is made", admin.createBackup());
+    const restored = startRestore(cluster, "command", { topic, as: "copy" });
+    await settle(script, "the restore ends", restored);
+    await untilTiered("copy");
+    const wanted = [2, 3, 4].map((offset) => [offset, `e${offset}`]);
+    script.expectEqual("the copy is readable", await readAll(script, cluster, "copy"), wanted);
+  },
+);
+
+export const RESTORE_SCENARIOS = [lostCluster, deletedTopic, tieredTopic];

@@ -1,5 +1,6 @@
 /** Every mutant. */
 
+import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { ACL_MUTANTS } from "./acl-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
@@ -32,6 +33,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSUMER_GROUP_MUTANTS,
   ...KAFKA_LISTENER_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...BACKUP_MUTANTS,
   ...QUEUE_MUTANTS,
   ...ACL_MUTANTS,
   ...JOB_MUTANTS,

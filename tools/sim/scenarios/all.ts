@@ -1,5 +1,6 @@
 /** Every scenario, in the order in which they run. */
 
+import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { ACL_SCENARIOS } from "./clients/acls.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
@@ -159,6 +160,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...RESTORE_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
+  ...BACKUP_SCENARIOS,
   ...QUEUE_SCENARIOS,
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,

@@ -1,0 +1,63 @@
+/** Mutants of the backup job. */
+import type { Mutant } from "./mutant.ts";
+
+const seeds = "cluster";
+
+export const BACKUP_MUTANTS: readonly Mutant[] = [
+  {
+    name: "cut-ignores-missing-markers",
+    file: "src/core/tier/backup-cut.ts",
+    find: "if (before.isCommitting) {",
+    replace: "if (false) {",
+    scenario: "backup-amid-markers",
+    seeds,
+  },
+  {
+    name: "cut-holds-no-commit",
+    file: "src/server/coordinator/transactions/transaction-coordinator.ts",
+    find: "request.commit ? this.commitHold.pass(end) : end()",
+    replace: "end()",
+    scenario: "backup-of-a-busy-producer",
+    seeds,
+  },
+  {
+    name: "cut-reads-positions-last",
+    file: "src/server/tiering/backup/cut.ts",
+    find: "[...positions, ...records, ...schemas]",
+    replace: "[...(await readEnds(cluster, positionPartitions(before))), ...records, ...schemas]",
+    scenario: "backup-reads-positions-first",
+    seeds,
+  },
+  {
+    name: "backup-keeps-asking-the-old-leader",
+    file: "src/server/tiering/backup/capture.ts",
+    find: "upload.leader = topics",
+    replace: "upload.leader ??= topics",
+    scenario: "backup-survives-failovers",
+    seeds,
+  },
+  {
+    name: "backup-uploads-the-whole-log-again",
+    file: "src/core/metadata/remote-logs.ts",
+    find: "  const log = image.remoteLogs.get(topicId)?.get(partition);",
+    replace: "  const log = image.backups?.running?.startedMs && image.backups.last ? undefined : image.remoteLogs.get(topicId)?.get(partition);",
+    scenario: "backup-uploads-what-is-new",
+    seeds,
+  },
+  {
+    name: "last-complete-point-expires",
+    file: "src/core/tier/backup-schedule.ts",
+    find: ", points.findLast(({ incomplete }) => incomplete === null)]",
+    replace: "]",
+    scenario: "backup-schedule-and-expiry",
+    seeds,
+  },
+  {
+    name: "backup-waits-for-its-store-for-ever",
+    file: "src/server/tiering/backup/capture.ts",
+    find: "++upload.storeFailuresCount >=",
+    replace: "upload.storeFailuresCount >=",
+    scenario: "backup-without-its-store",
+    seeds,
+  },
+];

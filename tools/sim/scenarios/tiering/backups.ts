@@ -1,0 +1,212 @@
+/** A backup's cut under transactions and failovers, and the life of restore points. */
+import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
+import { NONE } from "../../../../src/core/model/ids.ts";
+import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { readMarker } from "../../../../src/core/record/markers.ts";
+import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
+import type { Scenario } from "../scenario.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
+import { backUp, batchesIn, expectIntact, pointOf, STORE, simBucket, startBackup, storedIn, untilEnded } from "../script/scripted-backups.ts";
+import { clientOn, DEDICATED_COORDINATOR, moveLeader, PARTITION, ScriptedTransactor, separateCoordinator, settle, TRANSACTIONAL, untilMarked } from "../script/scripted-transactions.ts";
+
+const GROUP = "billing";
+const PLAIN = { ...DEDICATED_CONTROLLER, properties: STORE };
+const properties = { ...TRANSACTIONAL.properties, ...STORE };
+
+/** Every transaction of these scripts writes to the topic and to the group's offsets. */
+async function commitsIn(script: Script, point: PointSummary): Promise<number> {
+  const counts: number[] = [];
+  for (const topic of [TOPIC, OFFSETS_TOPIC]) {
+    const batches = await batchesIn(script, point, topic);
+    counts.push(batches.filter((batch) => readMarker(batch)?.commit).length);
+  }
+  script.expectEqual("the point is complete", point.incomplete, null);
+  script.expectEqual("each commit has both its markers or none", counts[0], counts[1]);
+  return counts[0] ?? 0;
+}
+
+function cutsRepeated(script: Script): number {
+  return script.said(/needs another cut/).length;
+}
+
+const amidMarkers = scenario(
+  "backup-amid-markers",
+  "a backup waits for a commit that has only one of its two markers",
+  { ...DEDICATED_COORDINATOR, properties },
+  async (script) => {
+    const producer = await separateCoordinator(script, "ledger", { flow: 1 });
+    await producer.send("t1");
+    await producer.sendOffset(GROUP, 1);
+    await moveLeader(script, OFFSETS_TOPIC, [6, 7, 5]);
+    script.cut([5], [2]);
+    await producer.commit();
+    await script.wait(100);
+    const id = await startBackup(script);
+    await script.wait(1_500);
+    script.join([5], [2]);
+    script.expectEqual("it has the commit", await commitsIn(script, await pointOf(script, id)), 1);
+  },
+);
+
+const busyProducer = scenario(
+  "backup-of-a-busy-producer",
+  "commits wait during the cut, so each backup of a busy producer needs one attempt",
+  { ...TRANSACTIONAL, properties },
+  async (script) => {
+    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 2 });
+    await producer.send("t0");
+    await producer.sendOffset(GROUP, 1);
+    await producer.commit();
+    let isDone = false;
+    const errors: unknown[] = [];
+    const work = async (): Promise<void> => {
+      for (let count = 1; !isDone; count++) {
+        const sent = await producer.produce([`t${count}`]);
+        const offsets = await producer.raw.sendOffsets(GROUP, [{ ...PARTITION, offset: count }]);
+        const ended = await producer.raw.end(true);
+        errors.push(...[sent, offsets, ended].flatMap(({ error }) => error ?? []));
+      }
+    };
+    const working = work();
+    const counts: number[] = [];
+    for (let count = 0; count < 12; count++) {
+      await script.wait(3 * count);
+      counts.push(await commitsIn(script, await backUp(script)));
+    }
+    isDone = true;
+    await settle(script, "the producer ends", working);
+    await untilMarked(script);
+    script.expectEqual("no step of a transaction fails", errors, []);
+    script.expect("it commits between the backups", new Set(counts).size > 3, counts.join());
+    script.expectEqual("no cut is repeated", cutsRepeated(script), 0);
+  },
+);
+
+const positionsFirst = scenario(
+  "backup-reads-positions-first",
+  "a group that commits during a slow cut has no offset beyond the point's records",
+  { ...TRANSACTIONAL, properties },
+  async (script) => {
+    const options = { ...clientOn(script, "plain"), groupId: GROUP, groupInstanceId: null };
+    const group = new KafkaCoordinator(options);
+    const consume = async (offset: number): Promise<void> => {
+      await script.produce(`m${offset}`);
+      const member = { generationId: -1, memberId: "" };
+      await settle(script, "it commits", group.commit([{ ...PARTITION, offset }], member));
+    };
+    await consume(1);
+    await moveLeader(script, OFFSETS_TOPIC, [3, 4, 2]);
+    script.mute([2], [1]);
+    const id = await startBackup(script);
+    await script.wait(100);
+    await consume(2);
+    script.unmute([2], [1]);
+    const point = await pointOf(script, id);
+    const commitsCount = (await batchesIn(script, point, OFFSETS_TOPIC)).length;
+    const recordsCount = (await batchesIn(script, point, TOPIC)).length;
+    script.expect("each committed record is in the point", commitsCount <= recordsCount);
+    group.close();
+  },
+);
+
+const failovers = scenario(
+  "backup-survives-failovers",
+  "the next leader uploads the same cut, and the next controller makes the running backup",
+  { brokers: 5, replicas: [4, 5, 1], properties: STORE },
+  async (script) => {
+    const bucket = simBucket(script);
+    for (const [index, victim] of (["leader", "controller"] as const).entries()) {
+      await script.produce(`m${index}`);
+      const killed = script[victim];
+      bucket.faults = { hangPercent: 100 };
+      const id = await startBackup(script, 5);
+      await script.wait(300);
+      script.kill(killed);
+      bucket.heal();
+      const point = await pointOf(script, id);
+      script.expectEqual(`the point is complete without the ${victim}`, point.incomplete, null);
+      const { length } = await batchesIn(script, point, TOPIC);
+      script.expectEqual("it has every record", length, index + 1);
+      if (victim === "leader") script.expectEqual("the cut is kept", cutsRepeated(script), 0);
+      script.start(killed);
+      await script.untilAtRest();
+    }
+  },
+);
+
+const incremental = scenario(
+  "backup-uploads-what-is-new",
+  "a second backup uploads only the new records, and an idle cluster's none",
+  PLAIN,
+  async (script) => {
+    let uploaded: string[] = [];
+    simBucket(script).onChange.push(({ key, kind }) => {
+      if (kind === "put" && key.endsWith(".log")) uploaded.push(key);
+    });
+    const firstOffsetsOf = async (recordsCount: number): Promise<number[]> => {
+      uploaded = [];
+      const { length } = await batchesIn(script, await backUp(script), TOPIC);
+      script.expectEqual("the point has every record once", length, recordsCount);
+      return uploaded.map((key) => Number.parseInt(key.slice(key.lastIndexOf("/") + 1), 10));
+    };
+    await script.produce("m1", "m2");
+    script.expectEqual("the first uploads everything", await firstOffsetsOf(2), [0]);
+    await script.produce("m3");
+    script.expectEqual("the second continues", await firstOffsetsOf(3), [2]);
+    script.expectEqual("the third uploads no record", await firstOffsetsOf(3), []);
+  },
+);
+
+const expiry = scenario(
+  "backup-schedule-and-expiry",
+  "scheduled points expire, but the last complete one outlives newer incomplete ones",
+  {
+    ...PLAIN,
+    properties: { ...STORE, "backup.interval.ms": "5000", "backup.retention.ms": "1000" },
+  },
+  async (script) => {
+    const last = (): PointSummary | undefined => backupsOf(script.image).last?.point;
+    const next = async (): Promise<PointSummary> => {
+      const previous = last()?.id;
+      await script.until("the schedule makes a point", () => last()?.id !== previous, 60_000);
+      await script.wait(1_000);
+      return last()!;
+    };
+    await script.produce("m1");
+    await next();
+    const complete = await next();
+    script.expectEqual("older ones expire", await storedIn(script).contentsIds(), [complete.id]);
+    script.kill(2, 3, 4);
+    await script.until("the partition is offline", () => script.leader === NONE);
+    const incomplete = await next();
+    script.expectEqual("the point says why", incomplete.incomplete, `${TOPIC}-0 is offline`);
+    const { length } = await batchesIn(script, incomplete, TOPIC);
+    script.expectEqual("it has the earlier uploads", length, 1);
+    const ids = await storedIn(script).pointIds();
+    script.expectEqual("both stay", ids, [complete.id, incomplete.id]);
+    await expectIntact(script, complete.id);
+  },
+);
+
+const outage = scenario(
+  "backup-without-its-store",
+  "while the store is down a backup fails and writes go on, and the next one has everything",
+  PLAIN,
+  async (script) => {
+    await script.produce("m1");
+    await backUp(script);
+    simBucket(script).faults = { failPercent: 100 };
+    await script.produce("m2");
+    const id = await startBackup(script);
+    await script.produce("m3");
+    await untilEnded(script, id);
+    const { failure } = backupsOf(script.image);
+    script.expectEqual("the backup fails", failure?.code, "REMOTE_STORAGE_UNAVAILABLE");
+    simBucket(script).heal();
+    const { length } = await batchesIn(script, await backUp(script), TOPIC);
+    script.expectEqual("the next one has every record", length, 3);
+    script.expectEqual("it clears the failure", backupsOf(script.image).failure, null);
+  },
+);
+
+export const BACKUP_SCENARIOS: readonly Scenario[] = [amidMarkers, busyProducer, positionsFirst, failovers, incremental, expiry, outage];

@@ -251,6 +251,17 @@ groups:
           description: It has outlived the maximum transaction timeout, and blocks read_committed consumers and compaction.
           runbook: docs/runbook.md#ottlatransactionhanging
 
+  - name: ottla-backups
+    rules:
+      - alert: OttlaBackupLate
+        expr: max by (cluster) (ottla_backup_late) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled backups are late"
+          description: The newest complete restore point is more than two intervals old.
+          runbook: docs/runbook.md#ottlabackuplate
   - name: ottla-tls
     rules:
       - alert: OttlaCertificateExpiring

@@ -781,6 +781,30 @@ tests:
               summary: "Probe records were duplicated"
               description: "An idempotent producer had a record stored twice."
               runbook: "docs/runbook.md#ottlaprobesduplicated"
+  - name: "backups: they stay late across a controller failover"
+    interval: 1m
+    input_series:
+      - series: 'ottla_backup_late{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 1 1 1 stale'
+      - series: 'ottla_backup_late{instance="broker-2:9292",job="ottla",cluster="ottla"}'
+        values: '_ _ _ _ 1 1 1 1 1 0'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaBackupLate
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaBackupLate
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "Scheduled backups are late"
+              description: "The newest complete restore point is more than two intervals old."
+              runbook: "docs/runbook.md#ottlabackuplate"
+      - eval_time: 9m
+        alertname: OttlaBackupLate
+        exp_alerts: []
   - name: "monitor: the monitor at monitor:9592 is not working"
     interval: 1m
     input_series:

@@ -8,7 +8,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: "cut-ignores-missing-markers",
     file: "src/core/tier/backup-cut.ts",
     find: "if (before.isCommitting) {",
-    replace: "if (false) {",
+    replace: "if (before.begunCount < 0) {",
     scenario: "backup-amid-markers",
     seeds,
   },

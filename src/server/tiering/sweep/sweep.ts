@@ -3,7 +3,7 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { partitionKey, type TopicId, type TopicPartition } from "../../../core/model/ids.ts";
-import { dataFolder, partitionFolder, pointsFolder } from "../../../core/tier/keys.ts";
+import { dataFolder, partitionFolder } from "../../../core/tier/keys.ts";
 import { isSettled, manifestsToRead } from "../../../core/tier/sweep-rules.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
@@ -37,14 +37,14 @@ export async function sweep(options: SweepOptions): Promise<void> {
   }
 }
 
-/** The manifests and tail objects of all restore points, by partition. */
+/** The manifests and tail objects of all restore points, by partition. A summary may be stored late, so contents count. */
 async function namesInPoints(bucket: Bucket): Promise<Map<string, Set<string>>> {
   const names = new Map<string, Set<string>>();
-  for (const id of await contentsIds(bucket)) {
+  for (const id of await bucket.contentsIds()) {
     const contents = await bucket.readContents(id).catch(async (error: unknown) => {
       const isDamaged = error instanceof OttlaError && error.code === "REMOTE_OBJECT_DAMAGED";
       // It may have expired since it was listed. If not, any object may be one that it names.
-      if (!isDamaged || (await contentsIds(bucket)).includes(id)) throw error;
+      if (!isDamaged || (await bucket.contentsIds()).includes(id)) throw error;
       return undefined;
     });
     for (const { topicId, partition, manifest, tail } of contents?.partitions ?? []) {
@@ -56,16 +56,6 @@ async function namesInPoints(bucket: Bucket): Promise<Map<string, Set<string>>> 
     }
   }
   return names;
-}
-
-/** A point's summary may be stored late, so its contents count from the start. */
-async function contentsIds(bucket: Bucket): Promise<string[]> {
-  const folder = pointsFolder(bucket.clusterId);
-  const ids: string[] = [];
-  for await (const { key } of bucket.list(folder)) {
-    if (key.endsWith(".contents")) ids.push(key.slice(folder.length, -".contents".length));
-  }
-  return ids.sort();
 }
 
 async function sweepPartition(

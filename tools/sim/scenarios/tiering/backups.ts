@@ -18,7 +18,7 @@ async function commitsIn(script: Script, point: PointSummary): Promise<number> {
   const counts: number[] = [];
   for (const topic of [TOPIC, OFFSETS_TOPIC]) {
     const batches = await batchesIn(script, point, topic);
-    counts.push(batches.filter((batch) => readMarker(batch)?.commit).length);
+    counts.push(batches.filter((batch) => readMarker(batch)?.committed).length);
   }
   script.expectEqual("the point is complete", point.incomplete, null);
   script.expectEqual("each commit has both its markers or none", counts[0], counts[1]);
@@ -96,6 +96,7 @@ const positionsFirst = scenario(
     };
     await consume(1);
     await moveLeader(script, OFFSETS_TOPIC, [3, 4, 2]);
+    group.forget();
     script.mute([2], [1]);
     const id = await startBackup(script);
     await script.wait(100);
@@ -169,7 +170,7 @@ const expiry = scenario(
     const next = async (): Promise<PointSummary> => {
       const previous = last()?.id;
       await script.until("the schedule makes a point", () => last()?.id !== previous, 60_000);
-      await script.wait(1_000);
+      await script.wait(2_000);
       return last()!;
     };
     await script.produce("m1");

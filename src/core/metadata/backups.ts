@@ -2,9 +2,11 @@
  * The state of backups in the metadata log. A backup is committed as running before its first upload,
  * so the next controller makes it again after a failover, and no object is swept meanwhile.
  */
-import type { ErrorCode } from "../model/errors.ts";
+
+import { type ErrorCode, OttlaError } from "../model/errors.ts";
 import type { ClusterId, Term } from "../model/ids.ts";
 import type { MetadataImage } from "./image.ts";
+import { isOfClusterRestore } from "./restores.ts";
 
 export interface PointSummary {
   readonly id: string;
@@ -83,4 +85,17 @@ export function backupsOf(image: MetadataImage): Backups {
 
 export function isBackupRunning(image: MetadataImage): boolean {
   return backupsOf(image).running !== null;
+}
+
+export function isRestoring(image: MetadataImage): boolean {
+  return [...image.topics.values()].some(({ restoring }) => restoring !== undefined);
+}
+
+/** A point of a half-restored cluster would pass for a complete one. */
+export function backupRefusal(image: MetadataImage): OttlaError | undefined {
+  if (![...image.topics.values()].some(isOfClusterRestore)) return undefined;
+  return new OttlaError(
+    "BACKUP_FAILED",
+    "the cluster is being restored; finish or cancel that first",
+  );
 }

@@ -60,6 +60,7 @@ export function userPartitions(image: MetadataImage, excluded: readonly TopicId[
   const skipped = new Set(excluded);
   return [...image.topics.values()]
     .filter(({ id, name }) => !skipped.has(id) && !CLUSTER_TOPICS.includes(name))
+    .filter(({ restoring }) => restoring === undefined)
     .flatMap(partitionsOf);
 }
 
@@ -165,11 +166,12 @@ export function earlierBackup(
   return { topicId, partition, startOffset, endOffset, manifest, tail: [], sizeBytes };
 }
 
-/** The cut's metadata without the topics that have been deleted since: their records may be gone. */
+/** The cut's metadata without the topics that were being restored, or have been deleted since. */
 export function snapshotToStore(snapshot: MetadataImage, after: MetadataImage): MetadataImage {
   const delta = new MetadataDelta(snapshot);
-  for (const topicId of snapshot.topics.keys()) {
-    if (!after.topics.has(topicId)) delta.replay({ type: "remove-topic", topicId });
+  for (const { id: topicId, restoring } of snapshot.topics.values()) {
+    if (restoring !== undefined || !after.topics.has(topicId))
+      delta.replay({ type: "remove-topic", topicId });
   }
   const { backups: _backups, ...stored } = delta.apply(snapshot.index, snapshot.term);
   return stored;

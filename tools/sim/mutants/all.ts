@@ -1,7 +1,7 @@
 /** Every mutant. */
 
-import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { ACL_MUTANTS } from "./acl-mutants.ts";
+import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
 import { FENCING_MUTANTS } from "./fencing-mutants.ts";

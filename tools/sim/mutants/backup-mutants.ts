@@ -40,7 +40,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: "backup-uploads-the-whole-log-again",
     file: "src/core/metadata/remote-logs.ts",
     find: "  const log = image.remoteLogs.get(topicId)?.get(partition);",
-    replace: "  const log = image.backups?.running?.startedMs && image.backups.last ? undefined : image.remoteLogs.get(topicId)?.get(partition);",
+    replace:
+      "  const log = image.backups?.running?.startedMs && image.backups.last ? undefined : image.remoteLogs.get(topicId)?.get(partition);",
     scenario: "backup-uploads-what-is-new",
     seeds,
   },

@@ -1,6 +1,5 @@
 /** Every scenario, in the order in which they run. */
 
-import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { ACL_SCENARIOS } from "./clients/acls.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
@@ -77,6 +76,7 @@ import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
 import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
+import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";

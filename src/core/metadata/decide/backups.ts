@@ -4,7 +4,7 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../model/metadata-version.ts";
-import { type BackupRequests, type Backups, backupsOf } from "../backups.ts";
+import { type BackupRequests, type Backups, backupRefusal, backupsOf } from "../backups.ts";
 import type { MetadataImage } from "../image.ts";
 import type { DecideContext, Decision } from "./decision.ts";
 
@@ -19,6 +19,8 @@ export function decideStartBackup(
   const backups = backupsOf(image);
   const hasEnded = backups.last?.id === id || backups.failure?.id === id;
   if (backups.running !== null || hasEnded) return { records: [], reply: backups };
+  const refusal = backupRefusal(image);
+  if (refusal !== undefined) throw refusal;
   const firstStartedMs = backups.firstStartedMs ?? wallMs;
   return changed({ ...backups, running: { id, startedMs: wallMs }, firstStartedMs });
 }

@@ -5,7 +5,9 @@
 import {
   type BackupRequests,
   type BackupSettings,
+  backupRefusal,
   backupsOf,
+  isRestoring,
   type PointSummary,
 } from "../../../core/metadata/backups.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
@@ -89,7 +91,8 @@ export class BackupJob {
     const { clock } = this.#ports;
     const { intervalMs, retentionMs } = this.#options.settings();
     const backups = backupsOf(image);
-    if (!this.#isStarting && isBackupDue(backups, intervalMs, clock.wallMs())) {
+    const isDue = !this.#isStarting && isBackupDue(backups, intervalMs, clock.wallMs());
+    if (isDue && backupRefusal(image) === undefined) {
       this.#warnIfFails("a scheduled backup could not be started", () => this.#start());
     }
     const hasPoints = backups.firstStartedMs !== null;
@@ -159,7 +162,9 @@ export class BackupJob {
     this.#isExpiring = true;
     this.#expiryDueMs = clock.monotonicMs() + EXPIRY_INTERVAL_MS;
     try {
-      if (!(await this.#options.mayDelete())) return;
+      const { image, mayDelete } = this.#options;
+      // A restore may be reading one of these points.
+      if (!(await mayDelete()) || isRestoring(image())) return;
       const points = await expirePoints(this.#options.bucket(), retentionMs, clock.wallMs());
       if (points.length === 0) return;
       logger.info("deleted expired restore points", { count: points.length, oldest: points[0] });

@@ -1,5 +1,5 @@
 /** One backup: cuts until a cut is consistent, has it uploaded, and stores the restore point. */
-import { backupsOf, type PointSummary } from "../../../core/metadata/backups.ts";
+import { backupRefusal, backupsOf, type PointSummary } from "../../../core/metadata/backups.ts";
 import { imageToRecords } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { textOfRecords } from "../../../core/metadata/record-codec.ts";
@@ -75,6 +75,8 @@ async function attemptPoint(
 
   const createdMs = Math.floor(ports.clock.wallMs());
   const cut = await takeCut(cluster, holdMsOf(attempt));
+  const refusal = backupRefusal(cut.snapshot);
+  if (refusal !== undefined) throw refusal;
   if (isRejected(cut.problems)) return { problems: cut.problems };
 
   const captured = await captureCut(ports, cluster, cut);

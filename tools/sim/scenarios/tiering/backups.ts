@@ -6,8 +6,28 @@ import { readMarker } from "../../../../src/core/record/markers.ts";
 import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
-import { backUp, batchesIn, expectIntact, pointOf, STORE, simBucket, startBackup, storedIn, untilEnded } from "../script/scripted-backups.ts";
-import { clientOn, DEDICATED_COORDINATOR, moveLeader, PARTITION, ScriptedTransactor, separateCoordinator, settle, TRANSACTIONAL, untilMarked } from "../script/scripted-transactions.ts";
+import {
+  backUp,
+  batchesIn,
+  expectIntact,
+  pointOf,
+  STORE,
+  simBucket,
+  startBackup,
+  storedIn,
+  untilEnded,
+} from "../script/scripted-backups.ts";
+import {
+  clientOn,
+  DEDICATED_COORDINATOR,
+  moveLeader,
+  PARTITION,
+  ScriptedTransactor,
+  separateCoordinator,
+  settle,
+  TRANSACTIONAL,
+  untilMarked,
+} from "../script/scripted-transactions.ts";
 
 const GROUP = "billing";
 const PLAIN = { ...DEDICATED_CONTROLLER, properties: STORE };
@@ -210,4 +230,12 @@ const outage = scenario(
   },
 );
 
-export const BACKUP_SCENARIOS: readonly Scenario[] = [amidMarkers, busyProducer, positionsFirst, failovers, incremental, expiry, outage];
+export const BACKUP_SCENARIOS: readonly Scenario[] = [
+  amidMarkers,
+  busyProducer,
+  positionsFirst,
+  failovers,
+  incremental,
+  expiry,
+  outage,
+];

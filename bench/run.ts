@@ -19,6 +19,7 @@ import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
+import { remote } from "./workloads/remote/remote.ts";
 import { throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
@@ -34,7 +35,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -59,7 +60,11 @@ const program = new Command("bench")
   )
   .option("--kafka <host:port>", "with --peers: use a running Kafka cluster")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
-  .option("--scale <share>", "with rows: fraction of the full load; below 1 is a trial run", "1")
+  .option(
+    "--scale <share>",
+    "with rows or remote: fraction of the full load; below 1 is a trial run",
+    "1",
+  )
   .option("--svg <file>", "with --peers: also write a chart to this file")
   .option("--write-docs", "with --peers: also put the tables into docs/performance.md")
   .parse();
@@ -85,6 +90,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
       bystanderKills: Math.max(3, Math.round(kills / 10)),
     }),
   reassignment: () => reassignment(runs),
+  remote: () => remote(Number(options.scale)),
   groups: () => groups(runs),
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),

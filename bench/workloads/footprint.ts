@@ -87,7 +87,7 @@ function slopeOf(samples: readonly { readonly x: number; readonly y: number }[])
   return over / samples.reduce((sum, { x }) => sum + (x - meanX) ** 2, 0);
 }
 
-function memoryOf(cluster: Cluster, field: "VmRSS" | "RssAnon"): number {
+export function memoryOf(cluster: Cluster, field: "VmRSS" | "RssAnon"): number {
   let kilobytes = 0;
   for (const id of cluster.brokerIds) {
     const pid = cluster.pidOf(id);

@@ -1,7 +1,9 @@
-/** The S3 adapter against a real server. */
-import { afterAll, expect, it } from "vitest";
+/** The S3 adapter and a broker against a real server. One file, because each start costs 15 s. */
+import { afterAll, expect, it, vi } from "vitest";
 import { openObjectStore } from "../../src/adapters/object-store/open-object-store.ts";
 import { PAGE_COUNT } from "../../src/adapters/object-store/store-calls.ts";
+import { Admin, Producer } from "../../src/client/index.ts";
+import { startCluster } from "../../src/testing/index.ts";
 import { startS3Server } from "../../tools/s3/s3-server.ts";
 import { objectStoreSuite } from "../conformance/object-store.suite.ts";
 
@@ -9,6 +11,7 @@ const server = await startS3Server();
 afterAll(() => server.stop());
 
 const { environment } = server;
+for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
 let stores = 0;
 
 objectStoreSuite("SeaweedFS", async () => ({
@@ -39,4 +42,23 @@ it("stores an object of 64 MiB", async () => {
   const parts = Array.from({ length: 64 }, (_, index) => new Uint8Array(2 ** 20).fill(index));
   await store.put("a", parts);
   expect(Buffer.concat(parts).equals((await store.get("a")) as Uint8Array)).toBe(true);
+});
+
+const start = (url: string) =>
+  startCluster({ brokers: 1, topics: ["orders"], properties: { "remote.log.storage.url": url } });
+
+it("a broker backs up to a bucket, and verifies the backup", async () => {
+  await using cluster = await start(server.urlOf("cluster"));
+  await using producer = new Producer(cluster.clientOptions);
+  await producer.send({ topic: "orders", value: "one" });
+  await using admin = new Admin(cluster.clientOptions);
+  const { id } = await admin.createBackup();
+  expect(await admin.verifyBackup()).toMatchObject({ point: id, objectsCount: 1, damaged: [] });
+});
+
+it("a broker refuses a bucket that does not exist", async () => {
+  await expect(start(server.urlOf("cluster", "missing"))).rejects.toMatchObject({
+    code: "INVALID_CONFIG",
+    message: expect.stringContaining("create the bucket"),
+  });
 });

@@ -51,7 +51,7 @@ describe("deploy/compose.yaml", () => {
     readonly services: Readonly<Record<string, Broker>>;
   };
 
-  it.each(["compose.yaml", "compose.secure.yaml"])(
+  it.each(["compose.yaml", "compose.secure.yaml", "compose.store.yaml"])(
     "%s follows the Compose specification",
     (name) => {
       const file = parse(withDefaults(textOf("deploy", name)), { merge: true }) as unknown;
@@ -62,6 +62,10 @@ describe("deploy/compose.yaml", () => {
       expect(validate({ services: { broker: { imagee: "x" } } })).toBe(false);
     },
   );
+
+  it("publishes Grafana, which has no login, on loopback only", () => {
+    expect(file.services.grafana?.ports).toEqual(["127.0.0.1:3000:3000"]);
+  });
 
   it("gives three brokers configurations that fit together, and starts them together", () => {
     const brokers = [1, 2, 3].map((id) => file.services[`broker-${id}`] as Broker);

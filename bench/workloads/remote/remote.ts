@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { openObjectStore } from "../../../src/adapters/object-store/open-object-store.ts";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
-import { Admin, Producer } from "../../../src/client/index.ts";
+import { Admin, type ConfigChange, Producer } from "../../../src/client/index.ts";
 import type { ObjectStore } from "../../../src/ports/object-store.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import { startS3Server } from "../../../tools/s3/s3-server.ts";
@@ -25,8 +25,10 @@ import {
   until,
 } from "./loads.ts";
 
-const BACKUP_MB = 400;
-const TIERED_MB = 1_500;
+const BACKUP_MB = 300;
+const TIERED_MB = 1_000;
+const THROTTLE_MB = 5;
+const COPY_RATE = "remote.log.manager.copy.max.bytes.per.second";
 const WARM_MS = 10_000;
 const QUIET_MS = 4_000;
 const MIB = 2 ** 20;
@@ -129,13 +131,18 @@ async function produceDuringBackup({ admin, cluster, report, scale }: Setup): Pr
   const before = await during(() => sleep(QUIET_MS * scale));
   const busy = await during(() => admin.createBackup());
   const after = await during(() => sleep(QUIET_MS * scale));
-  report({
-    name: "produce p99 at 1,000 records/s: during a backup / without",
-    unit: "ms",
-    value: p99(busy),
-    baseline: p99([...before, ...after]),
-    target: "1.5x at most",
-  });
+  const name = "produce p99 at 1,000 records/s: during a backup";
+  const latency = { unit: "ms", baseline: p99([...before, ...after]) };
+  report({ ...latency, name: `${name} / without`, value: p99(busy), target: "1.5x at most" });
+
+  const throttle = (change: Omit<ConfigChange, "key">) =>
+    admin.alterConfigs([{ type: "broker", name: "", changes: [{ key: COPY_RATE, ...change }] }]);
+  await fill(cluster, "saved", Math.ceil((BACKUP_MB / 4) * scale));
+  await throttle({ operation: "set", value: THROTTLE_MB * 1e6 });
+  await during(() => sleep((QUIET_MS / 2) * scale));
+  const value = p99(await during(() => admin.createBackup()));
+  report({ ...latency, name: `${name} at ${THROTTLE_MB} MB/s per broker / without`, value });
+  await throttle({ operation: "delete" });
   await admin.deleteTopics(["probe", "saved"]);
 }
 

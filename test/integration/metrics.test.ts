@@ -17,6 +17,8 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
   ottla_storage_recoveries_total: "only after an unclean stop, by what was found",
 };
+/** This cluster has no object store; see uploads.test.ts. */
+const NEEDS_STORE = /^(kafka_server_brokertopicmetrics_remote|ottla_remote_|ottla_backup)/;
 
 let cluster: Cluster;
 let admin: Admin;
@@ -104,7 +106,7 @@ it("shows every metric of the catalogue, with its labels", async () => {
     const samples = samplesOf(text);
     return CATALOGUE.map(({ name, type }) =>
       type === "histogram" ? `${name}_count` : name,
-    ).filter((name) => !samples.has(name) && QUIET[name] === undefined);
+    ).filter((name) => !samples.has(name) && QUIET[name] === undefined && !NEEDS_STORE.test(name));
   };
   let text = "";
   await eventually("every metric has a sample", async () => {

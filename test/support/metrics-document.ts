@@ -42,6 +42,12 @@ const SECTIONS: readonly Section[] = [
     holds: begins("ottla_transaction"),
   },
   {
+    title: "Object store",
+    intro:
+      "Backups and tiered storage; only with `remote.log.storage.url`. A partition's leader exports its uploads, and the active controller the deletions. Unlike the traffic metrics, these have no broker total.",
+    holds: begins("kafka_server_brokertopicmetrics_remote", "ottla_remote_", "ottla_backup"),
+  },
+  {
     title: "Traffic",
     intro:
       'One series per topic, plus the broker total with an empty `topic` label, as in Kafka. Filter `topic!=""` or `topic=""`; a sum over both counts twice. A deleted topic disappears at the next scrape.',

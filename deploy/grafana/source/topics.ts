@@ -16,6 +16,7 @@ const OWN = `${T}, topic!=""`;
 const RATE = "[$__rate_interval]";
 
 const byTopic = (name: string): string => `sum by (topic) (rate(${name}{${OWN}}${RATE}))`;
+const sumByTopic = (name: string): string => `sum by (topic) (${name}{${OWN}})`;
 const legend = "{{topic}}";
 
 export const TOPICS_DASHBOARD: Dashboard = {
@@ -149,6 +150,22 @@ export const TOPICS_DASHBOARD: Dashboard = {
         { expr: `sum by (topic, partition) (kafka_topic_partition_current_offset{${T}})` },
       ],
       { description: "Leader, in-sync replicas, replicas, oldest offset, high watermark." },
+    ),
+    row("Object store"),
+    lines(
+      "Size in the store",
+      [{ expr: sumByTopic("kafka_server_brokertopicmetrics_remotelogsizebytes"), legend }],
+      { unit: "bytes", stacked: true },
+    ),
+    lines(
+      "Bytes not uploaded yet",
+      [{ expr: sumByTopic("kafka_server_brokertopicmetrics_remotecopylagbytes"), legend }],
+      { unit: "bytes" },
+    ),
+    lines(
+      "Oldest pending upload",
+      [{ expr: `ottla_remote_upload_pending_seconds{${C}}`, legend: "{{instance}}" }],
+      { unit: "s" },
     ),
   ],
 };

@@ -197,6 +197,27 @@ groups:
           description: This delays acks=all writes to every partition that the broker replicates.
           runbook: docs/runbook.md#ottlaslowdisk
 
+  - name: ottla-uploads
+    rules:
+      - alert: OttlaUploadsLate
+        expr: ottla_remote_upload_pending_seconds > 900
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An upload of {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}"
+          description: Tiered topics grow on the local disks until their records reach the object store.
+          runbook: docs/runbook.md#ottlauploadslate
+      - alert: OttlaStoreSharedWithClone
+        expr: ottla_remote_deletion_stopped == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Another cluster with the id of {{ $labels.cluster }} has written to its object store"
+          description: Nothing is deleted from the store, so it keeps growing.
+          runbook: docs/runbook.md#ottlastoresharedwithclone
+
   - name: ottla-consumers
     rules:
       - alert: OttlaConsumerLagGrowing

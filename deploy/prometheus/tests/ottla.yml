@@ -498,6 +498,54 @@ tests:
               summary: "The p99 fsync latency on broker-2:9292 is 498ms"
               description: "This delays acks=all writes to every partition that the broker replicates."
               runbook: "docs/runbook.md#ottlaslowdisk"
+  - name: "an upload that is due for over 15 minutes"
+    interval: 1m
+    input_series:
+      - series: 'ottla_remote_upload_pending_seconds{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0+60x20 0x5'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: OttlaUploadsLate
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: OttlaUploadsLate
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "An upload of broker-1:9292 has been due for 20m 0s"
+              description: "Tiered topics grow on the local disks until their records reach the object store."
+              runbook: "docs/runbook.md#ottlauploadslate"
+      - eval_time: 22m
+        alertname: OttlaUploadsLate
+        exp_alerts: []
+  - name: "a clone of the cluster uses its object store"
+    interval: 1m
+    input_series:
+      - series: 'ottla_remote_deletion_stopped{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 1x10 0x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaStoreSharedWithClone
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: OttlaStoreSharedWithClone
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "Another cluster with the id of ottla has written to its object store"
+              description: "Nothing is deleted from the store, so it keeps growing."
+              runbook: "docs/runbook.md#ottlastoresharedwithclone"
+      - eval_time: 15m
+        alertname: OttlaStoreSharedWithClone
+        exp_alerts: []
   - name: "growing lag alerts; large but shrinking lag and small lag do not"
     interval: 15s
     input_series:

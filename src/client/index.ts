@@ -119,6 +119,7 @@ export type {
   GroupMetadata,
   HandlerFailure,
   IterationOptions,
+  KeyOrderOptions,
   MessageFailure,
   MessagesOptions,
   OffsetCommit,
@@ -151,6 +152,7 @@ export type {
   ClientStatus,
   ConsumerStatus,
   PartitionStatus,
+  PendingStatus,
   ProducerStatus,
   StatusOptions,
 } from "./observability/status.ts";

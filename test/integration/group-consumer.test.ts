@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../src/adapters/system/system-timers.ts";
+import { ChangeSignal } from "../../src/client/change-signal.ts";
 import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
 import type { MetadataResponse } from "../../src/client/cluster/messages.ts";
 import type { Connection, Transport } from "../../src/client/cluster/transport.ts";
@@ -775,4 +776,47 @@ it("says what a subscription or a commit may not be", async () => {
   expect(await codeOf(early.subscribe({ topics: ["checked"] }))).toMatch(
     /^OFFSET_OUT_OF_RANGE: checked-0: the group has committed no offset/,
   );
+});
+
+it("a keyed run commits below its oldest handler, and a rebalance waits for it", async () => {
+  await makeTopic(admin, "keyed", 1);
+  const keys = ["a", "slow", "b", "slow", "c"];
+  await producer.sendBatch(
+    "keyed",
+    keys.map((key) => ({ key, value: key })),
+  );
+  const options = { bootstrapServers, groupId: "keyed" };
+  const slow = new ChangeSignal();
+  const released = slow.next;
+  const done: number[] = [];
+  const start = (consumer: ReturnType<typeof textConsumer>) =>
+    consumer.run({
+      orderBy: "key",
+      concurrency: 4,
+      eachMessage: async ({ offset }) => {
+        if (offset === 1) await released;
+        done.push(offset);
+      },
+      onError: ({ error }) => expect.unreachable(String(error)),
+    });
+  await using first = textConsumer(options);
+  await first.subscribe({ topics: ["keyed"] });
+  const runs = [start(first)];
+  await eventually("the other keys are done", () => done.length === 3);
+  await first.commit();
+  expect(await first.committed()).toMatchObject([{ offset: 1 }]);
+
+  await using second = textConsumer(options);
+  const joined = second.subscribe({ topics: ["keyed"] }).then(() => runs.push(start(second)));
+  await eventually("the group rebalances", async () => {
+    const [group] = await admin.describeGroups(["keyed"]);
+    return group?.members.length === 2;
+  });
+  expect(done).toEqual([0, 2, 4]);
+  slow.notify();
+  await joined;
+  await first.close();
+  await eventually("the slow key is done", () => done.includes(3));
+  await Promise.all([second.close(), ...runs]);
+  expect(done.filter((offset) => offset < 2)).toEqual([0, 1]);
 });

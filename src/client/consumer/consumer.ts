@@ -375,10 +375,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Calls the handler for each message or batch in turn. With `partitionsConsumedConcurrently`
-   * above 1, it handles several partitions at once. Resolves when the consumer is closed or the
-   * signal aborts, and rejects with the errors that iteration throws, except that an undecodable
-   * record goes to `onError`. It first waits for running handlers. If `close` was called, it also
-   * waits until that has committed and left the group.
+   * above 1, it handles several partitions at once, and with `orderBy: "key"` several keys. Resolves
+   * when the consumer is closed or the signal aborts, and rejects with the errors that iteration
+   * throws, except that an undecodable record goes to `onError`. It first waits for running
+   * handlers. If `close` was called, it also waits until that has committed and left the group.
    */
   run(options: RunOptions<Key, Value>): Promise<void> {
     const running = this.#runner.run(traceHandlers(options, this.#cluster.observer.tracing));

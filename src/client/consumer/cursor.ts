@@ -38,6 +38,12 @@ export class Cursor<Key, Value> {
   /** The partition that this cursor has claimed. No other cursor takes its batches. */
   claim: PartitionState | undefined;
   closed = false;
+  /** While this returns false, the cursor takes no batch from the fetch buffer. */
+  readonly wantsBatch: () => boolean;
+
+  constructor(wantsBatch: () => boolean = () => true) {
+    this.wantsBatch = wantsBatch;
+  }
 
   /** Returns the next span to deliver, unless a seek or a pause has made it stale. */
   head(): Span<Key, Value> | undefined {

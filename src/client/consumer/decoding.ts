@@ -100,6 +100,18 @@ async function deserializeLater<Key, Value>(
   }
 }
 
+/**
+ * Maps the offsets of a decoded batch to their keys' bytes, as Latin-1 strings. Deserialized keys
+ * cannot be compared, because they may be objects.
+ */
+export function rawKeys({ fromOffset, header, section }: RecordSource): Map<Offset, string> {
+  const keys = new Map<Offset, string>();
+  visitRecords(header, section, (offset, _timestamp, key) => {
+    if (offset >= fromOffset && key !== null) keys.set(offset, (key as Buffer).toString("latin1"));
+  });
+  return keys;
+}
+
 /** Decodes a delivered record again, so that messages need not keep their bytes. */
 export function rawRecord(sources: readonly RecordSource[], offset: Offset): RawRecord {
   const source = sources.find(({ header }) => offset <= lastOffset(header));

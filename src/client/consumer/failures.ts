@@ -79,7 +79,7 @@ export class Failures {
   /** Pauses the partition at the records and calls `onError`. Throws what `onError` throws. */
   report({ end, offset, state }: Records, error: unknown): void {
     const parts = this.#parts;
-    const { partition, paused: wasPaused, position, topic, version } = state;
+    const { paused: wasPaused, position, version } = state;
     let isReporting = true;
     let isSkipped = false;
     const skip = (): void => {
@@ -96,13 +96,8 @@ export class Failures {
       else moveTo(parts, state, offset);
       state.paused = true;
     }
-    parts.cluster.observer.emit("error", { operation: "process", error, topic, partition, offset });
-    const raw = error instanceof DeserializationError ? { raw: error.raw } : {};
-    const failure = { topic, partition, offset, error, ...raw };
-    // Not enumerable, so that a failure can be logged and compared as data.
-    Object.defineProperty(failure, "skip", { value: skip });
     try {
-      this.watch(this.#onError(failure as MessageFailure));
+      this.callOnError(state, offset, error, skip);
     } finally {
       isReporting = false;
       const isUnmoved = !isSkipped && state.version === version;
@@ -110,5 +105,17 @@ export class Failures {
       // A revocation may be waiting for the delivery.
       parts.driver.touch();
     }
+  }
+
+  /** Throws what `onError` throws. */
+  callOnError(state: PartitionState, offset: Offset, error: unknown, skip: () => void): void {
+    const { partition, topic } = state;
+    const { observer } = this.#parts.cluster;
+    observer.emit("error", { operation: "process", error, topic, partition, offset });
+    const raw = error instanceof DeserializationError ? { raw: error.raw } : {};
+    const failure = { topic, partition, offset, error, ...raw };
+    // Not enumerable, so that a failure can be logged and compared as data.
+    Object.defineProperty(failure, "skip", { value: skip });
+    this.watch(this.#onError(failure as MessageFailure));
   }
 }

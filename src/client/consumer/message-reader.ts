@@ -73,8 +73,9 @@ export class MessageReader<Key, Value> {
    * lost and reassigned.
    */
   readonly #claims = new Set<string>();
-  readonly #isClaimed = ({ partition, topic }: PartitionState): boolean =>
-    this.#claims.size > 0 && this.#claims.has(nameOf(topic, partition));
+  readonly #isBusy = ({ partition, topic, window }: PartitionState): boolean =>
+    window?.isFull === true ||
+    (this.#claims.size > 0 && this.#claims.has(nameOf(topic, partition)));
   readonly #closing = new AbortController();
   #closed = false;
 
@@ -271,7 +272,7 @@ export class MessageReader<Key, Value> {
         this.#release(cursor);
         // Do not throw here. The caller may have left, and the error must stay for the next one.
         if (this.#options.hasError() || core.hasError) return;
-        ready = core.next(this.#isClaimed);
+        ready = cursor.wantsBatch() ? core.next(this.#isBusy) : undefined;
         if (ready === undefined) {
           await this.#options.change.next;
           continue;

@@ -7,6 +7,7 @@ import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { invalid } from "./arguments.ts";
 import { DeserializationError, type RawRecord } from "./core/messages.ts";
+import type { PartitionState } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
 import { type DeadLetters, errorMessage } from "./dead-letters.ts";
 import { rawRecord } from "./decoding.ts";
@@ -40,32 +41,65 @@ export interface Task extends Records {
   readonly split?: (() => readonly Task[]) | undefined;
 }
 
+/** Where the records go that the retries leave unprocessed. */
+export interface Redelivery {
+  /** Whether a seek or the loss of the partition has made the records obsolete. */
+  hasMoved(): boolean;
+  /** Delivers the records from `offset` on again. */
+  putBack(offset: number): void;
+  /** Hands the records to `onError`. */
+  report(records: Records, error: unknown): void;
+}
+
+/** Redelivers by moving the partition's position back. */
+export function rewinding(
+  parts: FailureParts,
+  failures: Failures,
+  state: PartitionState,
+): Redelivery {
+  const { seeks } = state;
+  return {
+    hasMoved: () => state.seeks !== seeks || !isAssigned(parts, state),
+    putBack: (offset) => moveTo(parts, state, offset),
+    report: (records, error) => failures.report(records, error),
+  };
+}
+
 export class Retries {
   readonly #parts: RetryParts;
   readonly #policy: RetryPolicy;
   readonly #delivery: Delivery;
   readonly #task: Task;
-  readonly #seeks: number;
+  readonly #redelivery: Redelivery;
   /** The first record that is neither processed nor a dead letter. */
   #offset: number;
 
-  constructor(parts: RetryParts, policy: RetryPolicy, delivery: Delivery, task: Task) {
+  constructor(
+    parts: RetryParts,
+    policy: RetryPolicy,
+    delivery: Delivery,
+    task: Task,
+    redelivery: Redelivery,
+  ) {
     this.#parts = parts;
     this.#policy = policy;
     this.#delivery = delivery;
     this.#task = task;
-    this.#seeks = task.state.seeks;
+    this.#redelivery = redelivery;
     this.#offset = task.offset;
   }
 
-  /** `error` is the first attempt's. Rejects with what the application's callbacks throw. */
-  async recover(error: unknown): Promise<void> {
+  /**
+   * `error` is the first attempt's. Returns true if the records are processed or dead letters.
+   * Rejects with what the application's callbacks throw.
+   */
+  async recover(error: unknown): Promise<boolean> {
     const delivery = this.#delivery;
     // A `commit()` may have acknowledged the delivery while its handler ran.
     delivery.state = this.#task.state;
     delivery.failed = true;
     try {
-      await this.#settle(this.#task, { error });
+      return await this.#settle(this.#task, { error });
     } catch (thrown) {
       this.#putBack();
       throw thrown;
@@ -76,7 +110,7 @@ export class Retries {
 
   /** Returns true if the records are processed or dead letters. Otherwise they come again. */
   async #settle(task: Task, first: Thrown | undefined): Promise<boolean> {
-    const { deadLetter, failures, retry } = this.#policy;
+    const { deadLetter, retry } = this.#policy;
     let failure = first;
     let attempts = 1;
     while (failure !== undefined && attempts < retry.attempts && this.#mayRetry(failure.error)) {
@@ -87,11 +121,11 @@ export class Retries {
     }
     if (failure === undefined) return true;
     if (deadLetter === undefined) {
-      failures.report(task, failure.error);
+      this.#redelivery.report(task, failure.error);
       return false;
     }
     // The shutdown itself may have made the handler fail.
-    if (this.#isStopping() || this.#hasMoved()) return this.#putBack();
+    if (this.#isStopping() || this.#redelivery.hasMoved()) return this.#putBack();
     if (task.split === undefined) return this.#deadLetter(task, deadLetter, failure, attempts);
     for (const part of task.split()) {
       this.#offset = part.offset;
@@ -133,8 +167,8 @@ export class Retries {
       }
       await deadLetters.send(topic, raw, error, attempts);
     } catch (thrown) {
-      if (this.#hasMoved()) return this.#putBack();
-      this.#policy.failures.report(task, notWritten(raw, topic, thrown, error));
+      if (this.#redelivery.hasMoved()) return this.#putBack();
+      this.#redelivery.report(task, notWritten(raw, topic, thrown, error));
       return false;
     }
     const place = { topic: raw.topic, partition: raw.partition, offset: raw.offset };
@@ -174,21 +208,15 @@ export class Retries {
 
   #isInterrupted(): boolean {
     const { held, paused } = this.#task.state;
-    return held || paused || this.#isStopping() || this.#hasMoved();
+    return held || paused || this.#isStopping() || this.#redelivery.hasMoved();
   }
 
   #isStopping(): boolean {
     return this.#parts.isClosing() || this.#policy.failures.signal.aborted;
   }
 
-  /** Whether a seek or the loss of the partition has made the records obsolete. */
-  #hasMoved(): boolean {
-    const { state } = this.#task;
-    return state.seeks !== this.#seeks || !isAssigned(this.#parts, state);
-  }
-
   #putBack(): false {
-    if (!this.#hasMoved()) moveTo(this.#parts, this.#task.state, this.#offset);
+    if (!this.#redelivery.hasMoved()) this.#redelivery.putBack(this.#offset);
     return false;
   }
 }

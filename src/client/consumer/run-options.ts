@@ -1,9 +1,10 @@
 /** Validates and completes the options of `run`, `messages` and `batches`. */
-import { checkObject, checkOptional, checkSignal } from "../arguments.ts";
-import type { KnownKeys } from "../check-options.ts";
+import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
+import { type KnownKeys, warnOnce } from "../check-options.ts";
 import { integerOption } from "../options.ts";
 import { checkTopicName } from "../topic-name.ts";
-import { type CallSettings, checkCall, checkFunction } from "./arguments.ts";
+import { type CallSettings, checkCall, checkFunction, invalid } from "./arguments.ts";
+import type { WindowLimits } from "./core/key-scheduler.ts";
 import type { BatchLimits } from "./cursor.ts";
 import type {
   BatchesOptions,
@@ -23,12 +24,15 @@ export interface ResolvedRetry {
 
 export interface ResolvedRunOptions {
   readonly concurrency: number;
+  /** Set if the run is ordered by key. */
+  readonly window: WindowLimits | undefined;
   readonly limits: BatchLimits;
   readonly retry: ResolvedRetry;
   readonly deadLetter: DeadLetterOptions | undefined;
 }
 
-const CONCURRENT_PARTITIONS = 1_000;
+const CONCURRENT_PARTITIONS = { min: 1, max: 1_000 };
+const CONCURRENT_KEYS = { min: 1, max: 10_000 };
 const MILLISECONDS = { min: 0, max: 0x7fff_ffff };
 
 const MESSAGES_KEYS: KnownKeys<MessagesOptions> = { signal: true, onError: true };
@@ -42,6 +46,10 @@ const RUN_KEYS: KnownKeys<RunOptions<unknown, unknown>> = {
   eachMessage: true,
   eachBatch: true,
   partitionsConsumedConcurrently: true,
+  orderBy: true,
+  concurrency: true,
+  maxPendingMessages: true,
+  maxPendingBytes: true,
   retry: true,
   deadLetter: true,
   ...BATCHES_KEYS,
@@ -70,7 +78,7 @@ export function runOptions<Key, Value>(
   settings: CallSettings,
 ): ResolvedRunOptions {
   checkCall("run()", options, RUN_KEYS, settings);
-  const { deadLetter, eachBatch, eachMessage, onError, partitionsConsumedConcurrently } = options;
+  const { deadLetter, eachBatch, eachMessage, onError } = options;
   // Without this check, a TypeError would hide the first error that a handler throws.
   checkFunction("onError", onError);
   checkFunction("eachMessage", eachMessage ?? eachBatch);
@@ -82,18 +90,39 @@ export function runOptions<Key, Value>(
     checkOptional("deadLetter.onSent", deadLetter.onSent, "function");
   }
   return {
-    concurrency: integerOption(
-      "partitionsConsumedConcurrently",
-      partitionsConsumedConcurrently,
-      1,
-      {
-        min: 1,
-        max: CONCURRENT_PARTITIONS,
-      },
-    ),
+    ...ordering(options),
     limits: batchLimits(options),
     retry: retryOptions(options.retry === undefined ? { attempts: 1 } : options.retry),
     deadLetter,
+  };
+}
+
+function ordering<Key, Value>(
+  options: RunOptions<Key, Value>,
+): Pick<ResolvedRunOptions, "concurrency" | "window"> {
+  const { concurrency, maxPendingBytes, maxPendingMessages, orderBy } = options;
+  const field = "partitionsConsumedConcurrently";
+  const partitions = options[field];
+  if (orderBy === undefined || orderBy === null) {
+    // These options must not turn a sequential program into a concurrent one.
+    for (const name of ["concurrency", "maxPendingMessages", "maxPendingBytes"] as const) {
+      if (options[name] === undefined || options[name] === null) continue;
+      warnOnce(`${name} is ignored by run() without orderBy; set orderBy: "key", or use ${field}`);
+    }
+    const count = integerOption(field, partitions, 1, CONCURRENT_PARTITIONS);
+    return { concurrency: count, window: undefined };
+  }
+  if (orderBy !== "key") throw invalidArgument("orderBy", orderBy, '"key"');
+  if (partitions !== undefined) throw invalid(field, 'set with orderBy "key"', "concurrency");
+  if (options.eachMessage === undefined || options.eachMessage === null) {
+    throw invalid("eachBatch", 'set with orderBy "key"', "eachMessage");
+  }
+  return {
+    concurrency: integerOption("concurrency", concurrency, 1, CONCURRENT_KEYS),
+    window: {
+      maxItems: integerOption("maxPendingMessages", maxPendingMessages, 10_000, { min: 1 }),
+      maxBytes: integerOption("maxPendingBytes", maxPendingBytes, 16_777_216, { min: 1 }),
+    },
   };
 }
 

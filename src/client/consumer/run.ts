@@ -1,13 +1,15 @@
 /** `Consumer.run`: calls the application's handler for each message or batch, in one or more workers. */
 import { OttlaError } from "../../core/model/errors.ts";
-import type { CallSettings } from "./arguments.ts";
+import { type CallSettings, invalid } from "./arguments.ts";
+import type { WindowLimits } from "./core/key-scheduler.ts";
 import { DeserializationError, type Message } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import { Cursor } from "./cursor.ts";
 import { Failures } from "./failures.ts";
 import type { Item, Iterators } from "./iterators.ts";
+import { KeyedRun } from "./keyed-run.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
-import { Retries, type RetryParts, type Task } from "./retries.ts";
+import { Retries, type RetryParts, rewinding, type Task } from "./retries.ts";
 import { type ResolvedRunOptions, runOptions } from "./run-options.ts";
 import type { RunOptions } from "./types.ts";
 
@@ -31,6 +33,7 @@ interface Run<Key, Value> extends ResolvedRunOptions {
 export class Runner<Key, Value> {
   readonly #parts: RunnerParts<Key, Value>;
   readonly #running = new Set<Promise<void>>();
+  #isKeyed = false;
 
   constructor(parts: RunnerParts<Key, Value>) {
     this.#parts = parts;
@@ -62,11 +65,16 @@ export class Runner<Key, Value> {
 
   async #run(options: RunOptions<Key, Value>): Promise<void> {
     const resolved = runOptions(options, this.#parts.settings);
+    // Two runs would each get some of a key's messages.
+    if (this.#isKeyed || (resolved.window !== undefined && this.#running.size > 0)) {
+      throw invalid("run", "called during another run", 'one run at a time with orderBy "key"');
+    }
     const { eachBatch, eachMessage, onError, signal } = options;
     const failures = new Failures(this.#parts, onError, signal);
     const handler = (eachMessage ?? eachBatch) as Run<Key, Value>["handler"];
     const run = { ...resolved, failures, handler, isBatched: handler !== eachMessage };
-    if (run.concurrency === 1) await this.#worker(undefined, run);
+    if (run.window !== undefined) await this.#runKeyed(run, run.window);
+    else if (run.concurrency === 1) await this.#worker(undefined, run);
     else await this.#runConcurrently(run);
     failures.close();
     if (failures.fatal !== undefined) throw failures.fatal.error;
@@ -81,6 +89,22 @@ export class Runner<Key, Value> {
     );
     driver.core.setConcurrency(1);
     iterators.endConcurrentRun();
+  }
+
+  async #runKeyed(run: Run<Key, Value>, window: WindowLimits): Promise<void> {
+    const { driver, iterators } = this.#parts;
+    const keyed = new KeyedRun<Key, Value>(this.#parts, {
+      ...run,
+      window,
+      taskOf: (state, message) => this.#task(state, message, run),
+    });
+    this.#isKeyed = true;
+    iterators.beginConcurrentRun();
+    driver.core.setConcurrency(run.concurrency);
+    await untilAborted(keyed.run(), run.failures.signal).catch((error) => run.failures.fail(error));
+    driver.core.setConcurrency(1);
+    iterators.endConcurrentRun();
+    this.#isKeyed = false;
   }
 
   /** Without a cursor of its own, a worker uses the shared one. */
@@ -115,7 +139,9 @@ export class Runner<Key, Value> {
         }
       }
       if (state === undefined) continue;
-      await new Retries(this.#parts, run, delivery, this.#task(state, kept, run)).recover(error);
+      const task = this.#task(state, kept, run);
+      const redelivery = rewinding(this.#parts, failures, state);
+      await new Retries(this.#parts, run, delivery, task, redelivery).recover(error);
     }
   }
 

@@ -141,10 +141,26 @@ export interface DeadLetter {
   readonly attempts: number;
 }
 
-interface RunBase extends IterationOptions, BatchSizeOptions {
+export interface KeyOrderOptions {
+  /**
+   * "key" handles many messages of a partition at once, one at a time for each key. It needs
+   * `eachMessage`, and the other options here need it. Default: one at a time for each partition.
+   */
+  readonly orderBy?: "key" | undefined;
+  /** How many handlers run at the same time across all partitions, 1 to 10,000. Default 1. */
+  readonly concurrency?: number | undefined;
+  /**
+   * How many messages of a partition are read from its oldest unfinished one on. Default 10,000.
+   */
+  readonly maxPendingMessages?: number | undefined;
+  /** The same limit in uncompressed bytes. Default 16,777,216. */
+  readonly maxPendingBytes?: number | undefined;
+}
+
+interface RunBase extends IterationOptions, BatchSizeOptions, KeyOrderOptions {
   /**
    * How many partitions are handled at the same time, 1 to 1,000. Messages of one partition are
-   * always handled one at a time, in order. A rebalance waits up to `maxPollIntervalMs` for the
+   * then handled one at a time, in order. A rebalance waits up to `maxPollIntervalMs` for the
    * handler of a revoked partition. A slower handler makes the consumer leave its group, as it does
    * without concurrency. `commit()` without offsets skips messages that handlers are still
    * processing. Default 1.

@@ -10,9 +10,12 @@ import type { PartitionState } from "../consumer/core/partition-state.ts";
 import {
   type ConsumerStatus,
   type PartitionStatus,
+  type PendingStatus,
   type StatusOptions,
   withProblems,
 } from "./status.ts";
+
+const SHOWN_KEY_BYTES = 256;
 
 /**
  * The lookups of one partition's end offset. Fetch responses are not enough: a broker sends none
@@ -80,8 +83,10 @@ export class ConsumerHealth {
     const fetched = this.#readCommitted ? state.lastStableOffset : state.highWatermark;
     const end = Math.max(fetched, this.#probes.get(state)?.endOffset ?? NONE);
     const highWatermark = end < 0 ? null : Math.max(end, state.highWatermark);
-    const lag = position === null || end < 0 ? null : Math.max(0, end - position);
-    return { topic, partition, position, highWatermark, lag, paused };
+    const pending = pendingOf(state, this.#cluster.nowMs());
+    const from = pending?.offset ?? position;
+    const lag = from === null || end < 0 ? null : Math.max(0, end - from);
+    return { topic, partition, position, highWatermark, lag, paused, ...(pending && { pending }) };
   }
 
   /** Each leader is asked separately, so that a dead one does not hide the answers of the others. */
@@ -129,4 +134,22 @@ export class ConsumerHealth {
       probe.unansweredSinceMs = undefined;
     }
   }
+}
+
+function pendingOf({ window }: PartitionState, nowMs: number): PendingStatus | undefined {
+  if (window?.oldest === undefined) return undefined;
+  const { key, offset, sinceMs } = window.oldest;
+  return {
+    offset,
+    key: key === undefined ? null : keyText(Buffer.from(key, "latin1")),
+    ageMs: Math.round(nowMs - sinceMs),
+    messages: window.size,
+    blocking: window.isFull,
+  };
+}
+
+function keyText(key: Buffer): string {
+  const shown = key.subarray(0, SHOWN_KEY_BYTES);
+  const isText = Buffer.from(key.toString()).equals(key);
+  return isText ? shown.toString() : `0x${shown.toString("hex")}`;
 }

@@ -33,6 +33,19 @@ export interface ProducerStatus extends ClientStatus {
   readonly bufferedBytes: number;
 }
 
+/** A partition's oldest unfinished message in a run with `orderBy: "key"`. Commits stop there. */
+export interface PendingStatus {
+  readonly offset: number;
+  /** The key's first 256 bytes as text, or as "0x" and hex digits if the key is not UTF-8. */
+  readonly key: string | null;
+  /** The time since the run read the message, in ms. */
+  readonly ageMs: number;
+  /** The messages that were read from this one on, finished or not. */
+  readonly messages: number;
+  /** True while `maxPendingMessages` or `maxPendingBytes` stops the partition from being read. */
+  readonly blocking: boolean;
+}
+
 /** A value is null until it is known. */
 export interface PartitionStatus {
   readonly topic: string;
@@ -40,9 +53,13 @@ export interface PartitionStatus {
   /** The offset of the next message to deliver. */
   readonly position: number | null;
   readonly highWatermark: number | null;
-  /** The offsets from `position` to the high watermark, or to the oldest open transaction. */
+  /**
+   * The offsets from `pending.offset`, or else `position`, to the high watermark or the oldest open
+   * transaction.
+   */
   readonly lag: number | null;
   readonly paused: boolean;
+  readonly pending?: PendingStatus;
 }
 
 export interface ConsumerStatus extends ClientStatus {

@@ -13,6 +13,24 @@ export function timestampOf(start: Exclude<StartOffset, number>): number {
   return start.timestampMs;
 }
 
+/** The messages that a run with `orderBy: "key"` has read, from the oldest unfinished one on. */
+export interface PendingWindow {
+  readonly oldest:
+    | {
+        readonly offset: Offset;
+        /** Leader epoch of the record before `offset`. */
+        readonly epochBefore: LeaderEpoch;
+        /** The key's bytes as a Latin-1 string. */
+        readonly key: string | undefined;
+        /** When the message was read. */
+        readonly sinceMs: number;
+      }
+    | undefined;
+  readonly size: number;
+  /** No batch of the partition is read while this is true. */
+  readonly isFull: boolean;
+}
+
 export class PartitionState {
   readonly topic: string;
   readonly partition: number;
@@ -34,6 +52,8 @@ export class PartitionState {
   paused = false;
   /** Set while the group assigns or revokes the partition. Nothing is fetched or delivered. */
   held = false;
+  /** Set while the partition has unfinished messages in a keyed run. A seek clears it. */
+  window: PendingWindow | undefined;
   /** Bytes of this partition's batches in the fetch buffer. */
   readyBytes = 0;
   /** Set when the partition has used its share of the buffer. Fetching resumes at this level. */

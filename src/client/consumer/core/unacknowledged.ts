@@ -30,9 +30,15 @@ export class Delivery {
    * only vouch for its own message.
    */
   readonly concurrent: boolean;
+  /**
+   * True for a handler of a keyed run. It only delays a revocation, also after a seek. The
+   * partition's window limits the commits.
+   */
+  readonly keyed: boolean;
 
-  constructor(concurrent: boolean) {
+  constructor(concurrent: boolean, keyed = false) {
     this.concurrent = concurrent;
+    this.keyed = keyed;
   }
 }
 
@@ -62,6 +68,20 @@ export class Deliveries {
     return { delivery, inherited: [...this.#abandoned] };
   }
 
+  /** Registers a running handler of a keyed run, until `endKeyed`. */
+  beginKeyed(state: PartitionState, sources: readonly RecordSource[], nowMs: number): Delivery {
+    const delivery = new Delivery(true, true);
+    delivery.state = state;
+    delivery.sources = sources;
+    delivery.sinceMs = nowMs;
+    this.#active.add(delivery);
+    return delivery;
+  }
+
+  endKeyed(delivery: Delivery): void {
+    if (!this.#active.delete(delivery)) this.acknowledge([delivery]);
+  }
+
   acknowledge(deliveries: readonly Delivery[]): void {
     this.#abandoned = this.#abandoned.filter((each) => !deliveries.includes(each));
   }
@@ -85,6 +105,7 @@ export class Deliveries {
    * position.
    */
   forget(state: PartitionState): void {
+    state.window = undefined;
     for (const delivery of this.#all()) if (delivery.state === state) delivery.state = undefined;
   }
 
@@ -150,6 +171,10 @@ export class Deliveries {
     const { position } = state;
     if (position === undefined) return undefined;
     let processed: Processed = { offset: position, leaderEpoch: state.consumedEpoch };
+    const oldest = state.window?.oldest;
+    if (oldest !== undefined && oldest.offset < position) {
+      processed = { offset: oldest.offset, leaderEpoch: oldest.epochBefore };
+    }
     for (const { epochBefore, from, state: held } of this.#all()) {
       if (held !== state || from >= processed.offset) continue;
       processed = { offset: from, leaderEpoch: epochBefore };
@@ -157,7 +182,8 @@ export class Deliveries {
     return processed;
   }
 
+  /** The deliveries that limit commits. */
   #all(): Delivery[] {
-    return [...this.#active, ...this.#abandoned];
+    return [...this.#active, ...this.#abandoned].filter(({ keyed }) => !keyed);
   }
 }

@@ -1,0 +1,202 @@
+/**
+ * `run` with `orderBy: "key"`. One reader moves messages into a window for each partition, and the
+ * windows take turns at starting handlers.
+ */
+import type { Job, WindowLimits } from "./core/key-scheduler.ts";
+import { DeserializationError, type Message, type RecordSource } from "./core/messages.ts";
+import type { PartitionState } from "./core/partition-state.ts";
+import type { Delivery } from "./core/unacknowledged.ts";
+import { Cursor } from "./cursor.ts";
+import { rawKeys } from "./decoding.ts";
+import type { Thrown } from "./group/driver.ts";
+import type { Iterators } from "./iterators.ts";
+import { KeyWindow, type Pending } from "./key-window.ts";
+import type { MessageReader } from "./message-reader.ts";
+import { Retries, type RetryParts, type RetryPolicy, type Task } from "./retries.ts";
+
+export interface KeyedRunParts<Key, Value> extends RetryParts {
+  readonly reader: MessageReader<Key, Value>;
+  readonly iterators: Iterators<Key, Value>;
+}
+
+export interface KeyedRunSettings<Key, Value> extends RetryPolicy {
+  readonly concurrency: number;
+  readonly window: WindowLimits;
+  readonly handler: (message: Message<Key, Value>) => unknown;
+  readonly taskOf: (state: PartitionState, message: Pending<Key, Value>["message"]) => Task;
+}
+
+/** A job is interrupted if a pause, a rebalance, a seek or the end of the run stopped its retries. */
+type Outcome = "finished" | "interrupted" | Thrown;
+
+export class KeyedRun<Key, Value> {
+  readonly #parts: KeyedRunParts<Key, Value>;
+  readonly #settings: KeyedRunSettings<Key, Value>;
+  readonly #windows = new Map<string, KeyWindow<Key, Value>>();
+  /** Windows that may have a job to start, in the order of their turns. */
+  readonly #turns = new Set<KeyWindow<Key, Value>>();
+  #runningCount = 0;
+  #phase: "reading" | "finishing" | "ended" = "reading";
+  #readerWantsHandler = false;
+
+  constructor(parts: KeyedRunParts<Key, Value>, settings: KeyedRunSettings<Key, Value>) {
+    this.#parts = parts;
+    this.#settings = settings;
+  }
+
+  /** Rejects with what the iteration throws, after the messages that were read before the error. */
+  async run(): Promise<void> {
+    const { change, reader } = this.#parts;
+    const cursor = new Cursor<Key, Value>(() => this.#hasFreeHandler());
+    const watching = this.#watch();
+    try {
+      await this.#read(cursor);
+    } finally {
+      reader.closeCursor(cursor);
+      this.#phase = "finishing";
+      while (this.#runningCount > 0) await change.next;
+      this.#phase = "ended";
+      for (const window of this.#windows.values()) window.close();
+      change.notify();
+      await watching;
+    }
+  }
+
+  /** Reading only for a free handler keeps windows small, and at most `concurrency` of them active. */
+  #hasFreeHandler(): boolean {
+    this.#readerWantsHandler = this.#runningCount >= this.#settings.concurrency;
+    return !this.#readerWantsHandler;
+  }
+
+  async #read(cursor: Cursor<Key, Value>): Promise<void> {
+    const { cluster, iterators } = this.#parts;
+    const { signal } = this.#settings.failures;
+    const opened = iterators.open({ cursor, limits: undefined, signal, yieldsErrors: true });
+    let batch: { source: RecordSource; keys: ReadonlyMap<number, string> } | undefined;
+    for await (const item of opened.items) {
+      const message = item as Pending<Key, Value>["message"];
+      const { epochBefore, from: offset, sources, state } = opened.delivery;
+      // The partition has moved since the message was taken.
+      if (state === undefined || offset >= (state.position ?? 0)) continue;
+      const source = sources[0] as RecordSource;
+      if (batch?.source !== source) batch = { source, keys: rawKeys(source) };
+      const key = batch.keys.get(offset);
+      const bytes = Math.ceil(source.section.length / source.header.recordsCount);
+      const window = this.#windowOf(state);
+      const sinceMs = cluster.nowMs();
+      window.add({ state, offset, epochBefore, key, sinceMs, sources, message }, bytes);
+      this.#schedule(window);
+      this.#startHandlers();
+    }
+  }
+
+  /** Follows seeks, resumes and rebalances, each of which notifies `change`. */
+  async #watch(): Promise<void> {
+    while (this.#phase !== "ended") {
+      for (const window of this.#windows.values()) this.#schedule(window);
+      this.#startHandlers();
+      await this.#parts.change.next;
+    }
+  }
+
+  #windowOf({ partition, topic }: PartitionState): KeyWindow<Key, Value> {
+    const name = `${topic}/${partition}`;
+    let window = this.#windows.get(name);
+    if (window === undefined) {
+      window = new KeyWindow(name, this.#parts, this.#settings.window);
+      this.#windows.set(name, window);
+    }
+    return window;
+  }
+
+  #schedule(window: KeyWindow<Key, Value>): void {
+    window.refresh();
+    if (window.canStart) this.#turns.add(window);
+    else if (window.isIdle && this.#windows.get(window.name) === window) {
+      this.#windows.delete(window.name);
+    }
+  }
+
+  #startHandlers(): void {
+    const { concurrency, failures } = this.#settings;
+    // A window that is added again goes to the end of this iteration.
+    for (const window of this.#turns) {
+      if (this.#runningCount >= concurrency || this.#isStopping()) break;
+      this.#turns.delete(window);
+      const job = window.start();
+      if (job === undefined) continue;
+      if (window.canStart) this.#turns.add(window);
+      this.#handle(window, job).catch((error: unknown) => failures.fail(error));
+    }
+    if (!this.#readerWantsHandler || !this.#hasFreeHandler()) return;
+    this.#parts.change.notify();
+  }
+
+  #isStopping(): boolean {
+    const { signal } = this.#settings.failures;
+    return this.#phase === "ended" || signal.aborted || this.#parts.isClosing();
+  }
+
+  async #handle(window: KeyWindow<Key, Value>, job: Job<Pending<Key, Value>>): Promise<void> {
+    const { change, cluster, deliveries, group } = this.#parts;
+    const { sources, state } = job.item;
+    const delivery = deliveries.beginKeyed(state, sources, cluster.nowMs());
+    this.#runningCount++;
+    group?.pulled();
+    try {
+      const outcome = await this.#process(window, job, delivery);
+      if (outcome === "finished") window.finish(job);
+      else if (outcome === "interrupted") window.putBack(job);
+      else {
+        this.#report(window, job, outcome);
+        // An `onError` that resumes at once must not keep the event loop from turning.
+        await cluster.environment.timers.yield();
+      }
+    } catch (error) {
+      // The job stays unfinished, so no commit passes it.
+      this.#settings.failures.fail(error);
+    }
+    deliveries.endKeyed(delivery);
+    this.#runningCount--;
+    this.#schedule(window);
+    this.#startHandlers();
+    // A revocation, or the end of the run, may be waiting for this handler.
+    if (state.held || this.#phase === "finishing") change.notify();
+    // A member that left after `maxPollIntervalMs` can rejoin now.
+    if (group?.core.member.isOut === true && group.isSubscribed) group.touch();
+  }
+
+  async #process(
+    window: KeyWindow<Key, Value>,
+    job: Job<Pending<Key, Value>>,
+    delivery: Delivery,
+  ): Promise<Outcome> {
+    const { handler, taskOf } = this.#settings;
+    const { message, state } = job.item;
+    let error: unknown = message;
+    if (!(message instanceof DeserializationError)) {
+      try {
+        await handler(message);
+        return "finished";
+      } catch (thrown) {
+        error = thrown;
+      }
+    }
+    let outcome: Outcome = "interrupted";
+    const retries = new Retries(this.#parts, this.#settings, delivery, taskOf(state, message), {
+      hasMoved: () => window.isObsolete(job),
+      // The job is still in its window.
+      putBack: () => undefined,
+      report: (_, last) => {
+        outcome = { error: last };
+      },
+    });
+    return (await retries.recover(error)) ? "finished" : outcome;
+  }
+
+  #report(window: KeyWindow<Key, Value>, job: Job<Pending<Key, Value>>, { error }: Thrown): void {
+    const { offset, state } = job.item;
+    const skip = (): void => window.skip(job);
+    window.fail(job, () => this.#settings.failures.callOnError(state, offset, error, skip));
+  }
+}

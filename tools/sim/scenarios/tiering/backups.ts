@@ -22,7 +22,6 @@ import {
   DEDICATED_COORDINATOR,
   moveLeader,
   PARTITION,
-  ScriptedTransactor,
   separateCoordinator,
   settle,
   TRANSACTIONAL,
@@ -49,6 +48,20 @@ function cutsRepeated(script: Script): number {
   return script.said(/needs another cut/).length;
 }
 
+/** The topic's leader has read its end, and its answer reaches the controller after `meanwhile`. */
+async function slowCut(script: Script, meanwhile: () => Promise<void>): Promise<PointSummary> {
+  const id = await startBackup(script);
+  const leader = script.cluster.nodeOf(2);
+  await script.untilSent(
+    "the leader reports its end",
+    ({ channel, from }) => channel === "backup" && from.node.name === leader,
+  );
+  script.mute([2], [1]);
+  await meanwhile();
+  script.unmute([2], [1]);
+  return await pointOf(script, id);
+}
+
 const amidMarkers = scenario(
   "backup-amid-markers",
   "a backup waits for a commit that has only one of its two markers",
@@ -71,12 +84,13 @@ const amidMarkers = scenario(
 const busyProducer = scenario(
   "backup-of-a-busy-producer",
   "commits wait during the cut, so each backup of a busy producer needs one attempt",
-  { ...TRANSACTIONAL, properties },
+  { ...DEDICATED_COORDINATOR, properties },
   async (script) => {
-    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 2 });
+    const producer = await separateCoordinator(script, "ledger", { flow: 2 });
     await producer.send("t0");
     await producer.sendOffset(GROUP, 1);
     await producer.commit();
+    await moveLeader(script, OFFSETS_TOPIC, [6, 7, 5]);
     let isDone = false;
     const errors: unknown[] = [];
     const work = async (): Promise<void> => {
@@ -89,9 +103,9 @@ const busyProducer = scenario(
     };
     const working = work();
     const counts: number[] = [];
-    for (let count = 0; count < 12; count++) {
+    for (let count = 0; count < 6; count++) {
       await script.wait(3 * count);
-      counts.push(await commitsIn(script, await backUp(script)));
+      counts.push(await commitsIn(script, await slowCut(script, () => script.wait(100))));
     }
     isDone = true;
     await settle(script, "the producer ends", working);
@@ -117,12 +131,7 @@ const positionsFirst = scenario(
     await consume(1);
     await moveLeader(script, OFFSETS_TOPIC, [3, 4, 2]);
     group.forget();
-    script.mute([2], [1]);
-    const id = await startBackup(script);
-    await script.wait(100);
-    await consume(2);
-    script.unmute([2], [1]);
-    const point = await pointOf(script, id);
+    const point = await slowCut(script, () => consume(2));
     const commitsCount = (await batchesIn(script, point, OFFSETS_TOPIC)).length;
     const recordsCount = (await batchesIn(script, point, TOPIC)).length;
     script.expect("each committed record is in the point", commitsCount <= recordsCount);

@@ -111,6 +111,7 @@ export const HTTP_QUERIES: Readonly<Record<string, string>> = {
 
 export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/session": {},
+  "POST /api/v1/backups": {},
   "POST /api/v1/cluster/rebalance": { execute: true },
   "POST /api/v1/cluster/upgrade": { execute: true },
   "POST /api/v1/brokers/{id}/decommission": { execute: true },

@@ -4,9 +4,8 @@
  */
 
 import { type ErrorCode, OttlaError } from "../model/errors.ts";
-import type { ClusterId, Term } from "../model/ids.ts";
-import type { MetadataImage } from "./image.ts";
-import { isOfClusterRestore } from "./restores.ts";
+import type { ClusterId, Term, TopicId } from "../model/ids.ts";
+import { isOfClusterRestore, type RestoreSource } from "./restores.ts";
 
 export interface PointSummary {
   readonly id: string;
@@ -71,6 +70,15 @@ export interface BackupSettings {
   readonly retentionMs: number;
 }
 
+/** The part of `MetadataImage` that matters here. That type depends on this file. */
+interface Image {
+  readonly backups?: Backups;
+  readonly topics: ReadonlyMap<
+    TopicId,
+    { readonly id: TopicId; readonly restoring?: RestoreSource }
+  >;
+}
+
 export const NO_BACKUPS: Backups = {
   running: null,
   last: null,
@@ -79,20 +87,20 @@ export const NO_BACKUPS: Backups = {
   firstStartedMs: null,
 };
 
-export function backupsOf(image: MetadataImage): Backups {
+export function backupsOf(image: Image): Backups {
   return image.backups ?? NO_BACKUPS;
 }
 
-export function isBackupRunning(image: MetadataImage): boolean {
+export function isBackupRunning(image: Image): boolean {
   return backupsOf(image).running !== null;
 }
 
-export function isRestoring(image: MetadataImage): boolean {
+export function isRestoring(image: Image): boolean {
   return [...image.topics.values()].some(({ restoring }) => restoring !== undefined);
 }
 
 /** A point of a half-restored cluster would pass for a complete one. */
-export function backupRefusal(image: MetadataImage): OttlaError | undefined {
+export function backupRefusal(image: Image): OttlaError | undefined {
   if (![...image.topics.values()].some(isOfClusterRestore)) return undefined;
   return new OttlaError(
     "BACKUP_FAILED",

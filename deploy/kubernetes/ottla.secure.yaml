@@ -1,19 +1,90 @@
-# Three brokers with TLS, logins and ACLs, in the namespace `default`:
+# Generated from deploy/helm/ottla by tools/kubernetes/chart, for the namespace default. See docs/kubernetes.md.
+# Three brokers with TLS, logins and ACLs. Create their Secrets first:
 #
 #   ottla security init --install-directory /etc/ottla/security \
 #     --hosts ottla-0.ottla-brokers,ottla-1.ottla-brokers,ottla-2.ottla-brokers \
 #     --extra-hosts '*.ottla-brokers.default.svc,ottla,ottla.default.svc'
 #   for n in 1 2 3; do kubectl create secret generic ottla-broker-$n --from-file=security/broker-$n; done
-#   kubectl apply -f deploy/kubernetes/ottla.secure.yaml
-#
-# Inside the cluster, bootstrap from ottla:9192 (gRPC) or ottla:9092 (Kafka). A broker's id is its pod's
-# ordinal plus one. Pods share one template, so each mounts the Secrets of all brokers. To add a broker,
-# run `ottla security add-broker ottla-3.ottla-brokers`, add its Secret and volume, and raise `replicas`.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ottla
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+spec:
+  # A broker is ready once it votes and its replicas have caught up. Two unready brokers would lose the
+  # quorum and, with min.insync.replicas=2, block producers.
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: ottla }
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  labels:
+    app.kubernetes.io/name: ottla-guard
+    app.kubernetes.io/part-of: ottla
+  name: ottla-guard
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: ottla
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: ottla.default
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+rules:
+  # A pod cannot learn its node's zone or external address in another way.
+  - { apiGroups: [""], resources: [nodes], verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ottla.default
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ottla.default }
+subjects: [{ kind: ServiceAccount, name: ottla, namespace: "default" }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/name: ottla-guard
+    app.kubernetes.io/part-of: ottla
+  name: ottla-guard
+rules:
+  - apiGroups:
+    - policy
+    resourceNames:
+    - ottla
+    resources:
+    - poddisruptionbudgets/status
+    verbs:
+    - get
+    - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ottla-guard
+    app.kubernetes.io/part-of: ottla
+  name: ottla-guard
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: ottla-guard }
+subjects: [{ kind: ServiceAccount, name: ottla-guard }]
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: ottla-brokers
-  labels: { app.kubernetes.io/name: ottla }
+  labels:
+    app.kubernetes.io/name: ottla
+    app.kubernetes.io/part-of: ottla
+    app.kubernetes.io/component: nodes
 spec:
   # Gives every pod a DNS name, even before it is ready. Brokers become ready only after a majority of
   # the voters have connected, and a broker that is still catching up may already lead partitions.
@@ -30,7 +101,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: ottla
-  labels: { app.kubernetes.io/name: ottla }
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
 spec:
   # The bootstrap service: any ready broker, which then tells the client the brokers' own names. If no
   # broker is ready because all are catching up, they are still reachable through ottla-brokers.
@@ -40,24 +111,70 @@ spec:
     - { name: grpc, port: 9192 }
     - { name: http, port: 9292 }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+apiVersion: apps/v1
+kind: Deployment
 metadata:
-  name: ottla
-  labels: { app.kubernetes.io/name: ottla }
+  name: ottla-guard
+  labels: { app.kubernetes.io/name: ottla-guard, app.kubernetes.io/part-of: ottla }
 spec:
-  # A broker is ready once it votes and its replicas have caught up. Two unready brokers would lose the
-  # quorum and, with min.insync.replicas=2, block producers. A broker that falls behind later stays
-  # ready, so check for under-replicated partitions (OttlaUnderReplicated) before you take a node down.
-  maxUnavailable: 1
+  # A broker that falls behind stays ready. This pod then closes the disruption budget, for as long as an
+  # eviction would take a partition below min.insync.replicas.
+  replicas: 1
   selector:
-    matchLabels: { app.kubernetes.io/name: ottla }
+    matchLabels: { app.kubernetes.io/name: ottla-guard }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: ottla-guard, app.kubernetes.io/part-of: ottla }
+    spec:
+      # The variables that Kubernetes sets for services named ottla or kafka would look like settings.
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: ottla-guard
+      containers:
+        - name: guard
+          image: ottla:latest
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command: [node, /opt/ottla/dist/cli/kubernetes/main.js, guard]
+          args:
+            - '{"name":"ottla","strict":false}'
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 96Mi
+          terminationMessagePolicy: FallbackToLogsOnError
+          env:
+            - { name: OTTLA_BOOTSTRAP_SERVERS, value: "ottla:9192,ottla-0.ottla-brokers:9192" }
+            - { name: OTTLA_CA_FILE, value: /etc/ottla/login/ca.crt }
+            - { name: OTTLA_USERNAME, value: admin }
+            - { name: OTTLA_PASSWORD_FILE, value: /etc/ottla/login/admin.password }
+          volumeMounts:
+            - { name: login, mountPath: /etc/ottla/login, readOnly: true }
+      volumes:
+        - name: login
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: "ottla-broker-1", items: [{ key: ca.crt, path: ca.crt }] }
+              - secret: { name: "ottla-broker-1", items: [{ key: "admin.password", path: admin.password }] }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: ottla
-  labels: { app.kubernetes.io/name: ottla }
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
 spec:
   serviceName: ottla-brokers
   replicas: 3
@@ -66,116 +183,254 @@ spec:
   updateStrategy: { type: RollingUpdate }
   # A rolling restart moves on only after the previous pod has been ready for this long.
   minReadySeconds: 10
-  selector:
-    matchLabels: { app.kubernetes.io/name: ottla }
+  selector: { matchLabels: { app.kubernetes.io/name: ottla } }
+  # Nothing in the template depends on `replicas`, so a new broker restarts no other.
   template:
     metadata:
-      labels: { app.kubernetes.io/name: ottla }
+      labels:
+        app.kubernetes.io/name: ottla
+        app.kubernetes.io/part-of: ottla
       annotations:
-        prometheus.io/scrape: "true"
+        kubectl.kubernetes.io/default-container: broker
         prometheus.io/port: "9292"
-        # The scrape job needs the authority and a user with Describe on the cluster.
         prometheus.io/scheme: https
+        prometheus.io/scrape: "true"
     spec:
-      # Allows for leadership transfer (controlled.shutdown.max.ms, 30 s) and closing the logs (10 s).
-      terminationGracePeriodSeconds: 60
       # The variables that Kubernetes sets for services named ottla or kafka would look like settings.
       enableServiceLinks: false
-      automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 60
+      serviceAccountName: ottla
+      # Only the init container gets a token.
+      automountServiceAccountToken: false
       affinity:
         podAntiAffinity:
-          # Two brokers on one node would fail together.
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app.kubernetes.io/name: ottla }
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app.kubernetes.io/name: ottla } }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: { app.kubernetes.io/name: ottla }
+          labelSelector: { matchLabels: { app.kubernetes.io/name: ottla } }
+      initContainers:
+        # Writes node.id, broker.rack and advertised.listeners.
+        - name: configure
+          image: ottla:latest
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command: [node, /opt/ottla/dist/cli/kubernetes/main.js, configure]
+          args:
+            - '{"advertised":["GRPC_SSL://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9192","HTTPS://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9292","INTERNAL://$(POD_NAME).ottla-brokers:9392","SASL_SSL://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9092"],"file":"/etc/ottla/pod/broker.properties","firstId":1,"node":"$(NODE_NAME)","pod":"$(POD_NAME)","rackLabel":"topology.kubernetes.io/zone"}'
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 10m
+              memory: 96Mi
+          terminationMessagePolicy: FallbackToLogsOnError
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+          volumeMounts:
+            - { name: pod, mountPath: /etc/ottla/pod }
+            - { name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+        - name: first-certificate
+          image: ottla:latest
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command:
+            - /bin/sh
+            - -c
+            - |
+              set -eu
+              copy() {
+                from=$(readlink -f /secrets/..data)/$POD_NAME
+                [ "$from" != "${copied:-}" ] || return 0
+                for file in ca.crt tls.crt tls.key; do
+                  [ -s "$from/$file" ] || { echo "the Secret of $POD_NAME is missing or has no $file"; return 1; }
+                done
+                to=$(mktemp -d -p /tls) && cp "$from"/* "$to" && ln -sfn "${to##*/}" /tls/next &&
+                  mv -T /tls/next /tls/current && copied=$from &&
+                  find /tls -mindepth 1 -maxdepth 1 -type d ! -path "$to" -exec rm -r {} +
+              }
+              if [ "$1" = once ]; then copy; exit; fi
+              trap exit TERM
+              while :; do copy || true; sleep 5 & wait; done
+          args: [copy-certificate, once]
+          env: [{ name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
+          resources: { requests: { cpu: 1m, memory: 8Mi }, limits: { memory: 32Mi } }
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - { name: secrets, mountPath: /secrets, readOnly: true }
+            - { name: tls, mountPath: /tls }
       containers:
         - name: broker
           image: ottla:latest
           imagePullPolicy: IfNotPresent
-          # Takes the ordinal from the pod's name. exec makes the broker process 1.
-          command: ["/bin/sh", "-c"]
-          args:
-            - >-
-              exec ottla broker
-              --config "/etc/ottla/security/broker-$((${POD_NAME##*-} + 1))/broker.properties"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command: [ottla]
+          args: [broker, --config, /etc/ottla/pod/broker.properties]
           env:
-            - name: POD_NAME
-              valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - name: POD_NAMESPACE
-              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            - name: NODE_NAME
-              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - name: OTTLA_BROKER_RACK
-              value: $(NODE_NAME)
-            - name: OTTLA_LOG_DIRS
-              value: /var/lib/ottla
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - name: OTTLA_ADMIN_PASSWORD_FILE
+              value: "/etc/ottla/login/admin.password"
+            - name: OTTLA_AUTHORIZER_CLASS_NAME
+              value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+            - name: OTTLA_CONTROLLER_QUORUM_VOTERS
+              value: "1@ottla-0.ottla-brokers:9392,2@ottla-1.ottla-brokers:9392,3@ottla-2.ottla-brokers:9392"
             - name: OTTLA_HTTP_ALLOWED_HOSTS
-              value: ottla,ottla.$(POD_NAMESPACE).svc
-            # These names also resolve for clients in other namespaces.
-            - name: OTTLA_ADVERTISED_LISTENERS
-              value: >-
-                SASL_SSL://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9092,
-                GRPC_SSL://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9192,
-                HTTPS://$(POD_NAME).ottla-brokers.$(POD_NAMESPACE).svc:9292,
-                INTERNAL://$(POD_NAME).ottla-brokers:9392
+              value: "ottla,ottla.$(POD_NAMESPACE),ottla.$(POD_NAMESPACE).svc,ottla.$(POD_NAMESPACE).svc.cluster.local"
+            - name: OTTLA_HTTP_APIS
+              value: "records,admin,console,registry"
+            - name: OTTLA_INTER_BROKER_TLS
+              value: "required"
+            - name: OTTLA_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS
+              value: "5"
+            - name: OTTLA_LISTENER_NAME_GRPC__SSL_SASL_ENABLED_MECHANISMS
+              value: "PLAIN"
+            - name: OTTLA_LISTENER_NAME_GRPC__SSL_SSL_CLIENT_AUTH
+              value: "requested"
+            - name: OTTLA_LISTENER_NAME_HTTPS_SASL_ENABLED_MECHANISMS
+              value: "PLAIN"
+            - name: OTTLA_LISTENER_NAME_HTTPS_SSL_CLIENT_AUTH
+              value: "requested"
+            - name: OTTLA_LISTENERS
+              value: "GRPC_SSL://:9192,HTTPS://:9292,INTERNAL://:9392,SASL_SSL://:9092"
+            - name: OTTLA_LOG_DIRS
+              value: "/var/lib/ottla"
+            - name: OTTLA_SASL_ENABLED_MECHANISMS
+              value: "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"
+            - name: OTTLA_SSL_CA_LOCATION
+              value: "/etc/ottla/tls/current/ca.crt"
+            - name: OTTLA_SSL_CERTIFICATE_LOCATION
+              value: "/etc/ottla/tls/current/tls.crt"
+            - name: OTTLA_SSL_KEY_LOCATION
+              value: "/etc/ottla/tls/current/tls.key"
+            # For `kubectl exec ottla-0 -- ottla ...`.
+            - { name: OTTLA_BOOTSTRAP_SERVERS, value: "ottla:9192,ottla-0.ottla-brokers:9192" }
+            - { name: OTTLA_CA_FILE, value: /etc/ottla/login/ca.crt }
+            - { name: OTTLA_USERNAME, value: admin }
+            - { name: OTTLA_PASSWORD_FILE, value: /etc/ottla/login/admin.password }
           ports:
             - { name: kafka, containerPort: 9092 }
             - { name: grpc, containerPort: 9192 }
             - { name: http, containerPort: 9292 }
             - { name: internal, containerPort: 9392 }
           # Crash recovery reads the logs before the broker responds, which can take hours. A restart
-          # would begin it again, so the probe allows a day. OttlaBrokerDown reports a startup that
-          # hangs.
+          # would begin it again, so the probe allows a day. OttlaBrokerDown reports a startup that hangs.
           startupProbe:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
-            periodSeconds: 5
-            failureThreshold: 17280
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 43200
           livenessProbe:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
             periodSeconds: 10
-            timeoutSeconds: 5
+            timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /health/caught-up, port: http, scheme: HTTPS }
             periodSeconds: 5
-            timeoutSeconds: 3
+            timeoutSeconds: 5
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
-            limits: { memory: 1Gi }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 512Mi
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/ottla }
+            - { name: tmp, mountPath: /tmp }
+            - { name: pod, mountPath: /etc/ottla/pod, readOnly: true }
+            - { name: login, mountPath: /etc/ottla/login, readOnly: true }
+            - { name: tls, mountPath: /etc/ottla/tls, readOnly: true }
+        # Pods share one template, so their volume has the Secrets of all brokers. This container has no
+        # port. It passes on only this pod's certificate, which the broker loads without a restart.
+        - name: certificate
+          image: ottla:latest
+          imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          command:
+            - /bin/sh
+            - -c
+            - |
+              set -eu
+              copy() {
+                from=$(readlink -f /secrets/..data)/$POD_NAME
+                [ "$from" != "${copied:-}" ] || return 0
+                for file in ca.crt tls.crt tls.key; do
+                  [ -s "$from/$file" ] || { echo "the Secret of $POD_NAME is missing or has no $file"; return 1; }
+                done
+                to=$(mktemp -d -p /tls) && cp "$from"/* "$to" && ln -sfn "${to##*/}" /tls/next &&
+                  mv -T /tls/next /tls/current && copied=$from &&
+                  find /tls -mindepth 1 -maxdepth 1 -type d ! -path "$to" -exec rm -r {} +
+              }
+              if [ "$1" = once ]; then copy; exit; fi
+              trap exit TERM
+              while :; do copy || true; sleep 5 & wait; done
+          args: [copy-certificate, always]
+          env: [{ name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
+          resources: { requests: { cpu: 1m, memory: 8Mi }, limits: { memory: 32Mi } }
+          terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
-            - { name: data, mountPath: /var/lib/ottla }
-            - { name: tmp, mountPath: /tmp }
-            - { name: broker-1, mountPath: /etc/ottla/security/broker-1, readOnly: true }
-            - { name: broker-2, mountPath: /etc/ottla/security/broker-2, readOnly: true }
-            - { name: broker-3, mountPath: /etc/ottla/security/broker-3, readOnly: true }
+            - { name: secrets, mountPath: /secrets, readOnly: true }
+            - { name: tls, mountPath: /tls }
       volumes:
-        - name: tmp
-          emptyDir: { medium: Memory, sizeLimit: 16Mi }
-        # Mode 288 is 0440. Brokers load a renewed certificate without a restart.
-        - name: broker-1
-          secret: { secretName: ottla-broker-1, defaultMode: 288 }
-        - name: broker-2
-          secret: { secretName: ottla-broker-2, defaultMode: 288 }
-        - name: broker-3
-          secret: { secretName: ottla-broker-3, defaultMode: 288 }
+        - { name: tmp, emptyDir: { medium: Memory, sizeLimit: 16Mi } }
+        - { name: pod, emptyDir: { sizeLimit: 1Mi } }
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
+              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+        - name: login
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: "ottla-broker-1", items: [{ key: ca.crt, path: ca.crt }] }
+              - secret: { name: "ottla-broker-1", items: [{ key: "admin.password", path: admin.password }] }
+        - { name: tls, emptyDir: { medium: Memory, sizeLimit: 1Mi } }
+        - name: secrets
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: ottla-broker-1, optional: true, items: [{ key: ca.crt, path: ottla-0/ca.crt }, { key: tls.crt, path: ottla-0/tls.crt }, { key: tls.key, path: ottla-0/tls.key }] }
+              - secret: { name: ottla-broker-2, optional: true, items: [{ key: ca.crt, path: ottla-1/ca.crt }, { key: tls.crt, path: ottla-1/tls.crt }, { key: tls.key, path: ottla-1/tls.key }] }
+              - secret: { name: ottla-broker-3, optional: true, items: [{ key: ca.crt, path: ottla-2/ca.crt }, { key: tls.crt, path: ottla-2/tls.crt }, { key: tls.key, path: ottla-2/tls.key }] }
+              - secret: { name: ottla-broker-4, optional: true, items: [{ key: ca.crt, path: ottla-3/ca.crt }, { key: tls.crt, path: ottla-3/tls.crt }, { key: tls.key, path: ottla-3/tls.key }] }
+              - secret: { name: ottla-broker-5, optional: true, items: [{ key: ca.crt, path: ottla-4/ca.crt }, { key: tls.crt, path: ottla-4/tls.crt }, { key: tls.key, path: ottla-4/tls.key }] }
+              - secret: { name: ottla-broker-6, optional: true, items: [{ key: ca.crt, path: ottla-5/ca.crt }, { key: tls.crt, path: ottla-5/tls.crt }, { key: tls.key, path: ottla-5/tls.key }] }
+              - secret: { name: ottla-broker-7, optional: true, items: [{ key: ca.crt, path: ottla-6/ca.crt }, { key: tls.crt, path: ottla-6/tls.crt }, { key: tls.key, path: ottla-6/tls.key }] }
+              - secret: { name: ottla-broker-8, optional: true, items: [{ key: ca.crt, path: ottla-7/ca.crt }, { key: tls.crt, path: ottla-7/tls.crt }, { key: tls.key, path: ottla-7/tls.key }] }
+              - secret: { name: ottla-broker-9, optional: true, items: [{ key: ca.crt, path: ottla-8/ca.crt }, { key: tls.crt, path: ottla-8/tls.crt }, { key: tls.key, path: ottla-8/tls.key }] }
+              - secret: { name: ottla-broker-10, optional: true, items: [{ key: ca.crt, path: ottla-9/ca.crt }, { key: tls.crt, path: ottla-9/tls.crt }, { key: tls.key, path: ottla-9/tls.key }] }
+              - secret: { name: ottla-broker-11, optional: true, items: [{ key: ca.crt, path: ottla-10/ca.crt }, { key: tls.crt, path: ottla-10/tls.crt }, { key: tls.key, path: ottla-10/tls.key }] }
+              - secret: { name: ottla-broker-12, optional: true, items: [{ key: ca.crt, path: ottla-11/ca.crt }, { key: tls.crt, path: ottla-11/tls.crt }, { key: tls.key, path: ottla-11/tls.key }] }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -184,3 +439,44 @@ spec:
         resources:
           requests:
             storage: 50Gi
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ottla.default
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+spec:
+  # Refuses to remove a broker's pod until the broker has been drained. Stopping all pods is allowed.
+  matchConstraints:
+    namespaceSelector:
+      matchLabels: { kubernetes.io/metadata.name: "default" }
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [statefulsets, statefulsets/scale]
+        resourceNames: [ottla]
+  variables:
+    # A Scale omits 0, and has neither a generation nor annotations.
+    - { name: before, expression: "oldObject.?spec.?replicas.orValue(0)" }
+    - { name: after, expression: "object.?spec.?replicas.orValue(0)" }
+    - { name: drained, expression: "string(variables.after) + '@' + string(oldObject.metadata.?generation.orValue(0))" }
+  validations:
+    - expression: >-
+        variables.after >= variables.before || variables.after == 0 ||
+        oldObject.metadata.?annotations[?'ottla.io/drained'].orValue('') == variables.drained
+      messageExpression: >-
+        'lowering replicas from ' + string(variables.before) + ' to ' + string(variables.after) +
+        ' would remove a broker that may hold replicas. ' + (has(oldObject.metadata.generation)
+        ? 'Keep replicas at ' + string(variables.before) + ', or run: ottla cluster decommission --id ' +
+        string(variables.before) + ' --execute, then: kubectl annotate --overwrite statefulset ottla ottla.io/drained=' +
+        variables.drained : 'Use helm upgrade or kubectl apply instead of kubectl scale')
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ottla.default
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+spec:
+  policyName: ottla.default
+  validationActions: [Deny]

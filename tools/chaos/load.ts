@@ -6,6 +6,7 @@
 
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Producer } from "../../src/client/index.ts";
+import type { SecurityOptions } from "../../src/client/security.ts";
 import type { Prng } from "../../src/core/base/prng.ts";
 import { toOttlaError } from "../../src/core/model/errors.ts";
 import type { HistoryWriter } from "../history/format.ts";
@@ -18,6 +19,8 @@ export interface LoadOptions {
   readonly bootstrapServers: readonly string[];
   /** Every third producer speaks Kafka's protocol to these; none does without them. */
   readonly kafkaServers?: readonly string[];
+  /** For the SDK's producers. */
+  readonly security?: SecurityOptions;
   readonly history: HistoryWriter;
   readonly topic: string;
   readonly partitionsCount: number;
@@ -144,10 +147,10 @@ export class Load {
   }
 
   #producer(index: number, clientId: string): ProducerClient {
-    const { bootstrapServers, kafkaServers } = this.#options;
+    const { bootstrapServers, kafkaServers, security } = this.#options;
     if (kafkaServers === undefined || index % KAFKA_ONE_IN !== KAFKA_ONE_IN - 1) {
       // A busy machine may take long to connect at all; what waits for it meanwhile is not lost.
-      return new Producer({ bootstrapServers, connectTimeoutMs: CONNECT_MS });
+      return new Producer({ bootstrapServers, connectTimeoutMs: CONNECT_MS, ...security });
     }
     return new KafkaProducer({
       bootstrapServers: kafkaServers,

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { parse, parseAllDocuments } from "yaml";
+import { parse } from "yaml";
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { isOpen, securityWarnings } from "../../../src/config/security/check-security.ts";
@@ -12,6 +12,7 @@ import { brokerEnvironment } from "../../../src/main/environment.ts";
 import { parseProperties } from "../../../src/main/properties.ts";
 import { initSecurity } from "../../../src/main/security/directory.ts";
 import { brokerFiles } from "../../../src/main/security/layout.ts";
+import { podSettings } from "../../support/pod-settings.ts";
 import { textOf } from "../../tidy/source-files.ts";
 
 const IDS = [1, 2, 3];
@@ -39,11 +40,12 @@ function secureConfig(
   directory: string,
   id: number,
   environment: Readonly<Record<string, string>>,
+  ownFile?: ReadonlyMap<string, string>,
 ): BrokerConfig {
   const files = brokerFiles(directory, id);
   const generated = parseProperties(readFileSync(files.properties, "utf8"), files.properties);
   const { ignored, properties } = brokerEnvironment(environment);
-  const config = parseBrokerConfig(new Map([...generated, ...properties]));
+  const config = parseBrokerConfig(new Map([...(ownFile ?? generated), ...properties]));
   expect([config.nodeId, ignored, securityWarnings(config)]).toEqual([id, [], []]);
   expect(config.listeners.filter((each) => !each.tls || isOpen(config, each))).toEqual([]);
   const certificate = new X509Certificate(readFileSync(files.cert));
@@ -76,21 +78,19 @@ describe("the secure manifests", () => {
 
   it("protect every listener of the StatefulSet", async () => {
     const text = textOf("deploy/kubernetes/ottla.secure.yaml");
-    const [container] = parseAllDocuments(text).at(-1)?.toJS().spec.template.spec.containers ?? [];
     const directory = await initAsIn(text);
     for (const id of IDS) {
-      const known = { POD_NAME: `ottla-${id - 1}`, POD_NAMESPACE: "default", NODE_NAME: "node" };
-      const environment = Object.fromEntries(
-        (container.env as { name: string; value?: string }[]).map(({ name, value = "" }) => [
-          name,
-          value.replace(/\$\((\w+)\)/g, (_, word: keyof typeof known) => known[word]),
-        ]),
-      );
-      const mountPath = keyDirectoryOf(secureConfig(directory, id, environment));
+      const { container, environment, properties } = await podSettings(text, id - 1, "default");
+      const config = secureConfig(directory, id, environment, properties);
+      const mountPath = dirname(keyDirectoryOf(config));
       expect(container.volumeMounts).toContainEqual(expect.objectContaining({ mountPath }));
-    }
-    for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"]) {
-      expect(container[probe].httpGet.scheme).toBe("HTTPS");
+      // That volume has the keys of all brokers.
+      expect(container.volumeMounts).not.toContainEqual(
+        expect.objectContaining({ name: "secrets" }),
+      );
+      for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"]) {
+        expect(container[probe].httpGet.scheme).toBe("HTTPS");
+      }
     }
   });
 

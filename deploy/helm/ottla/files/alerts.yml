@@ -1,0 +1,364 @@
+# Alerts for an Ottla cluster. docs/runbook.md has a section for each, with its diagnosis and fix. If
+# you change a threshold, also change it in deploy/prometheus/tests.
+#   critical  act now: writes are failing, or data is at risk
+#   warning   investigate today
+groups:
+  - name: ottla-data
+    rules:
+      - alert: OttlaOfflinePartitions
+        expr: max by (cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          description: These partitions cannot be written or read until one of their replicas is back online.
+          runbook: docs/runbook.md#ottlaofflinepartitions
+      - alert: OttlaUnderMinIsr
+        expr: sum by (cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas"
+          description: Writes with acks=all to these partitions are rejected.
+          runbook: docs/runbook.md#ottlaunderminisr
+      - alert: OttlaUnderReplicated
+        expr: sum by (cluster) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions are under-replicated"
+          description: No data is lost, but one more failure may block writes.
+          runbook: docs/runbook.md#ottlaunderreplicated
+      - alert: OttlaUncleanLeaderElection
+        # increase() still sees the election if the broker that counted it has died since.
+        expr: >-
+          sum by (cluster)
+          (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: An unclean leader election may have lost acknowledged records
+          description: Records that were stored only on the unavailable replicas are lost.
+          runbook: docs/runbook.md#ottlauncleanleaderelection
+      - alert: OttlaDivergedReplica
+        expr: ottla_replica_diverged_count > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A follower on {{ $labels.instance }} holds committed records that its leader lacks
+          description: It may have the only copy, and stays out of the ISR until an operator decides.
+          runbook: docs/runbook.md#ottladivergedreplica
+
+  - name: ottla-controller
+    rules:
+      - alert: OttlaNoActiveController
+        # A broker that is down counts as not being the controller.
+        expr: >-
+          sum by (cluster)
+          (kafka_controller_kafkacontroller_activecontrollercount or 0 * up{job="ottla"}) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has no active controller
+          description: Leaders cannot be elected and topics cannot be created. Partitions that have a leader keep working.
+          runbook: docs/runbook.md#ottlanoactivecontroller
+      - alert: OttlaSeveralActiveControllers
+        expr: sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) > 1
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} brokers claim to be the active controller"
+          description: A partitioned controller normally steps down quickly, but this overlap has persisted.
+          runbook: docs/runbook.md#ottlaseveralactivecontrollers
+
+  - name: ottla-brokers
+    rules:
+      - alert: OttlaBrokerDown
+        expr: up{job="ottla"} == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Broker {{ $labels.instance }} is down"
+          description: The broker has exited, is hung, or is still recovering its logs. Other brokers lead its partitions.
+          runbook: docs/runbook.md#ottlabrokerdown
+      - alert: OttlaBrokerNotReady
+        expr: kafka_server_kafkaserver_brokerstate == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} is fenced or still starting"
+          description: The broker is up but leads no partitions. /health/ready gives the reason.
+          runbook: docs/runbook.md#ottlabrokernotready
+      - alert: OttlaEventLoopStalled
+        expr: max_over_time(nodejs_eventloop_lag_max_seconds{job="ottla"}[1m]) > 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} had an event loop stall of {{ $value | humanizeDuration }}"
+          description: During a stall the broker neither serves clients nor replicates.
+          runbook: docs/runbook.md#ottlaeventloopstalled
+      - alert: OttlaFileDescriptors
+        expr: process_open_fds{job="ottla"} / process_max_fds{job="ottla"} > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          description: When they run out, the broker cannot open logs or accept connections.
+          runbook: docs/runbook.md#ottlafiledescriptors
+      - alert: OttlaClientsRefused
+        expr: sum without (listener, reason) (increase(ottla_connections_refused_total{reason=~"open files limit|max[.]connections.*"}[5m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} is refusing client connections"
+          description: The broker has reached a connection limit.
+          runbook: docs/runbook.md#ottlaclientsrefused
+
+  - name: ottla-storage
+    rules:
+      - alert: OttlaDiskFilling
+        expr: ottla_storage_free_bytes / ottla_storage_total_bytes < 0.15
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of {{ $labels.directory }} on {{ $labels.instance }} is free"
+          description: The broker stops appending to a directory with less than 256 MiB free.
+          runbook: docs/runbook.md#ottladiskfilling
+      - alert: OttlaDiskFull
+        expr: ottla_storage_free_bytes < 320 * 1024 * 1024
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value | humanize1024 }}B of {{ $labels.directory }} on {{ $labels.instance }} are free"
+          description: Below 256 MiB free, the broker stops appending and its replicas drop out of the ISR.
+          runbook: docs/runbook.md#ottladiskfull
+      - alert: OttlaReplicaOffline
+        expr: kafka_server_replicamanager_offlinereplicacount > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} are offline"
+          description: A storage error took them offline. The broker retries opening them automatically.
+          runbook: docs/runbook.md#ottlareplicaoffline
+      - alert: OttlaDamageFound
+        expr: increase(ottla_storage_scrub_errors_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scrubber found a damaged segment on {{ $labels.instance }}"
+          description: The broker copies the replica again from its leader. The drive may be failing.
+          runbook: docs/runbook.md#ottladamagefound
+      - alert: OttlaDamageUnrepaired
+        expr: ottla_storage_damaged_replicas > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} damaged replicas on {{ $labels.instance }} cannot be repaired"
+          description: Too few other replicas are in sync. A read of the damaged records takes the replica offline.
+          runbook: docs/runbook.md#ottladamageunrepaired
+      - alert: OttlaLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} log directories on {{ $labels.instance }} are offline"
+          description: A drive is dead or failing. The broker rebuilds its replicas in the other directories.
+          runbook: docs/runbook.md#ottlalogdirectoryoffline
+      - alert: OttlaStorageHangs
+        expr: max_over_time(ottla_storage_oldest_operation_seconds[1m]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has not responded for {{ $value | humanizeDuration }}"
+          description: A broker with hung storage asks the controller to fence it.
+          runbook: docs/runbook.md#ottlastoragehangs
+      - alert: OttlaSlowDisk
+        expr: >-
+          histogram_quantile(0.99,
+          sum by (cluster, instance, le) (rate(ottla_log_flush_duration_seconds_bucket[5m]))) > 0.2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The p99 fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: This delays acks=all writes to every partition that the broker replicates.
+          runbook: docs/runbook.md#ottlaslowdisk
+
+  - name: ottla-uploads
+    rules:
+      - alert: OttlaUploadsLate
+        expr: ottla_remote_upload_pending_seconds > 900
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An upload of {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}"
+          description: Tiered topics grow on the local disks until their records reach the object store.
+          runbook: docs/runbook.md#ottlauploadslate
+      - alert: OttlaStoreSharedWithClone
+        expr: ottla_remote_deletion_stopped == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Another cluster with the id of {{ $labels.cluster }} has written to its object store"
+          description: Nothing is deleted from the store, so it keeps growing.
+          runbook: docs/runbook.md#ottlastoresharedwithclone
+
+  - name: ottla-consumers
+    rules:
+      - alert: OttlaConsumerLagGrowing
+        expr: >-
+          kafka_consumergroup_lag_sum > 1000
+          and delta(kafka_consumergroup_lag_sum[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has growing lag on {{ $labels.topic }}: {{ $value }} records"
+          description: The group consumes more slowly than producers write, or has stopped.
+          runbook: docs/runbook.md#ottlaconsumerlaggrowing
+      - alert: OttlaConsumerLate
+        expr: kafka_consumergroup_group_max_lag_seconds > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
+          description: This is the age of the oldest record that the group has not committed.
+          runbook: docs/runbook.md#ottlaconsumerlate
+      - alert: OttlaShareRecordsFailing
+        expr: increase(ottla_share_records_total{event="exhausted"}[10m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share groups on {{ $labels.instance }} gave up on records"
+          description: The records reached the delivery count limit and will not be delivered again.
+          runbook: docs/runbook.md#ottlasharerecordsfailing
+
+  - name: ottla-transactions
+    rules:
+      - alert: OttlaTransactionOpenTooLong
+        expr: ottla_transaction_oldest_open_seconds > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A transaction that {{ $labels.instance }} coordinates has been open for {{ $value | humanizeDuration }}"
+          description: It blocks read_committed consumers of its partitions.
+          runbook: docs/runbook.md#ottlatransactionopentoolong
+      # The default transaction.max.timeout.ms is 15 minutes. Raise the threshold with that setting.
+      - alert: OttlaTransactionHanging
+        expr: ottla_partition_open_transaction_max_age_seconds > 1200
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A partition on {{ $labels.instance }} has had an open transaction for {{ $value | humanizeDuration }}"
+          description: It has outlived the maximum transaction timeout, and blocks read_committed consumers and compaction.
+          runbook: docs/runbook.md#ottlatransactionhanging
+
+  - name: ottla-backups
+    rules:
+      - alert: OttlaBackupLate
+        expr: max by (cluster) (ottla_backup_late) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled backups are late"
+          description: The newest complete restore point is more than two intervals old.
+          runbook: docs/runbook.md#ottlabackuplate
+  - name: ottla-tls
+    rules:
+      - alert: OttlaCertificateExpiring
+        expr: min by (cluster, job, instance) (ottla_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days"
+          description: Clients and other brokers cannot connect once it has expired.
+          runbook: docs/runbook.md#ottlacertificateexpiring
+      - alert: OttlaCertificateReloadFailing
+        expr: max by (cluster, job, instance) (ottla_tls_reload_failing) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its changed TLS files"
+          description: The previous files stay in use, but the broker would not start again.
+          runbook: docs/runbook.md#ottlacertificatereloadfailing
+
+  - name: ottla-monitor
+    rules:
+      - alert: OttlaProbesFailing
+        expr: >-
+          sum by (cluster) (rate(ottla_monitor_probes_total{result!="ok"}[2m]))
+          / sum by (cluster) (rate(ottla_monitor_probes_total[2m])) > 0.05
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "More than 5 % of the monitor's probes fail"
+          description: Clients cannot write records or read them back in time.
+          runbook: docs/runbook.md#ottlaprobesfailing
+      - alert: OttlaProbeBrokerUnavailable
+        expr: max by (cluster, broker) (ottla_monitor_broker_available) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.broker }} serves no probes"
+          description: It is down, unreachable for clients, or leads no probe partition.
+          runbook: docs/runbook.md#ottlaprobebrokerunavailable
+      - alert: OttlaProbesSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (cluster, broker, le)
+          (rate(ottla_monitor_end_to_end_latency_seconds_bucket[5m]))) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Probes through broker {{ $labels.broker }} are slow"
+          description: The p99 of the end-to-end latency is above 500 ms.
+          runbook: docs/runbook.md#ottlaprobesslow
+      - alert: OttlaProbesLost
+        expr: sum by (cluster) (increase(ottla_monitor_records_lost_total[10m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Acknowledged probe records were lost"
+          description: Other topics may have lost acknowledged records too.
+          runbook: docs/runbook.md#ottlaprobeslost
+      - alert: OttlaProbesDuplicated
+        expr: sum by (cluster) (increase(ottla_monitor_records_duplicated_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Probe records were duplicated"
+          description: An idempotent producer had a record stored twice.
+          runbook: docs/runbook.md#ottlaprobesduplicated
+      - alert: OttlaMonitorDown
+        expr: up{job="ottla-monitor"} == 0 or ottla_monitor_topic_ready == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The monitor at {{ $labels.instance }} is not working"
+          description: It cannot be scraped, or cannot read or maintain its probe topic.
+          runbook: docs/runbook.md#ottlamonitordown

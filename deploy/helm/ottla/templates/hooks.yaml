@@ -1,0 +1,84 @@
+{{- $name := include "ottla.name" . }}
+{{- $v := .Values }}
+{{- $drain := printf "%s-drain" $name }}
+{{- $events := "pre-upgrade,pre-rollback" }}
+{{- $rule := dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) "verbs" (list "get" "patch") }}
+{{- include "ottla.account" (list . $drain (list $rule) (include "ottla.hook" (list $events 0) | fromJson)) }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $drain }}
+  labels: {{ include "ottla.labels" (list . $drain) }}
+  annotations: {{ include "ottla.hook" (list $events 2) }}
+spec:
+  backoffLimit: 1
+  template:
+    metadata:
+      labels: {{ include "ottla.labels" (list . $drain) }}
+    spec:
+      {{- include "ottla.pod" . | nindent 6 }}
+      serviceAccountName: {{ $drain }}
+      restartPolicy: Never
+      containers:
+        {{- $spec := merge (dict "statefulSet" $name "replicas" $v.replicas) (pick $v.scaling "throttleBytesPerSecond" "allowFewerRacks") }}
+        - {{ include "ottla.task" (list . "drain" $spec) | indent 10 | trim }}
+          {{- include "ottla.client" (list . "admin" "login") | nindent 10 }}
+      {{- if $v.security.enabled }}
+      volumes: {{- include "ottla.loginVolume" (list . "login" "admin") | nindent 8 }}
+      {{- end }}
+
+{{- $users := without (include "ottla.users" . | fromJson | keys | sortAlpha) "admin" "monitor" }}
+{{- $spec := dict "brokers" $v.replicas "topics" $v.topics "users" (include "ottla.setupUsers" (prepend $users .) | fromJsonArray) }}
+{{- /* Without access to the cluster, as in `helm template`, every upgrade counts as adding brokers. */}}
+{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
+{{- if and $v.scaling.rebalance (lt (int $before) (int $v.replicas)) }}
+{{- $_ := set $spec "rebalance" (pick $v.scaling "throttleBytesPerSecond") }}
+{{- end }}
+{{- if or $users $v.topics $spec.rebalance }}
+{{- $setup := printf "%s-setup" $name }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $setup }}
+  labels: {{ include "ottla.labels" (list . $setup) }}
+  annotations: {{ include "ottla.hook" (list "post-install,post-upgrade" 0) }}
+spec:
+  backoffLimit: 2
+  template:
+    metadata:
+      labels: {{ include "ottla.labels" (list . $setup) }}
+    spec:
+      {{- include "ottla.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      containers:
+        - {{ include "ottla.task" (list . "setup" $spec) | indent 10 | trim }}
+          {{- include "ottla.client" (list . "admin" "login") | nindent 10 }}
+      {{- if $v.security.enabled }}
+      volumes: {{- include "ottla.loginVolume" (concat (list . "login" "admin") $users) | nindent 8 }}
+      {{- end }}
+{{- end }}
+---
+{{- $test := printf "%s-test" $name }}
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ $test }}
+  labels: {{ include "ottla.labels" (list . $test) }}
+  annotations: { helm.sh/hook: test, helm.sh/hook-delete-policy: before-hook-creation }
+spec:
+  {{- include "ottla.pod" . | nindent 2 }}
+  automountServiceAccountToken: false
+  restartPolicy: Never
+  containers:
+    # Writes records through every broker and reads them back.
+    - name: test
+      {{- include "ottla.container" . | nindent 6 }}
+      args: [monitor, --once, --timeout-ms, "120000", --probe-timeout-ms, "20000"]
+      resources: {{- toYaml $v.taskResources | nindent 8 }}
+      {{- include "ottla.client" (list . "admin" "login") | nindent 6 }}
+  {{- if $v.security.enabled }}
+  volumes: {{- include "ottla.loginVolume" (list . "login" "admin") | nindent 4 }}
+  {{- end }}

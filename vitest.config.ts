@@ -64,11 +64,7 @@ const separate = [
   },
 ];
 
-/** What `npm test` runs. */
-const main = {
-  name: "main",
-  include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
-  exclude: [...configDefaults.exclude, ...separate.flatMap(({ include }) => include)],
+const common = {
   // Tests of real brokers mostly wait for timeouts, so a small machine runs two workers per core.
   // The cap limits the memory that their clusters take.
   maxWorkers: Math.min(2 * availableParallelism(), 8),
@@ -76,15 +72,38 @@ const main = {
   ...timeouts(600_000, 120_000),
 };
 
+/**
+ * Loading the source takes longer than most of these files' tests, so they share their workers. They
+ * must not leave a global changed. A file that mocks a module is named `*.mocked.test.ts`.
+ */
+const pure = {
+  ...common,
+  name: "pure",
+  isolate: false,
+  include: [
+    "test/{golden,history}/**/*.test.ts",
+    "test/unit/{config,core,server}/**/!(*.mocked).test.ts",
+  ],
+};
+
+const main = {
+  ...common,
+  name: "main",
+  include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
+  exclude: [...configDefaults.exclude, ...[pure, ...separate].flatMap(({ include }) => include)],
+};
+
 /** A plain `vitest run` must not start containers or a browser, so the others need `--project`. */
-const projects = process.argv.some((word) => word.startsWith("--project"))
-  ? [main, ...separate]
-  : [main];
+const groups = process.argv.some((word) => word.startsWith("--project"))
+  ? [[main, pure], ...separate.map((project) => [project])]
+  : [[main, pure]];
 
 export default defineConfig({
   test: {
     reporters: ["default"],
-    // Projects that run together take turns, because each one fills the machine.
-    projects: projects.map((test, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } })),
+    // Groups that run together take turns, because each one fills the machine.
+    projects: groups.flatMap((projects, groupOrder) =>
+      projects.map((test) => ({ test: { ...test, sequence: { groupOrder } } })),
+    ),
   },
 });

@@ -44,10 +44,10 @@ test("a directory that is not ours is refused, and the lock given back", async (
   const meta = (await files.read("/data/meta.json"))!;
   await files.replace("/data/meta.json", utf8("{"));
   await expect(open()).rejects.toMatchObject({ code: "DIRECTORY_DAMAGED" });
-  await files.replace("/data/meta.json", utf8(text(meta).replace('"version": 1', '"version": 9')));
+  await files.replace("/data/meta.json", utf8(text(meta).replace('"version": 1', '"version": 99')));
   await expect(open()).rejects.toMatchObject({
     code: "NEWER_RELEASE_REQUIRED",
-    message: expect.stringContaining("is at format version 9, which a newer release"),
+    message: expect.stringContaining("is at format version 99, which a newer release"),
   });
   await files.remove("/data/meta.json");
   await expect(open()).rejects.toMatchObject({ code: "DIRECTORY_DAMAGED" });

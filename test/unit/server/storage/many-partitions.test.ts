@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { defaultJournalBytes } from "../../../../src/server/storage/journal/default-size.ts";
 import { Journal } from "../../../../src/server/storage/journal/journal.ts";
@@ -114,6 +114,7 @@ test("the default journal grows with the replicas, from 64 to 256 MiB", () => {
 
 test("a journal follows its directory's replicas, unless its limit is set", async () => {
   const resize = vi.spyOn(Journal.prototype, "resize");
+  onTestFinished(() => resize.mockRestore());
   const limited = await start(["/limited"], defaultJournalBytes(0));
   await limited.open(replica(0), TOPIC_CONFIG);
   expect(resize).not.toHaveBeenCalled();

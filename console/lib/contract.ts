@@ -1,3 +1,4 @@
 /** The types of `/api/v1`. Nothing else from src/ reaches the browser. */
+export type * from "../../src/api/http/v1/backups-contract.ts";
 export type * from "../../src/api/http/v1/contract.ts";
 export type * from "../../src/api/http/v1/operations-contract.ts";

@@ -97,6 +97,29 @@ it("rebalances, throttles, cancels and decommissions", async () => {
   expect((await admin.describeCluster()).brokers.map(({ id }) => id)).toEqual([1]);
 });
 
+it("makes a backup, and shows it and a topic's remote size", async () => {
+  await using cluster = await startCluster({ brokers: 1, objectStore: true });
+  const { bootstrapServers, consoleUrl } = cluster;
+  await using admin = new Admin({ bootstrapServers });
+  await admin.createTopics([{ name: "orders", partitions: 1 }]);
+  await using producer = new Producer({ bootstrapServers });
+  await producer.send({ topic: "orders", value: new Uint8Array(100_000) });
+
+  await page.goto(consoleUrl!);
+  await shows("None yet");
+  await click("Back up now");
+  await submit("Start");
+  await page.getByText(/, \d+ topics?, \d/).scrollIntoViewIfNeeded();
+  expect((await admin.listRestorePoints()).points).toHaveLength(1);
+  await expectAccessible("backups");
+
+  await page.getByRole("link", { name: "Topics", exact: true }).click();
+  await shows("Remote size");
+  await expectAccessible("remote-size");
+  await page.getByRole("link", { name: "orders", exact: true }).click();
+  await page.getByText(/KiB in the object store/).waitFor();
+});
+
 it("offers the upgrade once the brokers run a new release", async () => {
   const directory = mkdtempSync(join(tmpdir(), "ottla-console-upgrade-"));
   let running: BrokerProcess | undefined;

@@ -1,4 +1,4 @@
-/** The first page: health in sentences, totals, replication, throughput and brokers. */
+/** The first page: health in sentences, totals, replication, throughput, brokers and backups. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useClusterState } from "../../lib/cluster.ts";
@@ -9,6 +9,7 @@ import { Button } from "../../ui/button.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
+import { Backups } from "./backups.tsx";
 import { BrokerTable } from "./broker-table.tsx";
 import { Replication } from "./replication.tsx";
 import { AsOf, MarkedIfStale } from "./stale.tsx";
@@ -33,6 +34,7 @@ export function ClusterPage(): VNode {
             <Card title="Brokers" aside={<AsOf cluster={cluster} />}>
               <BrokerTable cluster={cluster} />
             </Card>
+            <Backups cluster={cluster} />
           </MarkedIfStale>
         )}
       </Loaded>

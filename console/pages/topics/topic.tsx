@@ -66,6 +66,7 @@ export function TopicView({ name, tab }: { name: string; tab: string | undefined
     count(topic.replicationFactor, "replica"),
     ...(topic.records === null ? [] : [count(topic.records, "record")]),
     ...(topic.sizeBytes === null ? [] : [size(topic.sizeBytes)]),
+    ...(topic.remoteSizeBytes === 0 ? [] : [`${size(topic.remoteSizeBytes)} in the object store`]),
   ];
   return (
     <Page

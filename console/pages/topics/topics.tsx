@@ -68,6 +68,14 @@ const COLUMNS: readonly Column<Topic>[] = [
   },
 ];
 
+const REMOTE_SIZE: (typeof COLUMNS)[number] = {
+  title: "Remote size",
+  sort: (row) => row.remoteSizeBytes,
+  number: true,
+  wideOnly: true,
+  cell: ({ remoteSizeBytes }) => size(remoteSizeBytes),
+};
+
 export function TopicsSection(): VNode {
   const [, name, tab] = segments();
   return name === undefined ? <TopicList /> : <TopicView key={name} name={name} tab={tab} />;
@@ -107,11 +115,12 @@ function TopicList(): VNode {
                 </Empty>
               );
             }
+            const hasRemote = page.topics.some(({ remoteSizeBytes }) => remoteSizeBytes > 0);
             return (
               <>
                 <Table
                   label="List of topics"
-                  columns={COLUMNS}
+                  columns={hasRemote ? [...COLUMNS, REMOTE_SIZE] : COLUMNS}
                   rows={page.topics}
                   rowKey={({ name }) => name}
                   rowHref={({ name }) => topicHref(name)}

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { isBrokerVariable } from "../../src/main/environment.ts";
 import {
   formatProperties,
@@ -32,6 +33,7 @@ export class MixedCluster implements AsyncDisposable {
   static async create(
     count: number,
     settings: Readonly<Record<string, string>>,
+    { objectStore = false }: { readonly objectStore?: boolean } = {},
   ): Promise<MixedCluster> {
     const ports = [...(await freePorts(count * 4))];
     const brokers = Array.from({ length: count }, (_, index) => ({
@@ -42,6 +44,11 @@ export class MixedCluster implements AsyncDisposable {
       internalPort: ports.pop()!,
     }));
     const cluster = new MixedCluster(await mkdtemp(join(tmpdir(), "ottla-release-")), brokers);
+    const all = new Map(Object.entries(settings));
+    if (objectStore) {
+      await mkdir(cluster.store);
+      all.set("remote.log.storage.url", pathToFileURL(cluster.store).href);
+    }
     for (const broker of brokers) {
       // A relative path keeps this machine's paths out of the data.
       const logDirs = ["data"];
@@ -49,7 +56,7 @@ export class MixedCluster implements AsyncDisposable {
       await mkdir(cluster.dataOf(broker.id), { recursive: true });
       writeFileSync(
         cluster.#pathOf(broker.id, "broker.properties"),
-        formatProperties(new Map([...own, ...Object.entries(settings)])),
+        formatProperties(new Map([...own, ...all])),
       );
     }
     return cluster;
@@ -61,6 +68,11 @@ export class MixedCluster implements AsyncDisposable {
 
   get kafkaBootstrapServers(): string[] {
     return this.#brokers.map(({ kafkaPort }) => `${LOOPBACK}:${kafkaPort}`);
+  }
+
+  /** The directory of the object store, if the cluster has one. */
+  get store(): string {
+    return join(this.directory, "store");
   }
 
   dataOf(id: number): string {

@@ -2,8 +2,12 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
-import { SECURITY_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
+import {
+  REMOTE_STORAGE_METADATA_VERSION,
+  SECURITY_METADATA_VERSION,
+} from "../../../src/core/model/metadata-version.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
+import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
 import { OPEN_TOPIC } from "./transactions.ts";
@@ -14,9 +18,9 @@ export type Shutdown = (typeof SHUTDOWNS)[number];
 export function filesOf(
   fixtures: FixtureSet,
   shutdown: Shutdown,
-): { readonly archive: string; readonly manifest: string } {
+): { readonly archive: string; readonly store: string; readonly manifest: string } {
   const stem = join(fixturesOf(fixtures), shutdown);
-  return { archive: `${stem}.tar.gz`, manifest: `${stem}.json` };
+  return { archive: `${stem}.tar.gz`, store: `${stem}.store.tar.gz`, manifest: `${stem}.json` };
 }
 
 /** Of the broker that writes a fixture and of the one that opens it. Nothing may expire with age. */
@@ -30,13 +34,26 @@ export const BROKER_SETTINGS: Readonly<Record<string, string>> = {
 };
 
 /** ACLs can be stored and listed only with an authorizer. */
-export function brokerSettingsOf(formatVersion: number): Readonly<Record<string, string>> {
-  if (formatVersion < SECURITY_METADATA_VERSION) return BROKER_SETTINGS;
-  return {
+const SECURITY_SETTINGS = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "super.users": "User:ANONYMOUS",
+};
+
+const STORE_SETTINGS = {
+  "backup.retention.ms": "-1",
+  "remote.log.manager.task.interval.ms": "200",
+  "log.retention.check.interval.ms": "200",
+};
+
+/** One broker, not yet started, with the settings that a format's data needs. */
+export function clusterFor(formatVersion: number): Promise<MixedCluster> {
+  const objectStore = formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
+  const settings = {
     ...BROKER_SETTINGS,
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": "User:ANONYMOUS",
+    ...(formatVersion >= SECURITY_METADATA_VERSION && SECURITY_SETTINGS),
+    ...(objectStore && STORE_SETTINGS),
   };
+  return MixedCluster.create(1, settings, { objectStore });
 }
 
 export interface Manifest {

@@ -1,16 +1,19 @@
 /** The current build opens the data directories of each release and each format. */
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
-import { MixedCluster } from "../mixed-cluster.ts";
+import type { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import {
   acquireJobs,
@@ -23,7 +26,14 @@ import {
   storedGroupSettings,
   withKafka,
 } from "./groups.ts";
-import { brokerSettingsOf, filesOf, type Manifest, readContents, SHUTDOWNS } from "./manifest.ts";
+import {
+  type Contents,
+  clusterFor,
+  filesOf,
+  type Manifest,
+  readContents,
+  SHUTDOWNS,
+} from "./manifest.ts";
 import { JOB } from "./reassignment-job.ts";
 import { ACL, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
@@ -44,11 +54,13 @@ const fixtures = [...RELEASES, ...FORMATS].flatMap((set) =>
 // The tests of a fixture share one broker, and run in order.
 describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, files) => {
   const { contents, producer }: Manifest = JSON.parse(readFileSync(files.manifest, "utf8"));
+  const hasStore = contents.metadataVersion >= REMOTE_STORAGE_METADATA_VERSION;
   let cluster: MixedCluster;
 
   beforeAll(async () => {
-    cluster = await MixedCluster.create(1, brokerSettingsOf(contents.metadataVersion));
+    cluster = await clusterFor(contents.metadataVersion);
     execFileSync("tar", ["-xzf", files.archive, "-C", cluster.dataOf(1)]);
+    if (hasStore) execFileSync("tar", ["-xzf", files.store, "-C", cluster.store]);
     await cluster.start(1, build);
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -56,6 +68,30 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
   it("has every topic, record, group offset and setting", async () => {
     expect(await readContents(build, cluster.bootstrapServers)).toEqual(contents);
   });
+
+  if (hasStore) {
+    it("has a restore point that is whole", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      const { objectsCount, damaged } = await admin.verifyBackup();
+      expect(objectsCount).toBeGreaterThan(0);
+      expect(damaged).toEqual([]);
+    });
+
+    it("restores the point into an empty cluster", async () => {
+      await using empty = await clusterFor(contents.metadataVersion);
+      await empty.start(1, build);
+      const restore = ["cluster", "restore", pathToFileURL(cluster.store).href];
+      const target = ["--bootstrap-server", empty.bootstrapServers[0]!];
+      await promisify(execFile)(process.execPath, [build.command, ...restore, ...target]);
+      const recordsOf = ({ topics }: Contents) =>
+        Object.entries(topics).map(([name, { partitions }]) => [name, partitions]);
+      const restored = await readContents(build, empty.bootstrapServers);
+      expect(Object.fromEntries(recordsOf(restored))).toEqual(
+        Object.fromEntries(recordsOf(contents)),
+      );
+      expect(restored.groups["readers"]).toEqual(contents.groups["readers"]);
+    });
+  }
 
   if (contents.metadataVersion >= SECURITY_METADATA_VERSION) {
     it("has the ACL, the user and the quota", async () => {

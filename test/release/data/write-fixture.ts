@@ -8,23 +8,18 @@ import type { Admin, NewTopic } from "../../../src/client/index.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
-import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
-import {
-  brokerSettingsOf,
-  filesOf,
-  type Manifest,
-  readContents,
-  type Shutdown,
-} from "./manifest.ts";
+import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
 import { writeReassignmentJob } from "./reassignment-job.ts";
+import { writeTieredTopic } from "./remote-storage.ts";
 import { writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
@@ -58,7 +53,7 @@ export async function writeFixture(
   fixtures: FixtureSet,
   shutdown: Shutdown,
 ): Promise<void> {
-  await using cluster = await MixedCluster.create(1, brokerSettingsOf(fixtures.formatVersion));
+  await using cluster = await clusterFor(fixtures.formatVersion);
   const { bootstrapServers, kafkaBootstrapServers } = cluster;
   await cluster.start(1, build);
   await using admin = new build.sdk.Admin({ bootstrapServers });
@@ -92,16 +87,21 @@ export async function writeFixture(
     if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)
       await writeShareGroup(build, bootstrapServers, client);
   });
+  const hasStore = formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
+  if (hasStore) await writeTieredTopic(build, bootstrapServers, admin);
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);
   const open = hasTransactions
     ? await openTransaction(build, bootstrapServers, kafkaBootstrapServers)
     : undefined;
+  if (hasStore) await admin.createBackup();
   await (shutdown === "killed" ? cluster.kill(1) : cluster.stop(1));
   await open?.close({ timeoutMs: 0 });
   const files = filesOf(fixtures, shutdown);
-  archive(cluster.dataOf(1), files.archive, [cluster.directory, `${homedir()}/`]);
+  const localPaths = [cluster.directory, `${homedir()}/`];
+  archive(cluster.dataOf(1), files.archive, localPaths, [/\/values$/, /^snapshots\//, /\.ldb$/]);
+  if (hasStore) archive(cluster.store, files.store, localPaths, [/\.point$/]);
   const manifest: Manifest = { contents, producer: { ...producer, batches } };
   writeFileSync(files.manifest, `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
@@ -205,7 +205,12 @@ async function changeMetadata(admin: Admin): Promise<void> {
 }
 
 /** Needs GNU tar. */
-function archive(data: string, target: string, localPaths: readonly string[]): void {
+function archive(
+  data: string,
+  target: string,
+  localPaths: readonly string[],
+  expectedFiles: readonly RegExp[],
+): void {
   const files = readdirSync(data, { recursive: true, encoding: "utf8" }).filter((file) =>
     statSync(join(data, file)).isFile(),
   );
@@ -217,7 +222,7 @@ function archive(data: string, target: string, localPaths: readonly string[]): v
       assert.ok(!localPaths.some((path) => bytes.includes(path)), `${file} holds a local path`);
     }
   }
-  for (const expected of [/\/values$/, /^snapshots\//, /\.ldb$/]) {
+  for (const expected of expectedFiles) {
     assert.ok(
       files.some((file) => expected.test(file)),
       `no file matches ${expected}`,

@@ -138,7 +138,7 @@ test("a damaged object stops the restore, which continues once the object is bac
     requestTimeoutMs: 500,
   });
   await expect(early.send({ topic: "jobs", value: "too early" })).rejects.toThrow();
-  const { stderr, stdout } = await restore(url, "--json");
+  const { stderr, stdout } = await restore(url, "--output", "json");
   expect(jsonLines(stdout), stderr).toMatchObject([{ isResumed: true, usersCount: 1 }]);
 });
 

@@ -6,6 +6,7 @@
  * forgotten, because sequences run on across classic transactions. Source: KIP-98, KIP-360.
  */
 
+import { RETIRED_PRODUCER_IDS } from "../../../../src/server/tiering/restore/core/batches.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
@@ -91,7 +92,9 @@ export function noDuplicates(context: RunContext): Invariant {
       const start = logStart(context, log.node, log.key);
       // Segments that are out of the log go from the disk one by one, in any order.
       const before = (neighbour?.endOffset ?? 0) <= start ? undefined : neighbour;
-      const first = start === 0 && (batch.baseOffset === 0 || log.startOffset === 0);
+      // A backup may begin amid a producer's batches.
+      const isOfBackup = batch.producerId >= RETIRED_PRODUCER_IDS;
+      const first = !isOfBackup && start === 0 && (batch.baseOffset === 0 || log.startOffset === 0);
       const expected =
         before === undefined
           ? first && !wroteToEarlierTopic(log, batch)

@@ -15,6 +15,7 @@ import { Cluster } from "../../cluster/cluster.ts";
 import { bootstrapServers } from "../../cluster/cluster-config.ts";
 import { startProductionBroker } from "../../cluster/production-broker.ts";
 import { allInvariants } from "../../invariants/all.ts";
+import { logStart } from "../../observers/run-context.ts";
 import { SimNode } from "../../world/sim-node.ts";
 import { createIncarnation } from "../../world/sim-ports.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
@@ -231,8 +232,7 @@ const tieredTopic = scenario(
     const untilTiered = (name: string): Promise<void> =>
       script.until(`${name} has no local records`, () => {
         const { id, partitions } = topicByName(script.image, name)!;
-        const log = cluster.logs.log(cluster.nodeOf(partitions[0]!.leader), partitionKey(id, 0));
-        return log?.startOffset === 5;
+        return logStart(cluster, cluster.nodeOf(partitions[0]!.leader), partitionKey(id, 0)) === 5;
       });
     const fill = async (): Promise<void> => {
       const configs = { "remote.storage.enable": "true", "local.retention.ms": "500" };

@@ -52,7 +52,7 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /errorCode$/,
     ottla: /^0$/,
     because:
-      "Tiered storage settings are accepted and have no effect: all data stays on the brokers. Kafka refuses them unless tiered storage is enabled",
+      "Without an object store, tiered storage settings are accepted and have no effect: all data stays on the brokers. Kafka refuses them unless tiered storage is enabled",
   },
   {
     api: "Fetch",

@@ -810,6 +810,27 @@ tests:
               summary: "Acknowledged probe records were lost"
               description: "Other topics may have lost acknowledged records too."
               runbook: "docs/runbook.md#ottlaprobeslost"
+  - name: "an object of a tiered topic is damaged"
+    interval: 1m
+    input_series:
+      - series: 'ottla_remote_damaged_reads_total{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 0 0 3x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaRemoteObjectDamaged
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaRemoteObjectDamaged
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "broker-1:9292 found a missing or damaged object of a tiered topic"
+              description: "Consumers cannot read past it. The object store may hold the only copy of its records."
+              runbook: "docs/runbook.md#ottlaremoteobjectdamaged"
   - name: "monitor: probe records were duplicated"
     interval: 1m
     input_series:

@@ -368,6 +368,10 @@ async function printDescription(
     `Topic: ${name}  TopicId: ${id}  PartitionCount: ${partitionCount}  ReplicationFactor: ${replicationFactor}  Configs: ${printable(changed.join(","))}`,
   );
   const head = ["Topic", "Partition", "Leader", "Replicas", "Isr", "Elr", "LastKnownElr"];
+  const hasRemote = topic.partitions.some(
+    ({ partition }) => (usageOf(name, partition).remoteSizeBytes ?? 0) > 0,
+  );
+  const sizes = hasRemote ? ["Size", "RemoteSize"] : ["Size"];
   const rows = topic.partitions.map((each) => {
     const usage = usageOf(name, each.partition);
     return [
@@ -382,9 +386,10 @@ async function printDescription(
       usage.highWatermark ?? "-",
       usage.recordsCount ?? "-",
       formatSize(usage.sizeBytes),
+      ...(hasRemote ? [formatSize(usage.remoteSizeBytes)] : []),
     ];
   });
-  await writeLine(formatTable([...head, "Start", "End", "Records", "Size"], rows));
+  await writeLine(formatTable([...head, "Start", "End", "Records", ...sizes], rows));
   if (options.configs) {
     const settings = entries.map(({ key, value, source, hasEffect }) => [
       key,

@@ -15,6 +15,8 @@ export interface ReplicaSize extends TopicPartition {
   readonly sizeBytes: number;
   /** How many records the replica is behind the high watermark that it knows. */
   readonly offsetLag: number;
+  /** Set if the partition has batches in the object store, for tiered storage or backups. */
+  readonly remoteSizeBytes?: number;
   /** Set for the unfinished copy of a replica that is moving to this directory. */
   readonly future?: true;
 }
@@ -49,9 +51,12 @@ export async function describeLogDirs(
   const { logDirs } = await callBroker(cluster, brokerId, "DescribeLogDirs", {}, options);
   return logDirs.map(({ offline, path, replicas, totalBytes, usableBytes }) => ({
     path,
-    replicas: replicas.map(({ future, offsetLag, partition, sizeBytes, topic }) => {
-      return { topic, partition, sizeBytes, offsetLag, ...(future ? { future } : {}) };
-    }),
+    replicas: replicas.map(
+      ({ future, offsetLag, partition, remoteSizeBytes, sizeBytes, topic }) => {
+        const remote = remoteSizeBytes > 0 ? { remoteSizeBytes } : {};
+        return { topic, partition, sizeBytes, offsetLag, ...remote, ...(future ? { future } : {}) };
+      },
+    ),
     totalBytes,
     usableBytes,
     ...(offline ? { offline } : {}),

@@ -113,6 +113,7 @@ export function healCore(
 export function healWhole(stage: Stage): void {
   stage.end();
   stage.note("everything heals");
+  stage.cluster.bucket?.heal();
   stage.cluster.network.healAll();
   for (const broker of stage.cluster.brokers) bringUp(stage, broker);
 }

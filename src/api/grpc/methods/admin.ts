@@ -2,6 +2,7 @@
 
 import type { ConfigOperation } from "../../../core/metadata/commands.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
+import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { withoutSecrets } from "../../../core/metadata/secret-configs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
@@ -302,7 +303,15 @@ async function describeLogDirs(
   { broker }: AdminCall,
 ): Promise<ottla.v1.DescribeLogDirsResponse.$Properties> {
   const directories = await broker.describeLogDirectories();
-  return { logDirs: directories.map((each) => ({ ...each, replicas: [...each.replicas] })) };
+  const image = broker.image();
+  const logDirs = directories.map((each) => ({
+    ...each,
+    replicas: each.replicas.map((one) => {
+      const remote = remoteLogOf(image, image.topicIds.get(one.topic) ?? "", one.partition);
+      return { ...one, remoteSizeBytes: remote?.sizeBytes ?? 0 };
+    }),
+  }));
+  return { logDirs };
 }
 
 async function alterReplicaLogDirs(

@@ -19,6 +19,8 @@ export interface ReplicaUsage {
 export interface PartitionUsage extends Usage {
   readonly logStartOffset: number | null;
   readonly highWatermark: number | null;
+  /** In the object store, for tiered storage or backups. */
+  readonly remoteSizeBytes: number | null;
   /** The replicas on the brokers that answered. */
   readonly replicas: readonly ReplicaUsage[];
 }
@@ -53,11 +55,13 @@ export async function fetchUsage(
       .map(({ leader, partition }) => ({ topic, partition, leader })),
   );
   const sizes = new Map<string, readonly ReplicaUsage[]>();
+  const remoteSizes = new Map<string, number>();
   const fetchSizes = async (brokerId: number): Promise<void> => {
     const directories = await admin.describeLogDirs(brokerId, { timeoutMs: PATIENCE_MS });
     for (const replica of directories.flatMap(({ replicas }) => replicas)) {
       const { offsetLag, sizeBytes } = replica;
       const key = keyOf(replica);
+      remoteSizes.set(key, replica.remoteSizeBytes ?? 0);
       if (described.has(key))
         sizes.set(key, [...(sizes.get(key) ?? []), { brokerId, sizeBytes, offsetLag }]);
     }
@@ -77,6 +81,7 @@ export async function fetchUsage(
       replicas,
       logStartOffset: log?.start ?? null,
       highWatermark: log?.end ?? null,
+      remoteSizeBytes: remoteSizes.get(key) ?? null,
       recordsCount: log === undefined ? null : Math.max(0, log.end - log.start),
       sizeBytes: replicas.find(({ brokerId }) => brokerId === leader)?.sizeBytes ?? null,
     };

@@ -38,7 +38,7 @@ export class RemoteReader implements RemoteTier {
 
   get isVerified(): boolean {
     const { objects } = this.#store.ports;
-    return objects !== undefined && !("isVerified" in objects && objects.isVerified === false);
+    return objects !== undefined && objects.isVerified !== false;
   }
 
   settings(): RemoteSettings {

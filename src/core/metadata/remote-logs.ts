@@ -1,5 +1,6 @@
 /** What the metadata log knows of the object store: each partition's manifest, and the cluster's tokens. */
 import { assert } from "../base/assert.ts";
+import type { ErrorCode } from "../model/errors.ts";
 import type {
   BrokerEpoch,
   BrokerId,
@@ -10,9 +11,7 @@ import type {
   TopicPartition,
 } from "../model/ids.ts";
 import { byCodeUnits } from "../security/order.ts";
-import type { ItemError } from "./commands.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
-import type { MetadataImage } from "./image.ts";
 
 /** The offsets `[startOffset, endOffset)` of a partition are in the store. */
 export interface RemoteLog {
@@ -55,6 +54,11 @@ export interface RemoteLogCommit extends RemoteLog, TopicPartition {
   readonly leaderEpoch: LeaderEpoch;
 }
 
+interface CommitRefusal {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
 export interface RemoteLogRequests {
   readonly "commit-remote-logs": {
     readonly request: {
@@ -63,7 +67,7 @@ export interface RemoteLogRequests {
       readonly partitions: readonly RemoteLogCommit[];
     };
     /** In the order of the request. */
-    readonly reply: { readonly errors: readonly (ItemError | null)[] };
+    readonly reply: { readonly errors: readonly (CommitRefusal | null)[] };
   };
   readonly "add-remote-token": {
     /** `stored` has the tokens that the sender found in the store. */
@@ -72,9 +76,15 @@ export interface RemoteLogRequests {
   };
 }
 
+/** The part of a metadata image that this file reads. */
+interface RemoteImage {
+  readonly remoteLogs: RemoteLogs;
+  readonly remoteTokens: readonly string[];
+}
+
 /** Undefined if the partition has no manifest. */
 export function remoteLogOf(
-  image: MetadataImage,
+  image: RemoteImage,
   topicId: TopicId,
   partition: PartitionIndex,
 ): StoredRemoteLog | undefined {
@@ -83,11 +93,9 @@ export function remoteLogOf(
 }
 
 /** 0 before the partition's first commit. */
-export function remoteRevisionOf(image: MetadataImage, at: TopicPartition): number {
+export function remoteRevisionOf(image: RemoteImage, at: TopicPartition): number {
   return image.remoteLogs.get(at.topicId)?.get(at.partition)?.revision ?? 0;
 }
-
-type RemoteImage = Pick<MetadataImage, "remoteLogs" | "remoteTokens">;
 
 export class RemoteDelta {
   readonly changed = new Map<TopicId, Set<PartitionIndex>>();
@@ -117,7 +125,10 @@ export class RemoteDelta {
     }
   }
 
-  replay(record: RemoteLogRecord | RemoteTokensRecord, topics: MetadataImage["topics"]): void {
+  replay(
+    record: RemoteLogRecord | RemoteTokensRecord,
+    topics: ReadonlyMap<TopicId, { readonly partitions: readonly unknown[] }>,
+  ): void {
     if (record.type === "remote-tokens") {
       this.#tokens = record.tokens;
       return;

@@ -15,17 +15,28 @@ export interface PartitionStep {
 }
 
 /** The simulator's own reading of the records: it is compared with the image that they led to. */
-export function partitionSteps({ records, before }: MetadataStep): readonly PartitionStep[] {
+export function partitionSteps({ records, before, after }: MetadataStep): readonly PartitionStep[] {
   const states = new Map<string, PartitionImage>();
   const steps: PartitionStep[] = [];
-  for (const record of records) {
-    if (record.type !== "partition" && record.type !== "partition-change") continue;
+  const apply = (record: PartitionRecord | PartitionChangeRecord): void => {
     const key = partitionKey(record.topicId, record.partition);
     const old = states.get(key) ?? partitionByKey(before, key);
     const next =
       old === undefined || record.type === "partition" ? whole(record) : changed(old, record);
     states.set(key, next);
     steps.push({ key, record, before: old, after: next });
+  };
+  for (const record of records) {
+    if (record.type === "partition" || record.type === "partition-change") apply(record);
+    if (record.type !== "restore-finished") continue;
+    // The end of a restore gives each of its partitions a new epoch under the same leader.
+    for (const { id: topicId, partitions, restoring } of before.topics.values()) {
+      if (restoring === undefined || after.topics.get(topicId)?.restoring !== undefined) continue;
+      for (const [partition, old] of partitions.entries()) {
+        const { leader } = states.get(partitionKey(topicId, partition)) ?? old;
+        apply({ type: "partition-change", topicId, partition, leader });
+      }
+    }
   }
   return steps;
 }

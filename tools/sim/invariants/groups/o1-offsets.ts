@@ -18,6 +18,8 @@ import { type Invariant, logEnd, type RunContext } from "../../observers/run-con
 
 const STATEMENT = "O1 what is fetched is what was committed last";
 const NOTHING = "nothing";
+/** In a restored cluster, the first fetch tells what the backup held. Later ones must agree. */
+const OF_BACKUP = "that of the backup";
 /** Refused before anything was proposed. */
 const CERTAIN: ReadonlySet<string> = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
@@ -30,7 +32,7 @@ const CERTAIN: ReadonlySet<string> = new Set([
 
 /** A change of one register, by steps of the run. */
 interface Write {
-  readonly value: string;
+  value: string;
   readonly beganAt: number;
   /** Infinity: nobody was told that it was made. */
   endedAt: number;
@@ -38,7 +40,11 @@ interface Write {
 
 /** The writes that may still be seen; those that were certainly overwritten are forgotten. */
 class Register {
-  #writes: Write[] = [{ value: NOTHING, beganAt: -1, endedAt: -1 }];
+  #writes: Write[];
+
+  constructor(value: string) {
+    this.#writes = [{ value, beganAt: -1, endedAt: -1 }];
+  }
 
   begin(value: string, at: number): Write {
     const write = { value, beganAt: at, endedAt: Number.POSITIVE_INFINITY };
@@ -71,10 +77,11 @@ export function offsets(context: RunContext): Invariant {
   const writes = new WeakMap<GroupCalled, Map<string, Write>>();
   const reading = new Set<GroupCalled>();
   let step = 0;
+  let initial = NOTHING;
 
   function registerOf(groupId: string, topic: string, partition: number): Register {
     const id = `${groupId} ${topic}-${partition}`;
-    const known = registers.get(id) ?? new Register();
+    const known = registers.get(id) ?? new Register(initial);
     registers.set(id, known);
     return known;
   }
@@ -115,6 +122,9 @@ export function offsets(context: RunContext): Invariant {
   }
 
   return {
+    onMetadata({ after }) {
+      if (topicByName(after, OFFSETS_TOPIC)?.restoring !== undefined) initial = OF_BACKUP;
+    },
     onProcessStart({ node }) {
       for (const call of reading) if (call.node === node.name) reading.delete(call);
     },
@@ -171,6 +181,7 @@ export function offsets(context: RunContext): Invariant {
         const register = registerOf(request.groupId, topic, partition);
         const value = offset < 0 ? NOTHING : `${offset} ${metadata}`;
         const seen = register.seenSince(began.get(call) ?? step);
+        if (seen.length === 1 && seen[0]?.value === OF_BACKUP) seen[0].value = value;
         const found = seen.filter((write) => write.value === value);
         if (found.length === 0) {
           const wanted = seen.map((write) => write.value).join(" or ");

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { byCodeUnits } from "../../src/core/security/order.ts";
 import type { ListedObject, ObjectStore } from "../../src/ports/object-store.ts";
 
 export interface ObjectStoreSubject {
@@ -20,7 +21,7 @@ async function listAll(store: ObjectStore, folder: string) {
     ({ continuation } = page);
     pagesCount++;
   } while (continuation !== undefined);
-  return { objects, pagesCount, keys: objects.map(({ key }) => key).sort() };
+  return { objects, pagesCount, keys: objects.map(({ key }) => key).sort(byCodeUnits) };
 }
 
 export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreSubject>): void {
@@ -72,8 +73,8 @@ export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreS
       expect(below).toEqual(keys.slice(1));
       expect(objects[0]?.sizeBytes).toBe(3);
       expect(objects[0]?.modifiedMs).toBeGreaterThan(Date.UTC(2020, 0));
-      expect([...(await store.folders(""))].sort()).toEqual(["t", "t-1"]);
-      expect([...(await store.folders("t/"))].sort()).toEqual(["0", "1"]);
+      expect([...(await store.folders(""))].sort(byCodeUnits)).toEqual(["t", "t-1"]);
+      expect([...(await store.folders("t/"))].sort(byCodeUnits)).toEqual(["0", "1"]);
       expect((await listAll(store, "none/")).keys).toEqual([]);
       expect(await store.folders("none/")).toEqual([]);
     });
@@ -85,7 +86,10 @@ export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreS
       for (let at = 0; at < keys.length; at += 16) {
         await Promise.all(keys.slice(at, at + 16).map((key) => store.put(key, [bytesOf("x")])));
       }
-      expect(await listAll(store, "p/")).toMatchObject({ keys: keys.sort(), pagesCount: 2 });
+      expect(await listAll(store, "p/")).toMatchObject({
+        keys: keys.sort(byCodeUnits),
+        pagesCount: 2,
+      });
     });
 
     it("deletes an object, also twice", async () => {

@@ -1,7 +1,9 @@
 // Real brokers and a directory store: every kind of client reads records that no disk has any more.
+
 import { Kafka, logLevel } from "kafkajs";
 import { expect, it } from "vitest";
 import { QueueConsumer } from "../../src/client/index.ts";
+import { byCodeUnits } from "../../src/core/security/order.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
@@ -98,5 +100,7 @@ it("kafkajs, a queue and the command read tiered records", { timeout: 240_000 },
   await queue.close();
   await working;
   // A share group reads uncommitted records by default.
-  expect(jobs.toSorted()).toEqual([...VALUES.slice(100), "aborted"].toSorted());
+  expect(jobs.toSorted(byCodeUnits)).toEqual(
+    [...VALUES.slice(100), "aborted"].toSorted(byCodeUnits),
+  );
 });

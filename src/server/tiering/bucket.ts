@@ -2,8 +2,10 @@
  * One cluster's objects in a store, read and written in their formats. Every read is checked, and rejects
  * with REMOTE_OBJECT_DAMAGED if the object is missing or damaged.
  */
+
 import type { ClusterId, TopicPartition } from "../../core/model/ids.ts";
 import type { Batch } from "../../core/record/batch.ts";
+import { byCodeUnits } from "../../core/security/order.ts";
 import {
   type Checksum,
   type DocumentKind,
@@ -146,7 +148,7 @@ export class Bucket {
     for await (const { key } of this.list(folder)) {
       if (key.endsWith(suffix)) ids.push(key.slice(folder.length, -suffix.length));
     }
-    return ids.filter(isPointId).sort();
+    return ids.filter(isPointId).sort(byCodeUnits);
   }
 
   async #get(key: string, range?: ByteRange): Promise<Uint8Array> {

@@ -47,8 +47,8 @@ describe("sorting", () => {
   });
 
   it("goes through both directions and back to none", () => {
-    const after = (current?: string) => nextSort(current, "size", true);
-    expect([after(), after("topic"), after("-size"), after("size")]).toEqual([
+    const next = (current?: string) => nextSort(current, "size", true);
+    expect([next(), next("topic"), next("-size"), next("size")]).toEqual([
       "-size",
       "-size",
       "size",

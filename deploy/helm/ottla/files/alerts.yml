@@ -168,6 +168,14 @@ groups:
           summary: "{{ $value }} damaged replicas on {{ $labels.instance }} cannot be repaired"
           description: Too few other replicas are in sync. A read of the damaged records takes the replica offline.
           runbook: docs/runbook.md#ottladamageunrepaired
+      - alert: OttlaRemoteObjectDamaged
+        expr: increase(ottla_remote_damaged_reads_total[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} found a missing or damaged object of a tiered topic"
+          description: Consumers cannot read past it. The object store may hold the only copy of its records.
+          runbook: docs/runbook.md#ottlaremoteobjectdamaged
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 1m

@@ -1,4 +1,5 @@
 /** Starts, finishes and cancels restores. The command drives them, and may repeat every request. */
+
 import { OttlaError } from "../../model/errors.ts";
 import { NONE, type TopicId } from "../../model/ids.ts";
 import { isInternalTopic } from "../../model/internal-topics.ts";
@@ -7,6 +8,7 @@ import {
   requireMetadataVersion,
 } from "../../model/metadata-version.ts";
 import { formatAcl } from "../../security/acl/binding.ts";
+import { byCodeUnits } from "../../security/order.ts";
 import { quotaEntityKey } from "../../security/quota/entity.ts";
 import { MetadataDelta } from "../delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
@@ -108,7 +110,7 @@ function prepareCluster(image: MetadataImage, request: StartRestore): MetadataRe
   );
   if (names.length > 0) {
     const more = names.length - NAMED_TOPICS_COUNT;
-    const shown = names.sort().slice(0, NAMED_TOPICS_COUNT).join(", ");
+    const shown = names.sort(byCodeUnits).slice(0, NAMED_TOPICS_COUNT).join(", ");
     throw refusal(
       `the cluster is not empty: it has the topics ${shown}${more > 0 ? ` and ${more} more` : ""}; restore into a new cluster, or restore single topics with --topic`,
     );

@@ -34,7 +34,7 @@ function pointAt(createdMs: number, incomplete: string | null = null): PointSumm
   return { id: `p${createdMs}`, clusterId: "c", createdMs, incomplete, ...counts };
 }
 
-function after(point: PointSummary): Backups {
+function stateAfter(point: PointSummary): Backups {
   const last = { id: "b", startedMs: point.createdMs, point };
   const lastCompleteMs = point.incomplete === null ? point.createdMs : null;
   return { ...NO_BACKUPS, last, lastCompleteMs, firstStartedMs: 0 };
@@ -62,14 +62,14 @@ function whileRestoring(topic: string | null): MetadataImage {
 
 describe("the schedule", () => {
   test("is due after the interval, also if the clock was set back", () => {
-    const backups = after(pointAt(10 * HOUR_MS));
+    const backups = stateAfter(pointAt(10 * HOUR_MS));
     const dueAt = (hours: number) => isBackupDue(backups, HOUR_MS, hours * HOUR_MS);
     expect([10.9, 11, 2].map(dueAt)).toEqual([false, true, true]);
     expect(isBackupDue(backups, 0, 99 * HOUR_MS)).toBe(false);
   });
 
   test("repeats an incomplete backup after five minutes", () => {
-    const backups = after(pointAt(0, "t-0 is offline"));
+    const backups = stateAfter(pointAt(0, "t-0 is offline"));
     expect([299_000, 300_000].map((ms) => isBackupDue(backups, HOUR_MS, ms))).toEqual([
       false,
       true,
@@ -77,9 +77,11 @@ describe("the schedule", () => {
   });
 
   test("is late after two intervals without a complete point", () => {
-    expect(isBackupLate(after(pointAt(0)), HOUR_MS, 2 * HOUR_MS)).toBe(false);
-    expect(isBackupLate(after(pointAt(0)), HOUR_MS, 2 * HOUR_MS + 1)).toBe(true);
-    expect(isBackupLate(after(pointAt(3 * HOUR_MS, "offline")), HOUR_MS, 3 * HOUR_MS)).toBe(true);
+    expect(isBackupLate(stateAfter(pointAt(0)), HOUR_MS, 2 * HOUR_MS)).toBe(false);
+    expect(isBackupLate(stateAfter(pointAt(0)), HOUR_MS, 2 * HOUR_MS + 1)).toBe(true);
+    expect(isBackupLate(stateAfter(pointAt(3 * HOUR_MS, "offline")), HOUR_MS, 3 * HOUR_MS)).toBe(
+      true,
+    );
     expect(isBackupLate(NO_BACKUPS, 0, HOUR_MS)).toBe(false);
   });
 

@@ -8,10 +8,11 @@
  * In the classic flow one epoch spans many transactions, so an earlier one can satisfy T3 and T7.
  * T10 and the history catch what slips through.
  */
-import { RETIRED_PRODUCER_IDS } from "../../../../src/server/tiering/restore/core/batches.ts";
+
 import { minIsrOf } from "../../../../src/core/metadata/image-configs.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import type { StoredState, Transaction } from "../../../../src/core/transaction/transaction.ts";
+import { RETIRED_PRODUCER_IDS } from "../../../../src/server/tiering/restore/core/batches.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { isTransactionalBatch, markerOf } from "../../observers/logs/observed-transactions.ts";

@@ -15,6 +15,7 @@ import { Cluster } from "../../cluster/cluster.ts";
 import { bootstrapServers } from "../../cluster/cluster-config.ts";
 import { startProductionBroker } from "../../cluster/production-broker.ts";
 import { allInvariants } from "../../invariants/all.ts";
+import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
 import { logStart } from "../../observers/run-context.ts";
 import { SimNode } from "../../world/sim-node.ts";
 import { createIncarnation } from "../../world/sim-ports.ts";
@@ -119,7 +120,8 @@ async function newCluster(script: Script): Promise<Cluster> {
     startBroker: (ports, config) =>
       startProductionBroker(ports, { ...config, clusterId: "UmVzdG9yZWRDbHVzdGVyAA" }),
   });
-  cluster.watch(allInvariants(cluster));
+  const invariants = allInvariants(cluster);
+  cluster.watch([...invariants, highWatermarkTap(invariants)]);
   for (const broker of cluster.brokers) cluster.start(broker);
   await script.until("the new cluster is ready", () => cluster.atRest, 30_000);
   return cluster;

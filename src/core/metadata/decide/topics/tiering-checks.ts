@@ -5,6 +5,7 @@
  * then marks it as dormant, so that a later upgrade or a later store does not start to drop local data.
  * Setting the key again removes the mark.
  */
+
 import { allowsTiering } from "../../../../config/remote/remote-config.ts";
 import {
   type ConfigSources,
@@ -18,6 +19,7 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../../model/metadata-version.ts";
+import { byCodeUnits } from "../../../security/order.ts";
 import type { MetadataImage } from "../../image.ts";
 import { configResource, topicSources } from "../../image-configs.ts";
 import type { ConfigRecord } from "../../records.ts";
@@ -74,7 +76,7 @@ export function dormantTopics(image: MetadataImage): readonly string[] {
     const overrides = image.configs.get(configResource("topic", name));
     return asksForTiering(overrides) && (!hasEffect || isDormant(overrides));
   });
-  return names.sort();
+  return names.sort(byCodeUnits);
 }
 
 export function dormantRecord(name: string, dormant: boolean): ConfigRecord {

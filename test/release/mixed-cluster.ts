@@ -84,12 +84,17 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Resolves when `/health/caught-up` succeeds, as a rolling restart requires. */
-  async start(id: number, build: Build): Promise<void> {
+  async start(
+    id: number,
+    build: Build,
+    overrides: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
     const log = openSync(this.#pathOf(id, "broker.log"), "a");
     const variables = Object.entries(process.env).filter(([name]) => !isBrokerVariable(name));
+    const flags = Object.entries(overrides).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
     const child = spawn(
       process.execPath,
-      [build.command, "broker", "--config", "broker.properties", "--exit-with-parent"],
+      [build.command, "broker", "--config", "broker.properties", "--exit-with-parent", ...flags],
       {
         cwd: this.#pathOf(id, "."),
         stdio: ["ignore", log, log, "ipc"],

@@ -42,7 +42,6 @@ const SECURITY_SETTINGS = {
 const STORE_SETTINGS = {
   "backup.retention.ms": "-1",
   "remote.log.manager.task.interval.ms": "200",
-  "log.retention.check.interval.ms": "200",
 };
 
 /** One broker, not yet started, with the settings that a format's data needs. */

@@ -89,7 +89,13 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
       expect(Object.fromEntries(recordsOf(restored))).toEqual(
         Object.fromEntries(recordsOf(contents)),
       );
-      expect(restored.groups["readers"]).toEqual(contents.groups["readers"]);
+      // A restore renews the commit times, so that the offsets of an old point do not expire.
+      const offsetsOf = ({ groups }: Contents) =>
+        Object.entries(groups["readers"]!.offsets).map(([at, it]) => [
+          at,
+          it.replace(/at \d+/, ""),
+        ]);
+      expect(offsetsOf(restored)).toEqual(offsetsOf(contents));
     });
   }
 

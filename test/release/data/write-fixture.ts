@@ -55,8 +55,11 @@ export async function writeFixture(
 ): Promise<void> {
   await using cluster = await clusterFor(fixtures.formatVersion);
   const { bootstrapServers, kafkaBootstrapServers } = cluster;
-  await cluster.start(1, build);
+  const hasStore = fixtures.formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
+  // Only until the restart: after it, the same check would expire the producer of old timestamps.
+  await cluster.start(1, build, hasStore ? { "log.retention.check.interval.ms": "200" } : {});
   await using admin = new build.sdk.Admin({ bootstrapServers });
+  if (hasStore) await writeTieredTopic(build, bootstrapServers, admin);
   await admin.createTopics(TOPICS.map((topic) => ({ partitions: 1, ...topic })));
   const hasTransactions = fixtures.formatVersion >= TRANSACTIONS_METADATA_VERSION;
   if (hasTransactions) await admin.createTopics(transactionalTopics(COMPACTION));
@@ -87,8 +90,6 @@ export async function writeFixture(
     if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)
       await writeShareGroup(build, bootstrapServers, client);
   });
-  const hasStore = formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
-  if (hasStore) await writeTieredTopic(build, bootstrapServers, admin);
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);

@@ -48,6 +48,7 @@ describe("the directory store", () => {
       const message = expect.stringContaining("unmounted does not exist");
       expect(outcome).toMatchObject({ reason: { code: "INVALID_CONFIG", message } });
     }
+    await expect(store.folders("")).rejects.toThrow("cannot list the objects in");
     expect(await readdir(root)).not.toContain("unmounted");
   });
 

@@ -17,6 +17,7 @@ import {
   checkKey,
   deadlineMs,
   groupsOf,
+  listing,
   PAGE_COUNT,
   sizeOf,
   unavailable,
@@ -86,7 +87,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   list(folder: string, continuation?: string): Promise<ObjectPage> {
-    return this.#call(`list ${folder}`, 0, async () => {
+    return this.#call(listing(folder), 0, async () => {
       checkFolder(folder);
       const objects: ListedObject[] = [];
       for await (const key of this.#keysBelow(folder, continuation ?? "")) {
@@ -101,7 +102,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   folders(folder: string): Promise<readonly string[]> {
-    return this.#call(`list ${folder}`, 0, async () => {
+    return this.#call(listing(folder), 0, async () => {
       checkFolder(folder);
       const entries = await this.#entriesOf(folder);
       return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);

@@ -27,6 +27,9 @@ export function checkFolder(folder: string): void {
   if (folder !== "") checkKey(folder.endsWith("/") ? folder.slice(0, -1) : `${folder}/`);
 }
 
+/** What an error calls the listing of a folder. */
+export const listing = (folder: string): string => `list ${folder === "" ? "the objects" : folder}`;
+
 export function unavailable(url: string, what: string, why: string, cause?: unknown): OttlaError {
   return new OttlaError("REMOTE_STORAGE_UNAVAILABLE", `cannot ${what} in ${url}: ${why}`, {
     cause,

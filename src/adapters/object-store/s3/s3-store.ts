@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import type { S3Location } from "../../../config/remote/store-url.ts";
 import type { ByteRange, ObjectPage, ObjectStore } from "../../../ports/object-store.ts";
-import { checkFolder, checkKey, PAGE_COUNT, sizeOf } from "../store-calls.ts";
+import { checkFolder, checkKey, listing, PAGE_COUNT, sizeOf } from "../store-calls.ts";
 import { type HttpResponse, stepsOf } from "./exchange.ts";
 import { errorCodeOf, failureOfResponse, notS3 } from "./failures.ts";
 import { type Outcome, type S3Options, S3Requests } from "./s3-requests.ts";
@@ -108,7 +108,7 @@ export class S3Store implements ObjectStore {
   ): Promise<Listing> {
     checkFolder(folder);
     return this.#requests.call({
-      what: `list ${folder === "" ? "the objects" : folder}`,
+      what: listing(folder),
       method: "GET",
       key: "",
       query: {

@@ -69,36 +69,6 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
     expect(await readContents(build, cluster.bootstrapServers)).toEqual(contents);
   });
 
-  if (hasStore) {
-    it("has a restore point that is whole", async () => {
-      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
-      const { objectsCount, damaged } = await admin.verifyBackup();
-      expect(objectsCount).toBeGreaterThan(0);
-      expect(damaged).toEqual([]);
-    });
-
-    it("restores the point into an empty cluster", async () => {
-      await using empty = await clusterFor(contents.metadataVersion);
-      await empty.start(1, build);
-      const restore = ["cluster", "restore", pathToFileURL(cluster.store).href];
-      const target = ["--bootstrap-server", empty.bootstrapServers[0]!];
-      await promisify(execFile)(process.execPath, [build.command, ...restore, ...target]);
-      const recordsOf = ({ topics }: Contents) =>
-        Object.entries(topics).map(([name, { partitions }]) => [name, partitions]);
-      const restored = await readContents(build, empty.bootstrapServers);
-      expect(Object.fromEntries(recordsOf(restored))).toEqual(
-        Object.fromEntries(recordsOf(contents)),
-      );
-      // A restore renews the commit times, so that the offsets of an old point do not expire.
-      const offsetsOf = ({ groups }: Contents) =>
-        Object.entries(groups["readers"]!.offsets).map(([at, it]) => [
-          at,
-          it.replace(/at \d+/, ""),
-        ]);
-      expect(offsetsOf(restored)).toEqual(offsetsOf(contents));
-    });
-  }
-
   if (contents.metadataVersion >= SECURITY_METADATA_VERSION) {
     it("has the ACL, the user and the quota", async () => {
       await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
@@ -257,4 +227,35 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
     await cluster.start(1, build);
     expect(await readContents(build, bootstrapServers)).toEqual(before);
   });
+
+  // These come last, because the stored members of groups time out meanwhile.
+  if (hasStore) {
+    it("has a restore point that is whole", async () => {
+      await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+      const { objectsCount, damaged } = await admin.verifyBackup();
+      expect(objectsCount).toBeGreaterThan(0);
+      expect(damaged).toEqual([]);
+    });
+
+    it("restores the point into an empty cluster", async () => {
+      await using empty = await clusterFor(contents.metadataVersion);
+      await empty.start(1, build);
+      const restore = ["cluster", "restore", pathToFileURL(cluster.store).href];
+      const target = ["--bootstrap-server", empty.bootstrapServers[0]!];
+      await promisify(execFile)(process.execPath, [build.command, ...restore, ...target]);
+      const recordsOf = ({ topics }: Contents) =>
+        Object.entries(topics).map(([name, { partitions }]) => [name, partitions]);
+      const restored = await readContents(build, empty.bootstrapServers);
+      expect(Object.fromEntries(recordsOf(restored))).toEqual(
+        Object.fromEntries(recordsOf(contents)),
+      );
+      // A restore renews the commit times, so that the offsets of an old point do not expire.
+      const offsetsOf = ({ groups }: Contents) =>
+        Object.entries(groups["readers"]!.offsets).map(([at, it]) => [
+          at,
+          it.replace(/at \d+/, ""),
+        ]);
+      expect(offsetsOf(restored)).toEqual(offsetsOf(contents));
+    });
+  }
 });

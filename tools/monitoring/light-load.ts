@@ -60,6 +60,10 @@ export class LightLoad {
     return load;
   }
 
+  async backUp(): Promise<void> {
+    await this.#admin.createBackup();
+  }
+
   /**
    * Settles once no topic comes or goes any more. A kill amid a creation may have that refused as done
    * before, and would leave a topic of two replicas, which rightly is under its minimum ISR.

@@ -84,7 +84,11 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   const file = (...parts: readonly string[]): string => join(PROMETHEUS_DIRECTORY, ...parts);
   await promtool(binaries, ["check", "config", file("prometheus.yml")]);
   await promtool(binaries, ["test", "rules", file("tests", "ottla.yml")]);
-  await using cluster = await startCluster({ brokers: 3, startTimeoutMs: WITHIN_MS });
+  await using cluster = await startCluster({
+    brokers: 3,
+    startTimeoutMs: WITHIN_MS,
+    objectStore: true,
+  });
   const monitorPort = await freePort();
   const words = ["monitor", "-b", cluster.bootstrapServers.join(), `--metrics-port=${monitorPort}`];
   const prober = new LongRun([process.execPath, COMMAND, ...words], say);
@@ -93,6 +97,7 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   const server = await PrometheusServer.start({ binary: binaries.prometheus, directory, targets });
   const load = await LightLoad.start(cluster.bootstrapServers);
   try {
+    await load.backUp();
     say("a cluster under load is scraped");
     await rulesAreWell(server.api);
     await panelsHaveData(server.api, (where) => !where.endsWith(AFTER_FAULT));

@@ -25,11 +25,12 @@ test("swarms differ: quiet runs, runs of one class, runs beyond, and every kind 
   const classes = new Map(FAULT_KINDS.map(({ kind, class: of }) => [kind, of]));
   const seen = new Set<string>();
   const swarms = new Set<string>();
-  const allowed = [...FAULTS, ...faultsNamed(["store"])];
-  for (let seed = 1; seed <= 400; seed++) {
-    const kinds = [...new Set(planOf(seed, allowed).faults.map(({ kind }) => kind))];
-    for (const kind of kinds) seen.add(kind);
-    swarms.add([...new Set(kinds.map((kind) => classes.get(kind)))].sort().join());
+  for (const allowed of [FAULTS, [...FAULTS, ...faultsNamed(["store"])]]) {
+    for (let seed = 1; seed <= 400; seed++) {
+      const kinds = [...new Set(planOf(seed, allowed).faults.map(({ kind }) => kind))];
+      for (const kind of kinds) seen.add(kind);
+      swarms.add([...new Set(kinds.map((kind) => classes.get(kind)))].sort().join());
+    }
   }
   expect([...seen].sort()).toEqual(FAULT_KINDS.map(({ kind }) => kind).sort());
   for (const wanted of ["", "network", "disk", "process", "clock"]) {

@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 9];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 10];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -33,6 +33,9 @@ export const PEER_AUTHENTICATION_METADATA_VERSION = 8;
 
 /** Uploads, backups and restores in the metadata log, and logs whose oldest part is only in the store. */
 export const REMOTE_STORAGE_METADATA_VERSION = 9;
+
+/** `__scheduled`, and the due times of retries in the state of share groups. */
+export const SCHEDULES_METADATA_VERSION = 10;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

@@ -2,6 +2,7 @@
  * `npm run bench`: the figures of `docs/performance.md`, each as the median and range of several
  * runs. `peers/command.ts` has the comparisons with another build, and with Kafka and NATS.
  */
+
 import { writeFileSync } from "node:fs";
 import { Command } from "commander";
 import { type ComparisonFlags, isComparison, runComparison } from "./peers/command.ts";
@@ -20,6 +21,7 @@ import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
+import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
@@ -28,6 +30,7 @@ interface Options extends ComparisonFlags {
   readonly kills: string;
   readonly gigabytes: string;
   readonly records: string;
+  readonly pending: string;
 }
 
 const program = new Command("bench")
@@ -35,7 +38,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups commits coordinator slope cleaner; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -44,6 +47,11 @@ const program = new Command("bench")
   )
   .option("--gigabytes <n>", "data written for the memory slope", "20")
   .option("--records <n>", "records in the log for the cleaner benchmark", "2000000")
+  .option(
+    "--pending <n>",
+    "scheduled records for the row pending, which compares them with a tenth",
+    "10000000",
+  )
   .option("--baseline <directory>", "with rows or clients: compare with this built copy of Ottla")
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -95,6 +103,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),
   cleaner: () => cleaner(runs, Number(options.records)),
+  lateness: () => scheduleLateness(runs),
+  pending: () => scheduleMemory(Number(options.pending)),
   slope: () => memorySlope(Number(options.gigabytes)),
 };
 

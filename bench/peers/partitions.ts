@@ -1,6 +1,6 @@
 /** Many partitions on a fresh Ottla cluster: rounds of writes, memory, and a restart. */
 import { join } from "node:path";
-import { partitionOfKey } from "../../src/client/producer/core/murmur2.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { type Build, startBuild } from "./clusters.ts";
 import type { Readings } from "./comparison.ts";
 import { createTopic } from "./kafka-requests.ts";

@@ -1,4 +1,5 @@
 /** Builds the production implementations of a broker's ports. */
+
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type { BrokerId } from "../core/model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
@@ -6,6 +7,7 @@ import { FairTurns } from "../server/scheduling/fair-turns.ts";
 import { MemoryBudget } from "../server/scheduling/memory-budget.ts";
 import { createNativeCodecs } from "./codecs/native-codecs.ts";
 import { ThreadedZstd } from "./codecs/threaded-zstd.ts";
+import { cronerCalendar } from "./cron/croner-calendar.ts";
 import { nodeFiles } from "./disk/node-files.ts";
 import { unmappedLevelStores } from "./leveldb/level-mappings.ts";
 import { PinoLogger, type PinoLoggerOptions } from "./logging/pino-logger.ts";
@@ -63,6 +65,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     cleaners: cleanerThreads,
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    calendar: cronerCalendar,
     memory: new MemoryBudget(),
     network: new GrpcPeerNetwork(logger, meter),
     logger,

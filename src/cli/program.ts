@@ -18,6 +18,7 @@ import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
 import { rootCommand } from "./root-command.ts";
+import { registerSchedule } from "./schedule/schedule.ts";
 import { registerSchema } from "./schema/schema.ts";
 import { registerSecurity } from "./security/security.ts";
 import { registerPartition } from "./topic/partition.ts";
@@ -34,6 +35,7 @@ export function makeProgram(): Command {
     registerPartition,
     registerProduce,
     registerConsume,
+    registerSchedule,
     registerGroup,
     registerTransaction,
     registerSchema,

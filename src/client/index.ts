@@ -69,6 +69,13 @@ export type {
   ReassignmentState,
 } from "./admin/reassignment-types.ts";
 export type {
+  ListSchedulesOptions,
+  NewSchedule,
+  ScheduleListing,
+  ScheduleName,
+  SchedulePage,
+} from "./admin/schedule-admin.ts";
+export type {
   AclBinding,
   AclExplanation,
   AclFilter,
@@ -171,6 +178,7 @@ export {
   type RecordInput,
   type SendOptions,
 } from "./producer/producer.ts";
+export type { ScheduleFields } from "./producer/records.ts";
 export type { RecordMetadata } from "./producer/send-jobs.ts";
 export type {
   Transaction,

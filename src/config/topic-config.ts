@@ -20,6 +20,8 @@ export interface TopicConfig {
   readonly validateCompressedBatches: boolean;
   readonly deleteRetentionMs: number;
   /** 1 (Ottla's default) fsyncs before acknowledging. Any other value acknowledges before the fsync. */
+  /** A tombstone stays until every replica has cleaned past it. Only `__scheduled` has this. */
+  readonly keepsTombstonesForReplicas?: boolean;
   readonly flushMessages: number;
   readonly flushMs: number;
   readonly maxMessageBytes: number;

@@ -1,4 +1,5 @@
 import type { BatchCleaners } from "./batch-cleaners.ts";
+import type { Calendar } from "./calendar.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Codecs } from "./codecs.ts";
 import type { Files } from "./files.ts";
@@ -31,6 +32,7 @@ export interface Ports {
   readonly cleaners: BatchCleaners;
   readonly hashes: Hashes;
   readonly patterns: Patterns;
+  readonly calendar: Calendar;
   readonly network: PeerNetwork;
   readonly logger: Logger;
   /** Takes the audit lines. Default: `logger`. */

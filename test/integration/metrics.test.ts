@@ -11,6 +11,11 @@ const TOPIC = "orders";
 /** What a cluster without troubles has no sample of, and why. */
 const QUIET: Readonly<Record<string, string>> = {
   ottla_consumergroup_series_dropped: "only where there are too many groups",
+  ottla_scheduled_records: "only with scheduled records; see schedules.test.ts",
+  ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",
+  ottla_scheduled_delivered_total: "only with scheduled records; see schedules.test.ts",
+  ottla_scheduled_dropped_total: "only with scheduled records; see schedules.test.ts",
+  ottla_scheduled_lateness_seconds: "only with scheduled records; see schedules.test.ts",
   ottla_tls_certificate_expiry_timestamp_seconds: "only with TLS; see tls.test.ts",
   ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failing: "only with TLS; see tls.test.ts",

@@ -104,6 +104,7 @@ const PROXY_RECORDS = { records: [{ value: "v" }] };
 
 export const HTTP_QUERIES: Readonly<Record<string, string>> = {
   "DELETE /api/v1/topics/{topic}/records": "?before=end",
+  "DELETE /api/v1/topics/{topic}/schedules": "?scheduleId=x",
   "DELETE /api/v1/acls": `?${new URLSearchParams(ACL)}`,
   "GET /api/v1/acls/explain": `?${new URLSearchParams(ACL)}`,
   "GET /topics/{topic}/partitions/{partition}/records": "?offset=0",

@@ -2,6 +2,7 @@
  * A machine for tests of hosts: disk that outlives incarnations, network with latency, virtual time.
  * A crash ends an incarnation's ports: what it waits for never settles, its timers never fire.
  */
+import { cronerCalendar } from "../../src/adapters/cron/croner-calendar.ts";
 import { NODE_HASHES } from "../../src/adapters/login/node-hashes.ts";
 import { re2Patterns } from "../../src/adapters/patterns/re2-patterns.ts";
 import { compareBytes } from "../../src/core/base/bytes.ts";
@@ -316,6 +317,7 @@ export function startIncarnation(options: {
     },
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    calendar: cronerCalendar,
     turns: { isSpent: false, admits: () => true, next: () => sleep(0) },
     memory: new MemoryBudget(),
     cleaners: {

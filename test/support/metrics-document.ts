@@ -37,6 +37,12 @@ const SECTIONS: readonly Section[] = [
     holds: begins("ottla_share_"),
   },
   {
+    title: "Scheduled records",
+    intro:
+      "A broker counts the partitions of `__scheduled` that it leads. Sum over brokers, but take the maximum of the overdue time.",
+    holds: begins("ottla_scheduled_"),
+  },
+  {
     title: "Transactions",
     intro: "Only a transaction's coordinator exports these, so they can be summed over brokers.",
     holds: begins("ottla_transaction"),

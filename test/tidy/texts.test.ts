@@ -100,7 +100,8 @@ it("error codes and settings named in the docs exist", () => {
   expect(unknown).toEqual([]);
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
     ([, key]) =>
-      !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) && !key.startsWith("ottla.dlq."),
+      !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) &&
+      !/^ottla\.(?:dlq|scheduled?)\./.test(key),
   );
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([

@@ -1,6 +1,6 @@
 /** The judge of other people's clients, on what it must accuse and what it must let pass. */
 import { describe, expect, it } from "vitest";
-import { partitionOfKey } from "../../src/client/producer/core/murmur2.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { atLeastOnce, compare, placed } from "../../tools/compat/judge.ts";
 
 const log = [0, 1, 2, 3].map((offset) => ({

@@ -1,8 +1,8 @@
 /** What lies in the brokers, read past every client under test, and what may be said against it. */
 import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import type { Admin } from "../../src/client/index.ts";
-import { partitionOfKey } from "../../src/client/producer/core/murmur2.ts";
 import { text } from "../../src/core/base/bytes.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import type { Compression } from "../../src/core/model/compression.ts";
 import { LIMITS } from "../../src/core/model/limits.ts";

@@ -370,3 +370,22 @@ groups:
           summary: "The monitor at {{ $labels.instance }} is not working"
           description: It cannot be scraped, or cannot read or maintain its probe topic.
           runbook: docs/runbook.md#ottlamonitordown
+  - name: ottla-schedules
+    rules:
+      - alert: OttlaSchedulesOverdue
+        expr: max by (cluster, topic) (ottla_scheduled_overdue_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled records for {{ $labels.topic }} are overdue"
+          description: The oldest has been due for more than a minute.
+          runbook: docs/runbook.md#ottlaschedulesoverdue
+      - alert: OttlaSchedulesDropped
+        expr: sum by (cluster, reason) (increase(ottla_scheduled_dropped_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled records were dropped: {{ $labels.reason }}"
+          description: Their topic was deleted, or its settings no longer allow them.
+          runbook: docs/runbook.md#ottlaschedulesdropped

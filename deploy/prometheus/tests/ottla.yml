@@ -895,3 +895,43 @@ tests:
               summary: "The monitor at monitor:9592 is not working"
               description: "It cannot be scraped, or cannot read or maintain its probe topic."
               runbook: "docs/runbook.md#ottlamonitordown"
+  - name: "schedules: scheduled records for reminders are overdue"
+    interval: 1m
+    input_series:
+      - series: 'ottla_scheduled_overdue_seconds{topic="reminders",instance="broker-1:9292",cluster="ottla"}'
+        values: '0 120x11'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaSchedulesOverdue
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaSchedulesOverdue
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              topic: reminders
+            exp_annotations:
+              summary: "Scheduled records for reminders are overdue"
+              description: "The oldest has been due for more than a minute."
+              runbook: "docs/runbook.md#ottlaschedulesoverdue"
+  - name: "schedules: scheduled records were dropped: refused"
+    interval: 1m
+    input_series:
+      - series: 'ottla_scheduled_dropped_total{reason="refused",instance="broker-1:9292",cluster="ottla"}'
+        values: '0x4 3x6'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaSchedulesDropped
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaSchedulesDropped
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              reason: refused
+            exp_annotations:
+              summary: "Scheduled records were dropped: refused"
+              description: "Their topic was deleted, or its settings no longer allow them."
+              runbook: "docs/runbook.md#ottlaschedulesdropped"

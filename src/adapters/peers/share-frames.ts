@@ -61,7 +61,15 @@ export function decodeSharesDown(bytes: Buffer): SharesDown {
 
 function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
   const partition = call.partition ?? 0;
-  if (call.topic) return { topic: call.topic, partition, batch: call.batch ?? new Uint8Array(0) };
+  if (call.topic) {
+    const batch = call.batch ?? new Uint8Array(0);
+    return {
+      topic: call.topic,
+      partition,
+      batch,
+      ...(call.topicId ? { topicId: call.topicId } : {}),
+    };
+  }
   const request = {
     groupId: call.groupId ?? "",
     topicId: call.topicId ?? "",

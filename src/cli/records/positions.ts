@@ -15,7 +15,8 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 const TIMES = "@milliseconds since 1970, or an ISO-8601 time such as 2026-01-31T12:00:00Z";
-const UNITS = `Relative times take ${Object.keys(UNIT_MS).join(", ")}.`;
+export const UNIT_NAMES: string = Object.keys(UNIT_MS).join(", ");
+const UNITS = `Relative times take ${UNIT_NAMES}.`;
 const STARTS_SHOWN = 6;
 
 export function fromPosition(text: string, nowMs: number): FromPosition {
@@ -36,15 +37,22 @@ export function untilPosition(text: string, nowMs: number): UntilPosition {
   );
 }
 
+/** Such as `1h30m`. */
+export function durationMs(text: string): number | undefined {
+  if (!/^(?:\d{1,6}(?:ms|[smhdw])){1,6}$/.test(text)) return undefined;
+  let ms = 0;
+  for (const [, amount, unit] of text.matchAll(/(\d+)([a-z]+)/g)) {
+    ms += Number(amount) * (UNIT_MS[unit as string] as number);
+  }
+  return ms;
+}
+
 function positionOf(text: string, nowMs: number): StartPosition | undefined {
   if (text === "earliest") return { type: "beginning" };
   if (text === "latest") return { type: "end" };
   if (text === "now") return { type: "timestamp", timestampMs: nowMs };
-  if (/^[+-](?:\d{1,6}(?:ms|[smhdw])){1,6}$/.test(text)) {
-    let ms = 0;
-    for (const [, amount, unit] of text.matchAll(/(\d+)([a-z]+)/g)) {
-      ms += Number(amount) * (UNIT_MS[unit as string] as number);
-    }
+  const ms = /^[+-]/.test(text) ? durationMs(text.slice(1)) : undefined;
+  if (ms !== undefined) {
     const timestampMs = text.startsWith("+") ? nowMs + ms : Math.max(0, nowMs - ms);
     return { type: "timestamp", timestampMs };
   }

@@ -1,4 +1,5 @@
 /** `ottla produce`: writes files or standard input as records. */
+
 import type { Readable } from "node:stream";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Producer } from "../../client/index.ts";
@@ -19,6 +20,7 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
+import { type TimingOptions, timingOf, withTiming } from "../schedule/timing.ts";
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { EncodingOptions } from "../schema/record-codec.ts";
 import {
@@ -36,7 +38,12 @@ import { ProduceProgress } from "./produce-progress.ts";
 import { recordLines } from "./record-json.ts";
 import { highestPartition, partitionsCountOf } from "./replay-partitions.ts";
 
-interface Options extends ClusterOptions, OutputOptions, InputOptions, EncodingOptions {
+interface Options
+  extends ClusterOptions,
+    OutputOptions,
+    InputOptions,
+    EncodingOptions,
+    TimingOptions {
   readonly acks: "0" | "1" | "all";
   readonly compression: Compression;
   readonly rate?: number;
@@ -63,7 +70,7 @@ const FAILURES_SHOWN = 100;
 
 export function registerProduce(program: Command): void {
   withCluster(
-    withRegistry(program.command("produce"))
+    withTiming(withRegistry(program.command("produce")))
       .description("write each line of standard input, or of files, as a record")
       .argument("<topic>")
       .argument("[files...]", "files to read in order; - is standard input (the default)")
@@ -136,6 +143,7 @@ Examples:
   $ echo 'hello' | ottla produce greetings
   $ printf 'alice:2 apples\\nbob:1 pear\\n' | ottla produce orders --key-separator :
   $ echo 'paid' | ottla produce orders --key alice -H source=shop
+  $ echo 'remind' | ottla produce reminders --delay 10m
   $ echo '{"id":1}' | ottla produce orders --value-subject orders-value
   $ ottla produce events monday.jsonl tuesday.jsonl --compression zstd --rate 1000
   $ ottla consume orders --from beginning --until end --output json | ottla produce copy --input json`,
@@ -200,6 +208,7 @@ class ProduceRun {
   readonly #topic: string;
   readonly #options: Options;
   readonly #progress: ProduceProgress | undefined;
+  readonly #timing: ReturnType<typeof timingOf>;
   readonly #began = performance.now();
   #acknowledged = 0;
   #failed = 0;
@@ -218,6 +227,7 @@ class ProduceRun {
     this.#producer = producer;
     this.#topic = topic;
     this.#options = options;
+    this.#timing = timingOf(options);
     this.#progress = ProduceProgress.onTerminal(
       () => ({ acknowledged: this.#acknowledged, failed: this.#failed }),
       isTyped,
@@ -333,7 +343,7 @@ class ProduceRun {
     }
     this.#sent++;
     this.#pending++;
-    this.#producer.send({ topic: this.#topic, ...record }).then(
+    this.#producer.send({ topic: this.#topic, ...record, ...this.#timing }).then(
       () => {
         this.#pending--;
         this.#acknowledged++;
@@ -396,7 +406,7 @@ function separator(text: string): string {
 }
 
 /** `name=value` as in kcat, or `name:value` as in rpk. A name alone has a null value. */
-function header(text: string, earlier: InputOptions["header"] = []): InputOptions["header"] {
+export function header(text: string, earlier: InputOptions["header"] = []): InputOptions["header"] {
   const at = text.search(/[=:]/);
   if (at === 0 || text === "") throw new InvalidArgumentError("It must be name=value.");
   if (at === -1) return [...earlier, { key: text, value: null }];

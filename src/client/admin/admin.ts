@@ -4,6 +4,7 @@
  */
 
 import type { BrokerId } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
@@ -14,6 +15,7 @@ import { closedError } from "../errors.ts";
 import type { ClientEvents, Listener } from "../observability/events.ts";
 import type { ClientStatus, StatusOptions } from "../observability/status.ts";
 import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
+import { Producer } from "../producer/producer.ts";
 import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
 import * as backups from "./backup-admin.ts";
@@ -66,6 +68,7 @@ import type {
   ReassignmentJob,
   ReassignmentPlan,
 } from "./reassignment-types.ts";
+import * as schedules from "./schedule-admin.ts";
 import type {
   AclBinding,
   AclExplanation,
@@ -144,11 +147,15 @@ export class Admin implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #topics: TopicLookup;
   readonly #pending = new PendingCalls();
+  readonly #options: AdminOptions;
+  /** Only `createSchedule` needs it, whose retries must not schedule a record twice. */
+  #producer: Producer | undefined;
   #closing = false;
 
   constructor(options: AdminOptions) {
     checkOptions(options, ADMIN_RULES);
     checkClientOptions(options);
+    this.#options = options;
     this.#cluster = new ClusterClient(options);
     this.#topics = new TopicLookup(this.#cluster);
     this.#cluster.observer.start("admin", () => this.#cluster.status());
@@ -723,6 +730,40 @@ export class Admin implements AsyncDisposable {
     );
   }
 
+  /** Lists scheduled records that have not been delivered, the earliest first. */
+  async listSchedules(
+    options: schedules.ListSchedulesOptions = {},
+  ): Promise<schedules.SchedulePage> {
+    const checked = schedules.listSchedulesOptions(options);
+    return await this.#run(checked, (call) =>
+      schedules.listSchedules(this.#cluster, checked, call),
+    );
+  }
+
+  /** Schedules a record as `Producer.send` does, and replaces the topic's pending record with that id. */
+  async createSchedule(schedule: schedules.NewSchedule, options: CallOptions = {}): Promise<void> {
+    schedules.scheduleName(schedule, "schedule");
+    await this.#run(parse.callOptions(options), ({ signal, timeoutMs }) => {
+      this.#producer ??= new Producer({ ...this.#options, maxRequestSize: LIMITS.batchBytes });
+      const sent = this.#producer.send(schedule, { signal });
+      return schedules.within(this.#cluster, sent, timeoutMs);
+    });
+  }
+
+  /**
+   * Cancels a scheduled record, or ends a recurring one. If `cancelled` is true, the record will not
+   * be delivered. It is false if none was pending, or if a retry found that its first attempt had succeeded.
+   */
+  async cancelSchedule(
+    schedule: schedules.ScheduleName,
+    options: CallOptions = {},
+  ): Promise<{ readonly cancelled: boolean }> {
+    const name = schedules.scheduleName(schedule, "schedule");
+    return await this.#run(parse.callOptions(options), (call) =>
+      schedules.cancelSchedule(this.#cluster, name, call),
+    );
+  }
+
   /** Lists the transactional ids of all coordinators, sorted by id. */
   async listTransactions(
     options: ListTransactionsOptions = {},
@@ -829,6 +870,7 @@ export class Admin implements AsyncDisposable {
       this.#pending.failAll(closedError("admin"));
     }
     this.#cluster.close();
+    if (this.#producer !== undefined) await this.#producer.close({ timeoutMs: 0 });
   }
 
   /** Adds an event listener. Returns a function that removes it. */

@@ -2,8 +2,10 @@
 
 import { assert } from "../../core/base/assert.ts";
 import { utf8 } from "../../core/base/bytes.ts";
+import { partitionOfKey } from "../../core/base/murmur2.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE, type PartitionIndex } from "../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { abortable } from "../abort.ts";
 import { checkArray, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
@@ -15,7 +17,6 @@ import { traceSends } from "../observability/instrument.ts";
 import type { ProducerStatus, StatusOptions } from "../observability/status.ts";
 import type { Bytes } from "../serializers.ts";
 import { checkTopicName } from "../topic-name.ts";
-import { partitionOfKey } from "./core/murmur2.ts";
 import type { TopicQueues } from "./core/producer-core.ts";
 import { noPartition, ProducerDriver } from "./driver.ts";
 import {
@@ -37,6 +38,7 @@ import {
   type SendOptions,
   withOwnBytes,
 } from "./records.ts";
+import { ScheduledSends, scheduleHeaders } from "./scheduled-sends.ts";
 import {
   acknowledgement,
   type Batch,
@@ -50,7 +52,13 @@ import type { Sender } from "./transaction/open-transaction.ts";
 import { Transactions } from "./transaction/transactions.ts";
 import type { Transaction } from "./transaction/types.ts";
 
-export type { HeadersInput, ProducerRecord, RecordInput, SendOptions } from "./records.ts";
+export type {
+  HeadersInput,
+  ProducerRecord,
+  RecordInput,
+  ScheduleFields,
+  SendOptions,
+} from "./records.ts";
 
 export interface CloseOptions {
   /** How long to wait for acknowledgements, in ms. Default: up to `deliveryTimeoutMs`. */
@@ -81,6 +89,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   readonly #serializing: SerializingSends;
   readonly #driver: ProducerDriver;
   readonly #transactions: Transactions<Key, Value> | undefined;
+  #scheduled: ScheduledSends | undefined;
   #closed: Promise<void> | undefined;
   /** Ends the wait of `close` for pending sends. */
   #stopWaiting: () => void = () => undefined;
@@ -213,10 +222,12 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   #send(record: ProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata> {
     try {
       const signal = this.#admit(options);
-      checkRecord(record);
-      const { topic } = record;
+      const isScheduled = checkRecord(record);
+      const topic = isScheduled ? SCHEDULED_TOPIC : record.topic;
       if (typeof topic !== "string") checkTopicName(topic);
-      const prepared = prepareRecord(topic, record, this.#format);
+      const prepared = isScheduled
+        ? this.#prepareScheduled(record.topic, record)
+        : prepareRecord(topic, record, this.#format);
       if (prepared instanceof Promise || this.#serializing.has(topic)) {
         return this.#sendLater(topic, prepared, signal);
       }
@@ -236,19 +247,46 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       checkArray("records", records, "a list of records, as in sendBatch(topic, records)");
       if (typeof topic !== "string") checkTopicName(topic);
       const prepared: (PreparedRecord | Promise<PreparedRecord>)[] = [];
-      let mustWait = this.#serializing.has(topic);
+      let mustWait = false;
+      let scheduledCount = 0;
       for (const record of records) {
-        checkRecord(record);
-        const each = prepareRecord(topic, record, this.#format);
+        const isScheduled = checkRecord(record);
+        if (isScheduled) scheduledCount++;
+        const each = isScheduled
+          ? this.#prepareScheduled(topic, record)
+          : prepareRecord(topic, record, this.#format);
         mustWait ||= each instanceof Promise;
         prepared.push(each);
       }
-      if (!mustWait) return this.#submitAll(topic, prepared as PreparedRecord[], signal);
-      const submit = (all: PreparedRecord[]) => this.#submitAll(topic, all, signal);
-      return this.#serializing.add(topic, Promise.all(prepared.map(retained)), submit, signal);
+      if (scheduledCount > 0 && scheduledCount < records.length) throw mixedBatch();
+      const to = scheduledCount > 0 ? SCHEDULED_TOPIC : topic;
+      if (!mustWait && !this.#serializing.has(to))
+        return this.#submitAll(to, prepared as PreparedRecord[], signal);
+      const submit = (all: PreparedRecord[]) => this.#submitAll(to, all, signal);
+      return this.#serializing.add(to, Promise.all(prepared.map(retained)), submit, signal);
     } catch (thrown) {
       return Promise.reject(toOttlaError(thrown));
     }
+  }
+
+  #prepareScheduled(
+    topic: string,
+    record: RecordInput<Key, Value>,
+  ): PreparedRecord | Promise<PreparedRecord> {
+    const { maxBlockMs, partitioner } = this.#options;
+    const schedule = {
+      headers: scheduleHeaders(topic, record, this.#driver.wallMs()),
+      id: record.scheduleId,
+    };
+    this.#scheduled ??= new ScheduledSends({
+      cluster: this.#cluster,
+      maxBlockMs,
+      partitioner:
+        typeof partitioner === "function"
+          ? (...call) => chosenPartition(partitioner, ...call)
+          : undefined,
+    });
+    return this.#scheduled.wrap(topic, schedule, prepareRecord(topic, record, this.#format));
   }
 
   #transactionsWith(options: TransactionOptions): Transactions<Key, Value> {
@@ -407,19 +445,33 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     const { partitioner } = this.#options;
     if (partitioner === "round-robin") return core.roundRobinPartition(topic);
     if (typeof partitioner === "function") {
-      const key = typeof record.key === "string" ? utf8(record.key) : record.key;
-      let chosen: number;
-      try {
-        chosen = partitioner({ topic: topic.name, key, partitionsCount });
-      } catch (thrown) {
-        throw applicationError("partitioner", topic.name, thrown);
-      }
-      if (isCount(chosen) && chosen < partitionsCount) return chosen;
-      throw invalidArgument("partitioner", chosen, `a partition of 0 to ${partitionsCount - 1}`);
+      return chosenPartition(partitioner, topic.name, record, partitionsCount);
     }
     if (record.key === null) return core.unkeyedPartition(topic, record.bytes);
     return partitionOfKey(record.key, partitionsCount);
   }
+}
+
+function chosenPartition(
+  partitioner: Extract<ResolvedProducerOptions["partitioner"], (input: never) => unknown>,
+  topic: string,
+  record: PreparedRecord,
+  partitionsCount: number,
+): PartitionIndex {
+  const key = typeof record.key === "string" ? utf8(record.key) : record.key;
+  let chosen: number;
+  try {
+    chosen = partitioner({ topic, key, partitionsCount });
+  } catch (thrown) {
+    throw applicationError("partitioner", topic, thrown);
+  }
+  if (isCount(chosen) && chosen < partitionsCount) return chosen;
+  throw invalidArgument("partitioner", chosen, `a partition of 0 to ${partitionsCount - 1}`);
+}
+
+function mixedBatch(): OttlaError {
+  const message = "some of the records are scheduled and some are not; send them in two calls";
+  return new OttlaError("INVALID_ARGUMENT", message, { field: "records" });
 }
 
 /** Returns a record that can wait while the caller reuses its buffers. */

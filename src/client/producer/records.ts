@@ -14,8 +14,25 @@ export type HeadersInput =
   | Readonly<Record<string, Bytes | readonly Bytes[]>>
   | ReadonlyMap<string, Bytes | readonly Bytes[]>;
 
+/**
+ * With one of `delayMs`, `deliverAt` and `cron`, the cluster keeps the record and writes it to its
+ * topic when it is due. The topic must exist, and the send resolves with the place in `__scheduled`.
+ */
+export interface ScheduleFields {
+  /** Counts from the arrival at the broker. */
+  readonly delayMs?: number | undefined;
+  /** A Date, or ms since the Unix epoch. A past time is due at once. */
+  readonly deliverAt?: Date | number | undefined;
+  /** Delivers a copy at each matching time. Needs a `scheduleId`. */
+  readonly cron?: string | undefined;
+  /** Of `cron`. Default "UTC". */
+  readonly timeZone?: string | undefined;
+  /** Replaces the topic's pending record with this id. `Admin.cancelSchedule` takes it too. */
+  readonly scheduleId?: string | undefined;
+}
+
 /** A record without its topic. */
-export interface RecordInput<Key = Bytes, Value = Bytes> {
+export interface RecordInput<Key = Bytes, Value = Bytes> extends ScheduleFields {
   readonly key?: Key | null | undefined;
   /** Null is a tombstone in a compacted topic. */
   readonly value: Value;
@@ -53,11 +70,23 @@ const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
 const RECORD_RULES: OptionRules<ProducerRecord> = {
   call: "a record",
   scope: "record",
-  known: { topic: true, key: true, value: true, headers: true, timestamp: true, partition: true },
+  known: {
+    topic: true,
+    key: true,
+    value: true,
+    headers: true,
+    timestamp: true,
+    partition: true,
+    delayMs: true,
+    deliverAt: true,
+    cron: true,
+    timeZone: true,
+    scheduleId: true,
+  },
 };
 
-/** Throws INVALID_ARGUMENT unless `record` is an object that has a value. */
-export function checkRecord(record: unknown): void {
+/** Throws INVALID_ARGUMENT unless `record` is an object that has a value. Returns whether it is scheduled. */
+export function checkRecord(record: unknown): boolean {
   if (typeof record !== "object" || record === null || !("value" in record)) {
     throw notARecord(record);
   }
@@ -75,9 +104,14 @@ export function checkRecord(record: unknown): void {
         if ("messages" in record) throw notARecord(record);
         // A consumed message has an offset, and may be forwarded as it is.
         if (!("offset" in record)) checkOptions(record, RECORD_RULES);
-        return;
+        return isScheduled(record as ScheduleFields);
     }
   }
+  return false;
+}
+
+function isScheduled({ cron, delayMs, deliverAt, scheduleId, timeZone }: ScheduleFields): boolean {
+  return [delayMs, deliverAt, cron, timeZone, scheduleId].some((field) => field !== undefined);
 }
 
 function notARecord(record: unknown): OttlaError {

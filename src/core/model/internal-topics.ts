@@ -3,12 +3,17 @@
  * produce to it or delete its records. Its partition count is fixed, because a coordinator finds a
  * key's partition by hashing.
  */
-import { TRANSACTIONS_METADATA_VERSION } from "./metadata-version.ts";
+import { SCHEDULES_METADATA_VERSION, TRANSACTIONS_METADATA_VERSION } from "./metadata-version.ts";
 
 export const OFFSETS_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
+/** The exception: clients write scheduled records to it, and cannot read it. */
+export const SCHEDULED_TOPIC = "__scheduled";
 
-export type InternalTopicName = typeof OFFSETS_TOPIC | typeof TRANSACTION_STATE_TOPIC;
+export type InternalTopicName =
+  | typeof OFFSETS_TOPIC
+  | typeof TRANSACTION_STATE_TOPIC
+  | typeof SCHEDULED_TOPIC;
 
 export interface InternalTopic {
   readonly name: InternalTopicName;
@@ -29,6 +34,11 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     owner: "the transaction coordinator",
     replicationFactorKey: "transaction.state.log.replication.factor",
   },
+  {
+    name: SCHEDULED_TOPIC,
+    owner: "the scheduler",
+    replicationFactorKey: "offsets.topic.replication.factor",
+  },
 ];
 
 /** Returns undefined for an ordinary topic. Below the level that reserves a name, users may have it. */
@@ -36,10 +46,15 @@ export function internalTopic(name: string, metadataVersion: number): InternalTo
   if (name === TRANSACTION_STATE_TOPIC && metadataVersion < TRANSACTIONS_METADATA_VERSION) {
     return undefined;
   }
+  if (name === SCHEDULED_TOPIC && metadataVersion < SCHEDULES_METADATA_VERSION) return undefined;
   for (const topic of INTERNAL_TOPICS) if (topic.name === name) return topic;
   return undefined;
 }
 
 export function isInternalTopic(name: string, metadataVersion: number): boolean {
   return internalTopic(name, metadataVersion) !== undefined;
+}
+
+export function isScheduledTopic(name: string, metadataVersion: number): boolean {
+  return name === SCHEDULED_TOPIC && metadataVersion >= SCHEDULES_METADATA_VERSION;
 }

@@ -248,6 +248,14 @@ export const COUNTERS = {
     help: "Logs verified when opened, by result.",
     labels: ["result"],
   },
+  ottla_scheduled_delivered_total: {
+    help: "Scheduled records that their target topic has acknowledged. A failover may count the last batch again.",
+    labels: [],
+  },
+  ottla_scheduled_dropped_total: {
+    help: "Scheduled records that were not delivered, because their topic was `deleted`, or its changed settings `refused` them.",
+    labels: ["reason"],
+  },
 } as const satisfies Record<string, MetricRow>;
 
 export const GAUGES = {
@@ -703,6 +711,14 @@ export const GAUGES = {
     help: "Free bytes of the file system of a log directory, including the broker's reserve.",
     labels: ["directory"],
   },
+  ottla_scheduled_records: {
+    help: "Pending scheduled records for a topic, in the partitions of `__scheduled` that this broker leads.",
+    labels: ["topic"],
+  },
+  ottla_scheduled_overdue_seconds: {
+    help: "How long the oldest undelivered record for a topic has been due. For the topic `__scheduled`, how long a new leader has waited for its index.",
+    labels: ["topic"],
+  },
 } as const satisfies Record<string, MetricRow>;
 
 export const HISTOGRAMS = {
@@ -733,6 +749,11 @@ export const HISTOGRAMS = {
   },
   ottla_raft_commit_duration_seconds: {
     help: "Time from a proposal by the active controller to its commit.",
+    labels: [],
+    buckets: LATENCY_SECONDS,
+  },
+  ottla_scheduled_lateness_seconds: {
+    help: "Time from a scheduled record's due time to its acknowledgement by the target topic. Batches that needed a retry are not measured.",
     labels: [],
     buckets: LATENCY_SECONDS,
   },

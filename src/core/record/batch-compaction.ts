@@ -24,6 +24,8 @@ export interface CompactionRules {
   readonly nowMs: number;
   /** `delete.retention.ms` */
   readonly deleteRetentionMs: number;
+  /** Tombstones at or above this offset stay past their horizon. Default: none do. */
+  readonly tombstonesKeptFrom?: Offset | undefined;
 }
 
 /** The kept records of a batch, before compression and before the header is written. */
@@ -150,7 +152,7 @@ export class BatchCompaction {
 
   #survives(): boolean {
     const cursor = this.#cursor;
-    const { lastOffsets, mappedEnd, nowMs } = this.#rules;
+    const { lastOffsets, mappedEnd, nowMs, tombstonesKeptFrom = Infinity } = this.#rules;
     if (cursor.offset >= mappedEnd) return true;
     if (!cursor.hasKey) {
       this.#recordsWithoutKeyCount++;
@@ -158,6 +160,7 @@ export class BatchCompaction {
     }
     const last = lastOffsets.get(cursor.bytes, cursor.keyStart, cursor.keyEnd);
     if (cursor.offset < last) return false;
+    if (cursor.offset >= tombstonesKeptFrom) return true;
     return cursor.hasValue || this.#horizonMs === undefined || nowMs < this.#horizonMs;
   }
 

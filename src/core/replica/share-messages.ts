@@ -1,14 +1,16 @@
 /** The messages of the `shares` channel, which the leader of a share partition opens. */
-import type { PartitionIndex } from "../model/ids.ts";
+import type { PartitionIndex, TopicId } from "../model/ids.ts";
 import type {
   ShareStateReadResult,
   ShareStateRequest,
   ShareStateWrite,
 } from "../model/share-state.ts";
 
-/** A batch for a dead-letter topic, sent to that partition's leader. */
+/** A batch of dead letters or of scheduled records, sent to that partition's leader. */
 export interface DeadLetters {
   readonly topic: string;
+  /** If it is given, a later topic of the same name refuses the batch. */
+  readonly topicId?: TopicId;
   readonly partition: PartitionIndex;
   readonly batch: Uint8Array;
 }

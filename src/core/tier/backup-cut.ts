@@ -8,7 +8,11 @@ import { type MetadataImage, type TopicImage, topicByName } from "../metadata/im
 import { remoteLogOf } from "../metadata/remote-logs.ts";
 import { isBackedUp } from "../metadata/remote-settings.ts";
 import { type BrokerId, NONE, type TopicId, type TopicPartition } from "../model/ids.ts";
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../model/internal-topics.ts";
+import {
+  OFFSETS_TOPIC,
+  SCHEDULED_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
 import type { CommitsReport, LedPartition } from "./backup-messages.ts";
 import type { PartitionBackup } from "./restore-point.ts";
@@ -27,7 +31,7 @@ export interface CutProblem {
 
 export type Verdict = "store" | "retry" | "fail";
 
-const POSITION_TOPICS = [OFFSETS_TOPIC, "__scheduled"];
+const POSITION_TOPICS = [OFFSETS_TOPIC, SCHEDULED_TOPIC];
 const CLUSTER_TOPICS: readonly string[] = [
   ...POSITION_TOPICS,
   SCHEMAS_TOPIC,

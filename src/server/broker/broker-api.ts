@@ -43,6 +43,7 @@ import type {
   ListOffsetResult,
 } from "./fetch/offsets-api.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import type { ScheduleApi } from "./schedule/schedule-api.ts";
 import type { ShareApi } from "./share/share-api.ts";
 import type { AbortPartitionTransaction } from "./transactions/marker-writer.ts";
 
@@ -59,6 +60,7 @@ export type ListenerApi = BrokerApi &
   BackupApi &
   GroupApi &
   TransactionApi &
+  ScheduleApi &
   ShareApi &
   ShareGroupApi;
 

@@ -16,6 +16,7 @@ import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { RESTORE_PRODUCER_ID_STEP } from "../../core/metadata/restores.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
+import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { TrafficTotals } from "../../ports/gateway-messages.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
@@ -87,6 +88,9 @@ import { Partitions } from "./partitions.ts";
 import { ProduceService } from "./produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import { ProducerIds } from "./produce/producer-ids.ts";
+import type { CancelSchedule, ListSchedules, ScheduleList } from "./schedule/schedule-api.ts";
+import { newScheduledTopic } from "./schedule/scheduled-topic.ts";
+import { Schedules } from "./schedule/schedules.ts";
 import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
 import { brokerShares } from "./share/broker-shares.ts";
 import type { ShareApi } from "./share/share-api.ts";
@@ -122,6 +126,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #shares: ShareService;
   readonly #shareGroups: ShareCoordination;
   readonly #backups: BrokerBackups;
+  readonly #schedules: Schedules;
   readonly #fetches = new Set<StreamingFetch>();
   readonly #onceFetches = new Set<DelayedFetch>();
   readonly #caughtUp = new CaughtUp(this);
@@ -163,7 +168,8 @@ export class Broker implements ListenerApi, BrokerAccess {
       isCurrent,
       autoCreate: config.autoCreateTopicsEnable,
       replicationFactor: Number(config.properties.get("default.replication.factor") ?? NONE),
-      newInternalTopic: (name) => newInternalTopic(name, groups),
+      newInternalTopic: (name) =>
+        name === SCHEDULED_TOPIC ? newScheduledTopic(groups) : newInternalTopic(name, groups),
       timeoutMs: requestTimeoutMs,
       createTopics: (request) => session.request("create-topics", request, requestTimeoutMs),
     });
@@ -214,11 +220,20 @@ export class Broker implements ListenerApi, BrokerAccess {
       traffic: this.#traffic,
       store: this.#shareGroups.links,
     });
+    this.#schedules = new Schedules(ports, {
+      lifecycle,
+      barrier,
+      partitions: this.#partitions,
+      produce: (one) => this.#produceService.produce(one),
+      newProducerId: async () => (await this.#producerIds.init()).producerId,
+      send: (leader, batch) => this.#shareGroups.links.produce(leader, batch),
+    });
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
     this.tiering = startTiering(ports, lifecycle, isBackupRunning);
     this.#backups = new BrokerBackups(ports, {
+      deliveryHold: this.#schedules.hold,
       lifecycle,
       barrier,
       tiering: this.tiering,
@@ -228,6 +243,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       this.tiering?.uploader.onLeaderStarted(leader);
       if (!this.#partitions.isRestoring(leader.name.topicId)) this.#groups.onLeaderStarted(leader);
       this.#transactions.onLeaderStarted(leader);
+      if (leader.name.topic === SCHEDULED_TOPIC) this.#schedules.sync();
     };
     for (const { leader } of replicas.hosts()) {
       if (leader !== undefined) lifecycle.onLeaderStarted(leader);
@@ -282,6 +298,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#stopping = true;
     const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
     await stopped;
+    const indexesClosed = this.#schedules.close();
     this.#stopped = true;
     this.#backups.close();
     this.tiering?.close();
@@ -294,6 +311,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     this.#partitionTransactions.links.close();
     for (const fetch of [...this.#fetches]) fetch.close();
     for (const fetch of [...this.#onceFetches]) fetch.cancel();
+    if (indexesClosed !== undefined) await indexesClosed;
   }
 
   image(): MetadataImage {
@@ -321,7 +339,17 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   produce(one: ProduceOne): Promise<ProduceResult> {
     if (one.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(one);
+    if (isScheduledTopic(one.topic, this.#partitions.metadataVersion))
+      return this.#schedules.produce(one);
     return this.#produceService.produce(one);
+  }
+
+  listSchedules(request: ListSchedules): Promise<ScheduleList> {
+    return this.#schedules.listSchedules(request);
+  }
+
+  cancelSchedule(request: CancelSchedule): Promise<boolean> {
+    return this.#schedules.cancelSchedule(request);
   }
 
   openFetch(sink: FetchSink, memory?: FetchMemory): FetchStreamControl {

@@ -410,6 +410,14 @@ export class CallerApi implements Operations {
     return this.#broker.deleteShareGroupOffsets(...args);
   }
 
+  listSchedules(...args: Args<"listSchedules">): Result<"listSchedules"> {
+    return this.#broker.listSchedules(...args);
+  }
+
+  cancelSchedule(...args: Args<"cancelSchedule">): Result<"cancelSchedule"> {
+    return this.#broker.cancelSchedule(...args);
+  }
+
   findTransactionCoordinator(
     ...args: Args<"findTransactionCoordinator">
   ): Result<"findTransactionCoordinator"> {

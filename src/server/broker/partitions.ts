@@ -1,4 +1,5 @@
 /** Finds a partition's replica on this broker, or the error and leader hint for the client. */
+
 import type { ItemError } from "../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
@@ -11,6 +12,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from "../../core/model/ids.ts";
+import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ReadableReplica } from "../replication/readable-replica.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
@@ -79,6 +81,14 @@ export class Partitions {
     }
     const { code, message } = this.refusal(topic, partition).error;
     throw new OttlaError(code, message);
+  }
+
+  /** `__scheduled` holds records for all topics, so nobody may read it. */
+  readRefusal(topic: string): ItemError | undefined {
+    if (topic !== SCHEDULED_TOPIC || !isScheduledTopic(topic, this.metadataVersion))
+      return undefined;
+    const message = `topic ${topic} cannot be read; \`ottla schedule list\` shows what is pending`;
+    return { code: "TOPIC_AUTHORIZATION_FAILED", message };
   }
 
   /** The leader according to this broker's metadata, if there is one. */

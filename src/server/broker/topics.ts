@@ -9,7 +9,9 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../core/met
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
   internalTopic,
+  isScheduledTopic,
   OFFSETS_TOPIC,
+  SCHEDULED_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -23,7 +25,7 @@ export interface TopicsOptions {
   /** This broker's `default.replication.factor`; -1 or absent leaves it to the controller. */
   readonly replicationFactor?: number;
   /** Returns the settings with which an internal topic is created. */
-  readonly newInternalTopic: (name: typeof OFFSETS_TOPIC) => NewTopic;
+  readonly newInternalTopic: (name: typeof OFFSETS_TOPIC | typeof SCHEDULED_TOPIC) => NewTopic;
   readonly timeoutMs: number;
   readonly createTopics: (request: CreateTopics) => Promise<CreateTopicsReply>;
 }
@@ -49,8 +51,11 @@ export class Topics {
   async find(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
     const { autoCreate, image } = this.#options;
     // Only its coordinator creates the transaction log: below metadata.version 2 it blocks the upgrade.
+    // So would `__scheduled` below its level. From that level on, the setting does not apply to it.
     const mayCreate = (name: string): boolean =>
-      allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
+      name === SCHEDULED_TOPIC
+        ? allowAutoCreate && isScheduledTopic(name, image().metadataVersion)
+        : allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
     if (allowAutoCreate && autoCreate) {
       // What is too long to be a name could make the request too large; it is refused by itself.
       const missing = names.filter(
@@ -84,7 +89,8 @@ export class Topics {
   }
 
   #newTopic(name: string): NewTopic {
-    if (name === OFFSETS_TOPIC) return this.#options.newInternalTopic(name);
+    if (name === OFFSETS_TOPIC || name === SCHEDULED_TOPIC)
+      return this.#options.newInternalTopic(name);
     const { replicationFactor = -1 } = this.#options;
     const replicas = { partitionsCount: -1, replicationFactor, assignment: [] };
     return { name, ...replicas, configs: {} };

@@ -12,7 +12,7 @@ import { orderOf } from "../../../bench/peers/rounds.ts";
 import { ratiosTable } from "../../../bench/peers/tables.ts";
 import { kloadProgram } from "../../../bench/peers/toolchain.ts";
 import { summarize } from "../../../bench/report.ts";
-import { partitionOfKey } from "../../../src/client/producer/core/murmur2.ts";
+import { partitionOfKey } from "../../../src/core/base/murmur2.ts";
 
 function tableOf(measured: Partial<Record<Side, Readings>>): string {
   const journal = new Journal();

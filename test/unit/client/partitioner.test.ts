@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { retryDelayMs } from "../../../src/client/cluster/core/retry-delay.ts";
-import { murmur2, partitionOfKey } from "../../../src/client/producer/core/murmur2.ts";
 import { RoundRobin, UnkeyedChoice } from "../../../src/client/producer/core/partitioner.ts";
 import { utf8 } from "../../../src/core/base/bytes.ts";
+import { murmur2, partitionOfKey } from "../../../src/core/base/murmur2.ts";
 
 describe("murmur2", () => {
   // The vectors of Kafka's own UtilsTest: equal hashes put a key into the same partition whichever

@@ -6,6 +6,7 @@
 
 import { minIsrOf } from "../../../src/core/metadata/image-configs.ts";
 import { NONE, type Offset } from "../../../src/core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/core/record/batch.ts";
 import type { BrokerApi, ListenerApi } from "../../../src/server/broker/broker-api.ts";
 import type {
@@ -123,6 +124,8 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     describeQuorum: () => api.describeQuorum(),
     controller: (name, request, timeoutMs) => api.controller(name, request, timeoutMs),
     upgradeCluster: (request, timeoutMs) => api.upgradeCluster(request, timeoutMs),
+    listSchedules: (request) => api.listSchedules(request),
+    cancelSchedule: (request) => api.cancelSchedule(request),
     health: () => api.health(),
   };
 }
@@ -139,13 +142,18 @@ function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResu
       const partition = partitionByKey(image, key);
       const baseOffset = result.baseOffset === NONE ? placeOf(tap, key, head) : result.baseOffset;
       if (baseOffset === undefined) return result;
+      // The leader of `__scheduled` stores a rewritten copy.
+      const own =
+        one.topic === SCHEDULED_TOPIC
+          ? tap.cluster.logs.log(tap.incarnation.node.name, key)
+          : undefined;
       const acknowledged = {
         node: tap.incarnation.node.name,
         key,
         baseOffset,
         recordsCount: head.recordsCount,
         // As it lies in the log: a topic that stamps LogAppendTime changes it.
-        crc: readBatchHeader(one.batch).crc,
+        crc: own?.at(baseOffset)?.crc ?? readBatchHeader(one.batch).crc,
         acks: one.acks,
         minIsr: minIsrOf(image, one.topic, partition ?? { adding: [], replicas: [NONE] }),
       };

@@ -14,6 +14,7 @@ import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
+import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
@@ -37,4 +38,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUEUE_MUTANTS,
   ...ACL_MUTANTS,
   ...JOB_MUTANTS,
+  ...SCHEDULE_MUTANTS,
 ];

@@ -1,8 +1,10 @@
 /** `npm run sim`: parses the options and runs the simulations. */
+
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
 import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
 import { FIRST_JOB_SEED } from "../clients/programs/job-workload.ts";
+import { FIRST_SCHEDULE_SEED } from "../clients/programs/schedule-workload.ts";
 import { FIRST_TIERED_SEED } from "../clients/tiered-plan.ts";
 import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
@@ -26,6 +28,7 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
   "new-groups": FIRST_GROUP_SEED,
   queues: FIRST_GROUP_SEED,
   jobs: FIRST_JOB_SEED,
+  schedules: FIRST_SCHEDULE_SEED,
   tiered: FIRST_TIERED_SEED,
 };
 const SEED_MAX = 0xffff_ffff;

@@ -10,6 +10,7 @@ import {
 import { kafkaListener } from "./clients/kafka-listener.ts";
 import { producerIdBlocks } from "./clients/producer-id-blocks.ts";
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
+import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
 import { sdkProducer } from "./clients/sdk-producer.ts";
 import { crashLoop } from "./controller/crash-loop.ts";
 import { fastFailover } from "./controller/fast-failover.ts";
@@ -164,4 +165,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...QUEUE_SCENARIOS,
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,
+  ...SCHEDULE_SCENARIOS,
 ];

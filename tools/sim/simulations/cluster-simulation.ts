@@ -3,6 +3,7 @@
  * read while faults are injected, then everything heals; what was promised is checked all along
  * and at the end.
  */
+
 import { Prng } from "../../../src/core/base/prng.ts";
 import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
 import { ACL_PROPERTIES } from "../clients/programs/acl-users.ts";
@@ -13,6 +14,7 @@ import {
   QueueWorkload,
   seedHasQueue,
 } from "../clients/programs/queue-workload.ts";
+import { ScheduleWorkload, seedHasSchedules } from "../clients/programs/schedule-workload.ts";
 import { seedIsTiered, withTiering } from "../clients/tiered-plan.ts";
 import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
 import { Workload } from "../clients/workload.ts";
@@ -151,6 +153,7 @@ export const FEATURES = {
   transactions: ({ transactions }) => transactions !== undefined,
   transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
   queues: (_workload, seed) => seedHasQueue(seed),
+  schedules: (_workload, seed) => seedHasSchedules(seed),
   jobs: (_workload, seed) => seed >= FIRST_JOB_SEED,
   tiered: (_workload, seed) => seedIsTiered(seed),
   acls: (_workload, seed) => seedHasAcls(seed),
@@ -197,6 +200,7 @@ class Run implements Play {
   readonly #workload: Workload;
   readonly #acls: AclWorkload | undefined;
   readonly #queue: QueueWorkload | undefined;
+  readonly #schedules: ScheduleWorkload | undefined;
   readonly #jobs: JobWorkload | undefined;
   readonly #commitStale: () => void;
   #unknown: string | undefined;
@@ -223,6 +227,9 @@ class Run implements Play {
     this.#queue = seedHasQueue(options.seed)
       ? new QueueWorkload(cluster, this.#own("queue"))
       : undefined;
+    this.#schedules = seedHasSchedules(options.seed)
+      ? new ScheduleWorkload(cluster, this.#own("schedules"))
+      : undefined;
     this.#jobs =
       options.seed >= FIRST_JOB_SEED ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
     const faults = world.prng.fork("nemesis");
@@ -245,7 +252,10 @@ class Run implements Play {
     await this.#form();
     await this.#acls?.createTopic((what, condition) => this.#waitUntil(what, condition));
     await this.#queue?.createTopics((what, condition) => this.#waitUntil(what, condition));
+    if (this.#schedules)
+      await this.#schedules.createTopic((what, condition) => this.#waitUntil(what, condition));
     this.#workload.start();
+    this.#schedules?.start();
     this.#queue?.start();
     this.#acls?.start();
     this.#jobs?.start();
@@ -263,6 +273,8 @@ class Run implements Play {
     const jobs = this.#jobs;
     if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
+    if (this.#schedules)
+      await this.#schedules.drain((what, condition) => this.#waitUntil(what, condition));
     this.#workload.endWriters();
     this.#acls?.stop();
     await this.#waitUntil("every producer is answered", () => this.#workload.writersEnded);

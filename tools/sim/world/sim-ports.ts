@@ -1,4 +1,5 @@
 /** All ports of one life of a process on a simulated machine. */
+import { cronerCalendar } from "../../../src/adapters/cron/croner-calendar.ts";
 import { NODE_HASHES } from "../../../src/adapters/login/node-hashes.ts";
 import { re2Patterns } from "../../../src/adapters/patterns/re2-patterns.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
@@ -46,6 +47,7 @@ export function createIncarnation(
     cleaners: new SimBatchCleaners(incarnation),
     hashes: NODE_HASHES,
     patterns: re2Patterns,
+    calendar: cronerCalendar,
     memory: new MemoryBudget(),
     network: network.port(incarnation),
     objects: bucket && new SimObjectStore(incarnation, bucket),

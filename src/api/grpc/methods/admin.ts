@@ -25,6 +25,7 @@ import {
 import { BACKUP_METHODS } from "./backup-admin.ts";
 import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
 import { RESTORE_METHODS } from "./restore-admin.ts";
+import { SCHEDULE_METHODS } from "./schedules.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
 
 const v1 = ottla.v1;
@@ -72,6 +73,7 @@ export const ADMIN_METHODS = {
   ...REASSIGNMENT_METHODS,
   ...RESTORE_METHODS,
   ...SECURITY_METHODS,
+  ...SCHEDULE_METHODS,
 } as const;
 
 async function metadata(

@@ -14,6 +14,7 @@ import { GROUP_ROUTES } from "./routes/groups.ts";
 import { OPERATION_ROUTES } from "./routes/operations.ts";
 import { RECORD_ROUTES } from "./routes/records.ts";
 import { REPLICA_ROUTES } from "./routes/replicas.ts";
+import { SCHEDULE_ROUTES } from "./routes/schedules.ts";
 import { SESSION_ROUTES } from "./routes/session.ts";
 import { SUBJECT_ROUTES } from "./routes/subjects.ts";
 import { TOPIC_ROUTES } from "./routes/topics.ts";
@@ -56,6 +57,7 @@ export const ROUTES: readonly Route[] = [
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,
+  ...SCHEDULE_ROUTES,
   ...BACKUP_ROUTES,
   ...ACCESS_ROUTES,
 ];

@@ -9,7 +9,7 @@ const int32 = z.int().min(0).max(2_147_483_647);
 const timeMs = int.describe("Milliseconds since the Unix epoch");
 const brokerIds = z.array(int);
 const flag = z.stringbool("expected true or false");
-const whole = (min: number, max: number) => {
+export const whole = (min: number, max: number) => {
   const expected = `expected an integer of ${min} to ${max}`;
   const digits = z.string(expected).regex(/^\d{1,16}$/, expected);
   return digits.transform(Number).pipe(z.int(expected).min(min, expected).max(max, expected));
@@ -371,6 +371,22 @@ export const ProduceQuery = z.strictObject({
   valueSubject: subject,
   valueVersion: version,
   valueMessage: messageName,
+  delayMs: whole(0, Number.MAX_SAFE_INTEGER)
+    .optional()
+    .describe("Deliver the records after this time"),
+  deliverAt: z
+    .string()
+    .optional()
+    .describe("Deliver them at this ISO 8601 time, or these milliseconds since the Unix epoch"),
+  cron: z
+    .string()
+    .optional()
+    .describe("Deliver the record at each matching time. Needs scheduleId"),
+  timeZone: z.string().optional().describe("Of cron. Default: UTC"),
+  scheduleId: z
+    .string()
+    .optional()
+    .describe("For one record: replaces the topic's pending record with this id"),
 });
 
 /**

@@ -1,7 +1,7 @@
 /** Writes plain records through the gateway, independent of the client's protocol. */
 
-import type { Bytes, RecordMetadata } from "../../../client/index.ts";
-import { partitionOfKey } from "../../../client/producer/core/murmur2.ts";
+import type { Bytes, RecordMetadata, ScheduleFields } from "../../../client/index.ts";
+import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Caller } from "../../../server/broker/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
@@ -20,6 +20,8 @@ export interface ProduceRequest {
   readonly topic: string;
   readonly records: readonly PlainRecord[];
   readonly acks: Acks;
+  /** Applies to every record. */
+  readonly schedule?: ScheduleFields | undefined;
   /** Called when the producer has all records. A request made from then on is written after them. */
   readonly onQueued?: () => void;
 }
@@ -30,9 +32,9 @@ export interface ProduceRequest {
  */
 export async function produceRecords(
   gateway: Gateway,
-  { acks, caller, onQueued, records, topic }: ProduceRequest,
+  { acks, caller, onQueued, records, schedule, topic }: ProduceRequest,
 ): Promise<readonly (RecordMetadata | OttlaError)[]> {
-  const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
+  const { length: count } = (await gateway.topic(caller, topic, schedule === undefined)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
   const { turns } = gateway.ports;
@@ -41,7 +43,8 @@ export async function produceRecords(
     for (const { headers, key, partition: given, timestamp, value } of records) {
       // The shared producer may not know yet of partitions that were just added.
       const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
-      const sent = producer.send({ topic, key, value, headers, timestamp, partition });
+      const record = { topic, key, value, headers, timestamp, partition };
+      const sent = producer.send(schedule === undefined ? record : { ...record, ...schedule });
       sends.push(sent.catch(toOttlaError));
       if (turns.isSpent) await turns.next("large");
     }

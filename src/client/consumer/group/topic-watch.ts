@@ -29,7 +29,11 @@ export interface TopicWatchOptions {
 }
 
 /** A pattern never matches internal topics (Kafka's exclude.internal.topics). */
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, "__transaction_state"]);
+const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
+  OFFSETS_TOPIC,
+  "__transaction_state",
+  "__scheduled",
+]);
 /** Retry interval for a subscribed topic that does not exist. */
 const MISSING_RETRY_MS = 1_000;
 

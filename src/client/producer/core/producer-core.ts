@@ -6,11 +6,13 @@
  * With idempotence, a partition's acknowledged records are in its log exactly once and in `append`
  * order, whatever fails or is retried.
  */
+
 import { assert } from "../../../core/base/assert.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Compression } from "../../../core/model/compression.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { BatchBuilder, type FieldValue, type RecordHeader } from "../../../core/record/records.ts";
 import { type RetryLimits, retryDelayMs } from "../../cluster/core/retry-delay.ts";
@@ -148,6 +150,11 @@ export interface TopicQueues<Attachment> {
   /** Whether a partition's leader is known and reachable. */
   readonly isAvailable: (partition: number) => boolean;
 }
+
+const OF_ONE_SCHEDULE: ReadonlySet<string> = new Set([
+  "INVALID_RECORD",
+  "TOPIC_AUTHORIZATION_FAILED",
+]);
 
 export class ProducerCore<Attachment> {
   readonly #options: ProducerCoreOptions;
@@ -349,6 +356,13 @@ export class ProducerCore<Attachment> {
       }
       this.#retryLater(batch, refusal, false, nowMs);
     } else if (error.code === "MESSAGE_TOO_LARGE" && batch.recordsCount > 1) {
+      this.#split(batch);
+    } else if (
+      queue.topic === SCHEDULED_TOPIC &&
+      OF_ONE_SCHEDULE.has(error.code) &&
+      batch.recordsCount > 1
+    ) {
+      // Sends to many topics share this batch, and only the one at fault may fail.
       this.#split(batch);
     } else if (refusal.retriable) {
       this.#retryLater(batch, refusal, AMBIGUOUS.has(error.code), nowMs);
@@ -647,8 +661,11 @@ export class ProducerCore<Attachment> {
   #split(batch: ProducerBatch<Attachment>): void {
     const { queue } = batch;
     queue.remove(batch);
-    queue.batchSizeBytes = Math.max(SMALLEST_BATCH_BYTES, batch.builder.sizeBytes >> 1);
-    queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
+    // In `__scheduled` it is one record's target that refuses, so smaller batches would not help.
+    if (queue.topic !== SCHEDULED_TOPIC) {
+      queue.batchSizeBytes = Math.max(SMALLEST_BATCH_BYTES, batch.builder.sizeBytes >> 1);
+      queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
+    }
     let sequence = batch.baseSequence;
     for (const half of batch.split()) {
       if (sequence >= 0) {

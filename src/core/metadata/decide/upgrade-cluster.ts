@@ -1,16 +1,22 @@
 /** Raises `metadata.version` once every registered broker supports the new level. */
 import { OttlaError } from "../../model/errors.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
+import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
 import {
   formatRange,
   PEER_AUTHENTICATION_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
+  SCHEDULES_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
 import type { Decision } from "./decision.ts";
 import { dormantRecord, dormantTopics } from "./topics/tiering-checks.ts";
+
+const RESERVED_TOPICS = [
+  [TRANSACTION_STATE_TOPIC, TRANSACTIONS_METADATA_VERSION],
+  [SCHEDULED_TOPIC, SCHEDULES_METADATA_VERSION],
+] as const;
 
 export function decideUpgradeCluster(
   image: MetadataImage,
@@ -42,12 +48,11 @@ export function decideUpgradeCluster(
         : "";
     throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}${hint}`);
   }
-  // The transaction coordinator would read the topic's records as its own state.
-  const enablesTransactions =
-    current < TRANSACTIONS_METADATA_VERSION && level >= TRANSACTIONS_METADATA_VERSION;
-  if (enablesTransactions && image.topicIds.has(TRANSACTION_STATE_TOPIC)) {
+  // Brokers would read such a topic's records as their own state.
+  for (const [name, from] of RESERVED_TOPICS) {
+    if (current >= from || level < from || !image.topicIds.has(name)) continue;
     throw refusal(
-      `metadata.version cannot be raised to ${level}: that level reserves the topic name ${TRANSACTION_STATE_TOPIC}; delete the topic first`,
+      `metadata.version cannot be raised to ${level}: that level reserves the topic name ${name}; delete the topic first`,
     );
   }
   const reply = { previousMetadataVersion: current, metadataVersion: level };

@@ -17,10 +17,12 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { tieringOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
+import { isScheduledTopic } from "../../../core/model/internal-topics.ts";
 import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { LogCleanerConfig } from "../../storage/cleaner/log-cleaner.ts";
 import { itemError } from "../partitions.ts";
+import { scheduledTopicConfig } from "../schedule/scheduled-topic.ts";
 import type { DescribeConfigsOne, DescribedConfigs } from "./admin-api.ts";
 
 const NO_PROPERTIES: ReadonlyMap<string, string> = new Map();
@@ -47,6 +49,9 @@ export class Configs {
       this.#effective.clear();
       this.#of = image.configs;
       this.#reportUnsupported(image);
+    }
+    if (isScheduledTopic(name, image.metadataVersion)) {
+      return scheduledTopicConfig(effectiveTopicConfig(this.#topicSources(image, name)));
     }
     const known = this.#effective.get(name);
     if (known !== undefined) return known;

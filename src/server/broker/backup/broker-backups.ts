@@ -20,7 +20,8 @@ import type { MetadataBarrier } from "../metadata-barrier.ts";
 import type { BackupApi, BackupStatus } from "./backup-api.ts";
 import { BackupLinks } from "./backup-links.ts";
 
-export interface BrokerBackupsOptions extends Pick<ParticipantOptions, "transactions"> {
+export interface BrokerBackupsOptions
+  extends Pick<ParticipantOptions, "deliveryHold" | "transactions"> {
   readonly lifecycle: Lifecycle;
   readonly barrier: MetadataBarrier;
   readonly tiering: Tiering | undefined;
@@ -47,6 +48,7 @@ export class BrokerBackups implements BackupApi {
       image,
       leaderHere,
       transactions,
+      deliveryHold: options.deliveryHold,
       capture: (leader, endOffset) => this.#tiering().uploader.capture(leader, endOffset),
     });
     lifecycle.onBackupStream = (stream) => {

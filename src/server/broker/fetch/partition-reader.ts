@@ -109,6 +109,8 @@ export class PartitionReader {
   /** Refuses a client whose topic id (KIP-516) or leader epoch (KIP-320) is not the replica's. */
   checkMetadata(currentLeaderEpoch: LeaderEpoch, topicId?: TopicId): Refusal | undefined {
     const { replica } = this;
+    const unreadable = this.#context.partitions.readRefusal(replica.name.topic);
+    if (unreadable !== undefined) return { error: unreadable, leader: undefined };
     const error = topicRefusal(topicId, replica) ?? epochRefusal(currentLeaderEpoch, replica);
     if (error === undefined) return undefined;
     const { topic, partition } = this.#target;

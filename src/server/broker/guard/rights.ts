@@ -1,7 +1,9 @@
 /** The questions that rules and listeners ask about one caller. Answers follow the current ACLs. */
+
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
+import { isScheduledTopic, SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import {
   type AclOperation,
   CLUSTER_RESOURCE_NAME,
@@ -58,7 +60,8 @@ export class Rights {
     }
     const caller = this.#caller;
     const decision = authorizer.decisionsOf(caller).of(operation, resourceType, resourceName);
-    if (decision.allowed) return undefined;
+    if (decision.allowed || this.#followsFromTarget(operation, resourceType, resourceName))
+      return undefined;
     const outcome = this.areEnforced ? "denied" : "would-deny";
     const denial = { request, operation, resourceType, resourceName, rule: ruleOf(decision) };
     this.#audit.record(caller, { event: "denial", outcome, ...denial });
@@ -91,7 +94,18 @@ export class Rights {
     const authorizer = this.#authorizer;
     if (authorizer === undefined) return true;
     if (!authorizer.metadata.isCurrent()) return false;
-    return authorizer.decisionsOf(this.#caller).of(operation, type, name).allowed;
+    const { allowed } = authorizer.decisionsOf(this.#caller).of(operation, type, name);
+    return allowed || this.#followsFromTarget(operation, type, name);
+  }
+
+  /** `__scheduled` needs no ACL of its own, because each record is checked against its target. */
+  #followsFromTarget(operation: AclOperation, type: ResourceType, name: string): boolean {
+    if (name !== SCHEDULED_TOPIC || type !== "topic") return false;
+    if (!isScheduledTopic(name, this.#authorizer?.metadata.image().metadataVersion ?? 0))
+      return false;
+    if (operation === "write") return this.holdsOnAny("write", type);
+    const implying = ["describe", "read", "write"] as const;
+    return operation === "describe" && implying.some((each) => this.holdsOnAny(each, type));
   }
 
   holdsOnAny(operation: AclOperation, type: ResourceType): boolean {

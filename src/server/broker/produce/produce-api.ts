@@ -1,6 +1,8 @@
 /** The request and the result of producing one batch. */
+
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { Offset, PartitionIndex } from "../../../core/model/ids.ts";
+import type { Batch } from "../../../core/record/batch.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 
 export interface ProduceOne {
@@ -20,6 +22,10 @@ export interface ProduceOne {
   readonly followsRefusal?: boolean;
   /** Required with a transactional batch, and ignored with any other. */
   readonly transaction?: ProduceTransaction;
+  /** For `__scheduled`, set by the guard: why the caller may not write to a record's target. */
+  readonly writeRefusal?: (topic: string) => ItemError | undefined;
+  /** For `__scheduled`, set by the broker: turns the validated batch into the one to store. */
+  readonly admit?: (batch: Batch) => Promise<Batch>;
 }
 
 export interface ProduceTransaction {

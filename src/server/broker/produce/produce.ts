@@ -111,7 +111,7 @@ export class ProduceService {
   produce(one: ProduceOne): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
     const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
-    if (internal !== undefined) {
+    if (internal !== undefined && one.admit === undefined) {
       const message = `topic ${one.topic} is internal: only ${internal.owner} writes to it`;
       const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
       return Promise.resolve(this.#refuse(one, error, NONE));
@@ -210,7 +210,8 @@ export class ProduceService {
     startedMs: number,
   ): Promise<ProduceResult> {
     const mustWait = isFull(leader, one) || this.#opening.has(leader);
-    const verdict = this.#validate(leader, batch, rules);
+    const valid = this.#validate(leader, batch, rules);
+    const verdict = one.admit === undefined ? valid : admitted(valid, one.admit);
     if (!mustWait && !(verdict instanceof Promise)) {
       return this.#settleVerdict(leader, one, batch, verdict, startedMs);
     }
@@ -230,7 +231,7 @@ export class ProduceService {
     return {
       crc32c: this.#ports.codecs.crc32c,
       allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
-      keysRequired: config.cleanupPolicy.includes("compact"),
+      keysRequired: config.cleanupPolicy.includes("compact") && one.admit === undefined,
       maxMessageBytes: Math.min(allowedBytes, LIMITS.batchBytes),
       minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
       maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),
@@ -449,6 +450,14 @@ function refused(
 ): ProduceResult {
   const baseOffset = NONE;
   return { error, baseOffset, logAppendTimeMs: NONE, logStartOffset, leader };
+}
+
+async function admitted(
+  verdict: Verdict | Promise<Verdict>,
+  admit: (batch: Batch) => Promise<Batch>,
+): Promise<Verdict> {
+  const valid = await verdict;
+  return valid instanceof OttlaError ? valid : await admit(valid).catch(toOttlaError);
 }
 
 function timeoutOf({ timeoutMs }: ProduceOne): number {

@@ -2,6 +2,7 @@
  * Metadata that was restored from a copy can be older than the replicas on disk. This adds their
  * partitions to it, with the survivor as the only replica.
  */
+
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { groupsConfig } from "../../../config/groups-config.ts";
 import { transactionsConfig } from "../../../config/transactions-config.ts";
@@ -9,12 +10,17 @@ import type { NewTopic } from "../../../core/metadata/commands.ts";
 import { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { NONE, type TopicId } from "../../../core/model/ids.ts";
-import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
+import {
+  OFFSETS_TOPIC,
+  SCHEDULED_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../../core/model/internal-topics.ts";
 import {
   newInternalTopic,
   newTransactionStateTopic,
 } from "../../coordinator/new-internal-topic.ts";
 import type { StoredReplica } from "../../storage/directory/inventory.ts";
+import { newScheduledTopic } from "../schedule/scheduled-topic.ts";
 import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS } from "../schema-log.ts";
 
 /** Leaves out a topic whose name another topic has. */
@@ -74,6 +80,8 @@ function settingsOf(
       return newInternalTopic(name, groupsConfig(properties));
     case TRANSACTION_STATE_TOPIC:
       return newTransactionStateTopic(transactionsConfig(properties));
+    case SCHEDULED_TOPIC:
+      return newScheduledTopic(groupsConfig(properties));
     case SCHEMAS_TOPIC:
       return { partitionsCount: 1, configs: SCHEMAS_TOPIC_CONFIGS };
     default:

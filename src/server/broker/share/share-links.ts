@@ -14,7 +14,12 @@ import {
   type ShareStateResult,
   type ShareStateWrite,
 } from "../../../core/model/share-state.ts";
-import type { ShareCall, SharesDown, SharesUp } from "../../../core/replica/share-messages.ts";
+import type {
+  DeadLetters,
+  ShareCall,
+  SharesDown,
+  SharesUp,
+} from "../../../core/replica/share-messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { GroupApi } from "../../coordinator/groups/group-api.ts";
@@ -26,7 +31,7 @@ import { BrokerLinks, type BrokerLinksOptions } from "../broker-links.ts";
 import type { ProduceOne, ProduceResult } from "../produce/produce-api.ts";
 import { ShareLink } from "./share-link.ts";
 import { ShareMessageBatch } from "./share-message-batch.ts";
-import type { DeadLetterBatch, ShareStore } from "./share-store.ts";
+import type { ShareStore } from "./share-store.ts";
 
 export interface ShareLinksOptions extends BrokerLinksOptions {
   readonly self: BrokerId;
@@ -56,7 +61,7 @@ export class ShareLinks implements ShareStore {
     return this.#callCoordinator(request);
   }
 
-  produce(leader: BrokerId, letters: DeadLetterBatch): Promise<{ error: ItemError | undefined }> {
+  produce(leader: BrokerId, letters: DeadLetters): Promise<{ error: ItemError | undefined }> {
     return this.#call(leader, letters);
   }
 
@@ -97,7 +102,13 @@ export class ShareLinks implements ShareStore {
   async #serve(call: ShareCall): Promise<ShareStateReadResult> {
     const { coordinator, produce } = this.#options;
     if (!("batch" in call)) return await coordinator.accessState(call);
-    const { partition, topic } = call;
+    const { partition, topic, topicId } = call;
+    if (topicId !== undefined && this.#options.image().topicIds.get(topic) !== topicId) {
+      return refusedState({
+        code: "UNKNOWN_TOPIC_ID",
+        message: `topic ${topic} has another id here`,
+      });
+    }
     // The log keeps and patches the bytes, and the caller may send them again.
     const batch = new Uint8Array(call.batch);
     const one = { topic, partition, batch, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS } as const;

@@ -10,7 +10,7 @@ import { type ShareContext, type ShareLeader, SharePartition } from "./share-par
 
 export interface SharePartitionsOptions
   extends Pick<ShareContext, "store" | "image" | "settingsOf"> {
-  readonly partitions: Pick<Partitions, "refusal" | "hint"> & {
+  readonly partitions: Pick<Partitions, "refusal" | "readRefusal" | "hint"> & {
     leader(topic: string, partition: number): ShareLeader | undefined;
   };
 }
@@ -94,7 +94,7 @@ export class SharePartitions {
       const message = `no topic has the id ${id.topicId}`;
       return { error: { code: "UNKNOWN_TOPIC_ID", message }, leader: undefined };
     }
-    const denied = check?.(topic);
+    const denied = check?.(topic) ?? partitions.readRefusal(topic);
     if (denied !== undefined) return { error: denied, leader: undefined };
     const leader = partitions.leader(topic, id.partition);
     if (leader === undefined || leader.closed) {

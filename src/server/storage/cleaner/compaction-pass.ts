@@ -137,13 +137,14 @@ export class CompactionPass {
   async run(): Promise<CleaningReport> {
     const { firstDirtyOffset, segments } = this.#cleanable;
     const { clock } = this.#log.context.ports;
-    const { deleteRetentionMs } = this.#log.config;
+    const { deleteRetentionMs, keepsTombstonesForReplicas } = this.#log.config;
     await this.#map();
     let completed = this.#mappedEnd > firstDirtyOffset && !this.#isOver;
     const rules: CleaningRules = {
       mappedEnd: this.#mappedEnd,
       nowMs: clock.wallMs(),
       deleteRetentionMs,
+      tombstonesKeptFrom: keepsTombstonesForReplicas ? this.#log.allCleanedOffset : undefined,
     };
     const affected = segments.filter(({ baseOffset }) => baseOffset < this.#mappedEnd);
     for (let at = 0; completed && at < affected.length; ) {

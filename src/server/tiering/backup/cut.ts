@@ -2,7 +2,7 @@
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
+import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import {
   type CutPartition,
@@ -41,7 +41,9 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const excluded = excludedTopics(before);
   const offline = offlinePartitions(before, excluded);
   const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
-  const held = await askCoordinators(cluster, coordinators, "hold", {
+  // Schedulers send nothing meanwhile, so no record is both pending and delivered in the cut.
+  const holding = [...coordinators, ...partitionsOfTopic(before, SCHEDULED_TOPIC)];
+  const held = await askCoordinators(cluster, holding, "hold", {
     holdMs,
     excluded,
     offline: offline.map(({ partition, topicId }) => ({ topicId, partition })),
@@ -53,7 +55,7 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const snapshot = confirmed ?? before;
   const records = await readEnds(cluster, userPartitions(snapshot, excluded));
   const schemas = await readEnds(cluster, partitionsOfTopic(snapshot, SCHEMAS_TOPIC));
-  const released = await askCoordinators(cluster, coordinators, "release", null);
+  const released = await askCoordinators(cluster, holding, "release", null);
   const after = await cluster.confirmedImage();
   const ends = [...positions, ...records, ...schemas];
   const exists = ({ topicId }: CutPartition): boolean => (after ?? snapshot).topics.has(topicId);

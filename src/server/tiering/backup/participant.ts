@@ -32,6 +32,8 @@ export interface ParticipantOptions {
     readonly commitHold: { readonly isIdle: boolean; begin(holdMs: number): void; release(): void };
     commitReports(isAwaited: (partition: TopicPartition) => boolean): CommitsReport[];
   };
+  /** Pauses the delivery of scheduled records. */
+  readonly deliveryHold?: { begin(holdMs: number): void; release(): void } | undefined;
   readonly capture: (leader: LeaderReplica, endOffset: Offset) => Promise<PartitionBackup>;
 }
 
@@ -79,6 +81,7 @@ export class BackupParticipant {
     const reports = (): CommitsReport[] =>
       transactions.commitReports((at) => !skipped.has(at.topicId) && !skipped.has(keyOf(at)));
     transactions.commitHold.begin(holdMs);
+    this.#options.deliveryHold?.begin(holdMs);
     const isQuiet = (): boolean =>
       transactions.commitHold.isIdle && !reports().some(({ isCommitting }) => isCommitting);
     await this.#until(isQuiet, holdMs);
@@ -89,6 +92,7 @@ export class BackupParticipant {
     const { transactions } = this.#options;
     const reports = transactions.commitReports(() => true);
     transactions.commitHold.release();
+    this.#options.deliveryHold?.release();
     return reports;
   }
 

@@ -69,6 +69,13 @@ test("refuses level 2 while a user's topic is named __transaction_state", () => 
   expect(decide({ ...imageOf(3, 3), topicIds }).records).toMatchObject([{ level: 3 }]);
 });
 
+test("refuses level 10 while a user's topic is named __scheduled", () => {
+  const topicIds = new Map([["__scheduled", "an id"]]);
+  expect(() => decide({ ...imageOf(10, 10), metadataVersion: 9, topicIds })).toThrow(
+    "reserves the topic name __scheduled; delete the topic first",
+  );
+});
+
 test.each([
   [3_000, { metadataVersion: 3 }],
   [60_000, { code: "NO_QUORUM" }],

@@ -5,7 +5,9 @@
  * P20 judges compacted batches. Sources: KIP-98 (the checksum's range); LevelDB does not verify what
  * it reads.
  */
+
 import { isInternalTopic } from "../../../../src/core/model/internal-topics.ts";
+import { DELIVERY_HEADERS } from "../../../../src/core/model/schedules.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { kindOf } from "../../observers/logs/observed-outcomes.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
@@ -40,7 +42,7 @@ export function storedBytes(context: RunContext): Invariant {
     )
       return;
     const stamped = ((batch.bytes[ATTRIBUTES_AT] ?? 0) & LOG_APPEND_TIME) !== 0;
-    if (stamped || sent.get(key)?.has(batch.crc) === true || holdsDeadLetters(batch)) return;
+    if (stamped || sent.get(key)?.has(batch.crc) === true || isFromBroker(batch)) return;
     context.fail(
       "P21 only what was sent is stored",
       `${who} stores ${key}${describeBatch(batch)}, which nobody sent`,
@@ -94,10 +96,14 @@ export function storedBytes(context: RunContext): Invariant {
   };
 }
 
-/** Brokers write them for share groups, and Q3 and Q4 judge them. */
-function holdsDeadLetters(batch: ObservedBatch): boolean {
+/** Q3 and Q4 judge dead letters, and D1 to D4 scheduled records. */
+function isFromBroker(batch: ObservedBatch): boolean {
   const records = isSound(batch) ? recordsOfBatch(batch.bytes) : [];
-  return records[0]?.headers.some(({ key }) => key === "__dlq.errors.group") === true;
+  return (
+    records[0]?.headers.some(
+      ({ key }) => key === "__dlq.errors.group" || key === DELIVERY_HEADERS.at,
+    ) === true
+  );
 }
 
 function isSound({ bytes, crc }: ObservedBatch): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
@@ -82,6 +83,8 @@ export function observedApi(
     describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),
     alterShareGroupOffsets: (request) => api.alterShareGroupOffsets(request),
     deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
+    listSchedules: (request) => api.listSchedules(request),
+    cancelSchedule: (request) => api.cancelSchedule(request),
     brokerId: api.brokerId,
     image: () => api.image(),
     controllerId: () => api.controllerId(),
@@ -89,7 +92,8 @@ export function observedApi(
     justLostLeaders: () => api.justLostLeaders(),
     topics: (names, allowAutoCreate) => api.topics(names, allowAutoCreate),
     produce: (one) => {
-      const key = keyOf(one.topic, one.partition);
+      // The leader rewrites these batches, so they cannot be found by their checksum. D1 to D4 follow them.
+      const key = one.topic === SCHEDULED_TOPIC ? undefined : keyOf(one.topic, one.partition);
       const call = { where, key, one, header: headerOf(one.batch), image: api.image() };
       told.emit("onProduceCall", call);
       return api.produce(one).then((result: ProduceResult) => {

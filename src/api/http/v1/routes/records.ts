@@ -1,9 +1,10 @@
 /** The routes that write, read and follow records. */
 
 import { z } from "zod";
-import type { RawRecord } from "../../../../client/index.ts";
+import type { RawRecord, ScheduleFields } from "../../../../client/index.ts";
 import { isoTime } from "../../../../core/base/iso-time.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
 import { produceRecords } from "../../../services/gateway/produce.ts";
 import { decodeCursor, encodeCursor } from "../../../services/gateway/read/cursor.ts";
@@ -60,7 +61,8 @@ export const RECORD_ROUTES: readonly Route[] = [
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
       for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
-      const request = { caller: exchange.caller, topic, records, acks: ACKS[query.acks] };
+      const schedule = scheduleOf(query, records.length);
+      const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);
       const errors = sent.filter((each) => each instanceof OttlaError);
       if (errors.length > 0 && errors.length === sent.length) throw errors[0];
@@ -68,7 +70,11 @@ export const RECORD_ROUTES: readonly Route[] = [
         if (each instanceof OttlaError) return errorBody(each);
         return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
       });
-      const response: ProduceResponse = { topic, failed: errors.length, results };
+      const response: ProduceResponse = {
+        topic: schedule ? SCHEDULED_TOPIC : topic,
+        failed: errors.length,
+        results,
+      };
       await exchange.sendJson(errors.length === 0 ? 200 : 207, JSON.stringify(response));
       return SENT;
     },
@@ -89,6 +95,30 @@ export const RECORD_ROUTES: readonly Route[] = [
     },
   }),
 ];
+
+/** The SDK checks the values. */
+function scheduleOf(
+  query: z.output<typeof ProduceQuery>,
+  recordsCount: number,
+): ScheduleFields | undefined {
+  const { cron, delayMs, deliverAt: at, scheduleId, timeZone } = query;
+  if ((delayMs ?? at ?? cron ?? timeZone ?? scheduleId) === undefined) return undefined;
+  if (scheduleId !== undefined && recordsCount > 1) {
+    throw invalid(
+      "scheduleId",
+      scheduleId,
+      `an id names one record, and the body has ${recordsCount}`,
+    );
+  }
+  const deliverAt = at === undefined ? undefined : /^\d+$/.test(at) ? Number(at) : isoTime(at);
+  if (Number.isNaN(deliverAt))
+    throw invalid(
+      "deliverAt",
+      at,
+      "expected an ISO 8601 time, or milliseconds since the Unix epoch",
+    );
+  return { delayMs, deliverAt, cron, timeZone, scheduleId };
+}
 
 async function sendRecords(
   { exchange, gateway, params: { topic }, query }: Call<"topic", Query>,

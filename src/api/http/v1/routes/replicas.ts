@@ -1,5 +1,5 @@
 /** The routes that show replication: samples of each replica's offsets, and the trace of a record. */
-import { murmur2 } from "../../../../client/producer/core/murmur2.ts";
+import { murmur2 } from "../../../../core/base/murmur2.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { BrokerId } from "../../../../core/model/ids.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../../../ports/replica-probe.ts";

@@ -1,4 +1,5 @@
 /** One rule for every operation of the broker. An operation without a rule does not compile. */
+
 import { BACKUP_RULES } from "./backups.ts";
 import { CLUSTER_RULES } from "./cluster.ts";
 import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
@@ -6,6 +7,7 @@ import { GROUP_RULES } from "./groups.ts";
 import { RECORD_RULES } from "./records.ts";
 import { RESTORE_RULES } from "./restores.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
+import { SCHEDULE_RULES } from "./schedules.ts";
 import { SHARE_GROUP_RULES } from "./share-groups.ts";
 import { SHARE_RECORD_RULES } from "./share-records.ts";
 import { TOPIC_RULES } from "./topics.ts";
@@ -22,6 +24,7 @@ export const RULES: Rules = {
   ...CONSUMER_GROUP_RULES,
   ...SHARE_GROUP_RULES,
   ...TRANSACTION_RULES,
+  ...SCHEDULE_RULES,
 };
 
 /** The methods are on the prototype, because an instance is made for every request. */

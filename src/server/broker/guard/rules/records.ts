@@ -1,6 +1,8 @@
 /** The rules for producing, fetching and deleting records. */
+
 import type { ItemError } from "../../../../core/metadata/commands.ts";
 import { NONE } from "../../../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { PartitionFetch, PartitionFetchResult } from "../../fetch/fetch-api.ts";
 import { audited, errorsOf, partitionName, perItem, type Rules, screen } from "./rule.ts";
 
@@ -24,6 +26,10 @@ export const RECORD_RULES = {
       (transaction &&
         rights.refusal("Produce", "write", "transactional-id", transaction.transactionalId)) ??
       rights.refusal("Produce", "write", "topic", topic);
+    if (error === undefined && topic === SCHEDULED_TOPIC) {
+      const writeRefusal = (target: string) => rights.refusal("Produce", "write", "topic", target);
+      return broker.produce({ ...one, writeRefusal });
+    }
     if (error === undefined) return broker.produce(one);
     const offsets = { baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE };
     return Promise.resolve({ error, ...offsets, leader: undefined });

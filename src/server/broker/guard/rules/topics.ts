@@ -1,8 +1,10 @@
 /** The rules for topics and settings. */
+
 import { DEAD_LETTER_TOPIC } from "../../../../config/group-config.ts";
 import type { AlterConfigs, DeleteTopics, ItemError } from "../../../../core/metadata/commands.ts";
 import type { ConfigResourceType } from "../../../../core/metadata/records.ts";
 import { NONE } from "../../../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { AclOperation, ResourceType } from "../../../../core/security/acl/binding.ts";
 import type { ConfigResourceName } from "../../admin/admin-api.ts";
 import { SCHEMAS_TOPIC } from "../../schema-log.ts";
@@ -34,9 +36,10 @@ function configRefusal(
   return rights.refusal(request, operation, type, type === "cluster" ? undefined : name);
 }
 
-/** Create and Delete on the cluster cover every topic but the schema registry's. */
+/** Create and Delete on the cluster cover every topic but those of schemas and schedules. */
 function holdsForAll(rights: Rights, operation: "create" | "delete", topic: string): boolean {
-  if (topic === SCHEMAS_TOPIC && !rights.holds("alter", "cluster")) return false;
+  if ((topic === SCHEMAS_TOPIC || topic === SCHEDULED_TOPIC) && !rights.holds("alter", "cluster"))
+    return false;
   return rights.holds(operation, "cluster");
 }
 
@@ -50,7 +53,10 @@ export const TOPIC_RULES = {
   topics(call, names, allowAutoCreate) {
     const { broker, rights } = call;
     const creates = (name: string): boolean =>
-      allowAutoCreate && call.autoCreatesTopics && !broker.image().topicIds.has(name);
+      allowAutoCreate &&
+      call.autoCreatesTopics &&
+      name !== SCHEDULED_TOPIC &&
+      !broker.image().topicIds.has(name);
     return perItem(
       names,
       (name) =>

@@ -314,6 +314,9 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   ],
   ListGroups: [[], {}],
   ListTransactions: [[], {}],
+  FindSchedules: [[topic("describe", "__scheduled")], {}],
+  ListSchedules: [[topic("describe")], { topic: "t" }],
+  CancelSchedule: [[topic("write")], { topic: "t", id: "x" }],
   Metadata: [[topic("describe")], { topics: ["t"] }],
   CreateTopics: [
     [topic("create", "new")],

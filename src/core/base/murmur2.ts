@@ -2,7 +2,7 @@
  * MurmurHash2, 32 bits, as Kafka's `Utils.murmur2` computes it (Austin Appleby's original with
  * seed 0x9747b28c): the partition of a key must be the same whichever client wrote it.
  */
-import { utf8 } from "../../../core/base/bytes.ts";
+import { utf8 } from "./bytes.ts";
 
 const SEED = 0x9747b28c;
 const MULTIPLIER = 0x5bd1e995;

@@ -1,0 +1,37 @@
+/** The requests and responses of the routes for scheduled records. The console imports their types. */
+import { z } from "zod";
+import { SCHEDULE_LIMITS } from "../../../core/model/schedules.ts";
+import { whole } from "./contract.ts";
+
+const int = z.int();
+
+export const SchedulesQuery = z.strictObject({
+  topic: z.string().min(1).optional().describe("Default: every topic that the caller may describe"),
+  limit: whole(1, SCHEDULE_LIMITS.listedCount).default(100),
+  cursor: z.string().optional().describe("The cursor of the previous page"),
+});
+
+export const Schedule = z.object({
+  topic: z.string(),
+  scheduleId: z.string().describe("Starts with @ if the broker generated it"),
+  partition: int,
+  deliverAt: int.describe("When it is due next, in milliseconds since the Unix epoch"),
+  cron: z.string().nullable(),
+  timeZone: z.string().nullable(),
+  sizeBytes: int,
+});
+export type Schedule = z.infer<typeof Schedule>;
+
+export const SchedulePage = z.object({
+  schedules: z.array(Schedule).describe("The earliest first"),
+  total: int.describe("Pending records on all pages"),
+  cursor: z.string().nullable().describe("Null on the last page"),
+});
+export type SchedulePage = z.infer<typeof SchedulePage>;
+
+export const CancelQuery = z.strictObject({ scheduleId: z.string().min(1) });
+
+export const CancelResult = z.object({
+  cancelled: z.boolean().describe("False if no record with this id was pending"),
+});
+export type CancelResult = z.infer<typeof CancelResult>;

@@ -1,0 +1,158 @@
+/** `ottla schedule ...`: lists, creates and cancels scheduled records. */
+import { type Command, Option } from "commander";
+import type { Admin, ScheduleListing } from "../../client/index.ts";
+import { SCHEDULE_LIMITS } from "../../core/model/schedules.ts";
+import { EXIT } from "../../main/exit-codes.ts";
+import { integer, partitionNumber } from "../arguments.ts";
+import {
+  type ClusterOptions,
+  type OutputOptions,
+  withAdmin,
+  withCluster,
+  withOutput,
+} from "../common.ts";
+import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+import { header } from "../records/produce.ts";
+import type { InputOptions } from "../records/produce-input.ts";
+import { type TimingOptions, timingOf, withTiming } from "./timing.ts";
+
+type Options = ClusterOptions & OutputOptions;
+
+interface ListOptions extends Options {
+  readonly limit: number;
+}
+
+interface CreateOptions extends Options, TimingOptions, Pick<InputOptions, "header"> {
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly key?: string;
+  readonly value: string;
+  readonly partition?: number;
+}
+
+export function registerSchedule(program: Command): void {
+  const schedule = program
+    .command("schedule")
+    .description("list, create and cancel scheduled records");
+  registerList(schedule);
+  registerCreate(schedule);
+  registerCancel(schedule);
+}
+
+function command(parent: Command, name: string, description: string): Command {
+  return withOutput(withCluster(parent.command(name).description(description)));
+}
+
+function registerList(schedule: Command): void {
+  command(schedule, "list", "list the records that have not been delivered, the earliest first")
+    .argument("[topic]", "list only the records for this topic")
+    .option("--limit <n>", "the most records to list", integer(1, 100_000), 100)
+    .addHelpText(
+      "after",
+      `
+Examples:
+  $ ottla schedule list
+  $ ottla schedule list reminders --limit 1000 --output json`,
+    )
+    .action((topic: string | undefined, options: ListOptions) =>
+      withAdmin(options, (admin) => list(admin, topic, options)),
+    );
+}
+
+async function list(admin: Admin, topic: string | undefined, options: ListOptions): Promise<void> {
+  const found: ScheduleListing[] = [];
+  let total = 0;
+  let cursor: string | undefined;
+  do {
+    const limit = Math.min(options.limit - found.length, SCHEDULE_LIMITS.listedCount);
+    const page = await admin.listSchedules({ topic, limit, cursor });
+    found.push(...page.schedules);
+    total = page.total;
+    cursor = page.cursor ?? undefined;
+  } while (cursor !== undefined && found.length < options.limit);
+  if (options.output === "json") for (const each of found) await writeJson(each);
+  else if (found.length === 0) note("no scheduled records");
+  else {
+    const rows = found.map(
+      ({ cron, deliverAt, partition, scheduleId, sizeBytes, timeZone, topic: name }) => {
+        const recurs = cron === null ? "-" : printable(`${cron} (${timeZone})`);
+        return [
+          new Date(deliverAt).toISOString(),
+          name,
+          partition,
+          printable(scheduleId),
+          recurs,
+          sizeBytes,
+        ];
+      },
+    );
+    await writeLine(formatTable(["DUE", "TOPIC", "PARTITION", "ID", "CRON", "BYTES"], rows));
+  }
+  if (total > found.length) note(`${found.length} of ${total} records; --limit shows more`);
+}
+
+function registerCreate(schedule: Command): void {
+  withTiming(command(schedule, "create", "schedule a record, replacing a pending one with this id"))
+    .argument("<topic>")
+    .argument("<id>")
+    .addOption(
+      new Option("--cron <expression>", "deliver at each matching time").conflicts(["delay", "at"]),
+    )
+    .option("--time-zone <name>", "the time zone of --cron, such as Europe/Berlin (default: UTC)")
+    .option("-k, --key <key>", "the record's key")
+    .requiredOption("--value <text>", "the record's value")
+    .option("-H, --header <name=value>", "add a header; repeatable", header)
+    .option("-p, --partition <n>", "partition to deliver to (default: by key)", partitionNumber)
+    .addHelpText(
+      "after",
+      `
+Examples:
+  $ ottla schedule create reminders cart-42 --delay 2h --value '{"cart":42}'
+  $ ottla schedule create reports daily --cron '0 9 * * 1-5' --time-zone Europe/Berlin --value run`,
+    )
+    .action(async (topic: string, scheduleId: string, options: CreateOptions) => {
+      const { cron, header: headers, key, partition, timeZone, value } = options;
+      if ((cron ?? options.delay ?? options.at) === undefined)
+        throw new UsageError("give one of --delay, --at and --cron");
+      if (timeZone !== undefined && cron === undefined)
+        throw new UsageError("--time-zone requires --cron");
+      const record = {
+        topic,
+        scheduleId,
+        key,
+        value,
+        headers,
+        partition,
+        cron,
+        timeZone,
+        ...timingOf(options),
+      };
+      await withAdmin(options, (admin) => admin.createSchedule(record));
+      if (options.output === "json") await writeJson({ topic, scheduleId });
+      else await writeLine(`scheduled ${printable(scheduleId)} for ${topic}`);
+    });
+}
+
+function registerCancel(schedule: Command): void {
+  command(schedule, "cancel", "cancel a scheduled record, or end a recurring one")
+    .argument("<topic>")
+    .argument("<id>")
+    .addHelpText(
+      "after",
+      `
+The exit code is 3 if no record with this id was pending.
+
+Examples:
+  $ ottla schedule cancel reminders cart-42`,
+    )
+    .action(async (topic: string, scheduleId: string, options: Options) => {
+      const { cancelled } = await withAdmin(options, (admin) =>
+        admin.cancelSchedule({ topic, scheduleId }),
+      );
+      const what = `${printable(scheduleId)} for ${printable(topic)}`;
+      if (options.output === "json") await writeJson({ topic, scheduleId, cancelled });
+      else if (cancelled) await writeLine(`cancelled ${what}`);
+      else note(`no record ${what} is pending; it may have been delivered`);
+      if (!cancelled) process.exitCode = EXIT.REFUSED;
+    });
+}

@@ -1,0 +1,311 @@
+/** Scheduled records through failovers, clock jumps, transactions and deleted topics. */
+import { Admin, Producer, type ProducerRecord } from "../../../../src/client/index.ts";
+import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { SimTransport } from "../../clients/transport/sim-transport.ts";
+import { bootstrapServers } from "../../cluster/cluster-config.ts";
+import { type Fate, ScheduleLedger } from "../../invariants/d-schedules.ts";
+import { SimNode } from "../../world/sim-node.ts";
+import { createIncarnation } from "../../world/sim-ports.ts";
+import type { Scenario } from "../scenario.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+
+const TARGET = "reminders";
+/** Broker 2 leads `__scheduled` and 3 follows it there. Broker 4 leads the target. */
+const [SCHEDULER, SUCCESSOR, TARGET_LEADER] = [2, 3, 4];
+const HOUR_MS = 3_600_000;
+
+class Stage {
+  readonly ledger: ScheduleLedger;
+  readonly options;
+  readonly admin: Admin;
+  readonly producer: Producer;
+  readonly #script: Script;
+
+  constructor(script: Script) {
+    const { world, cluster } = script;
+    const node = new SimNode({ world, name: "client", prng: world.prng.fork("client") });
+    cluster.network.attach(node);
+    const { clock, codecs, random, timers, network } = createIncarnation(
+      node,
+      cluster.network,
+    ).ports;
+    const environment = {
+      clock,
+      timers,
+      random,
+      codecs,
+      transport: new SimTransport({ clock, network, timers }),
+    };
+    this.#script = script;
+    this.options = { bootstrapServers: bootstrapServers(cluster.shape), environment };
+    this.ledger = new ScheduleLedger(cluster, TARGET, true);
+    this.admin = new Admin(this.options);
+    this.producer = new Producer({ ...this.options, lingerMs: 0 });
+  }
+
+  async done<Result>(work: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    void Promise.allSettled([work]).then(() => {
+      isSettled = true;
+    });
+    await this.#script.until("the client is answered", () => isSettled, 60_000);
+    return await work;
+  }
+
+  async createTopic(
+    name: string,
+    replicas: readonly number[],
+    configs: Record<string, string> = {},
+  ): Promise<void> {
+    const topic = {
+      name,
+      partitionsCount: -1,
+      replicationFactor: -1,
+      assignment: [replicas],
+      configs,
+    };
+    const created = this.#script.clients.call(1, "create a topic", (api) =>
+      api.controller("create-topics", { topics: [topic], validateOnly: false }, 5_000),
+    );
+    await this.#script.until(
+      `${name} is created`,
+      () => created.settled && this.#script.image.topicIds.has(name),
+    );
+    await this.#script.untilAtRest();
+  }
+
+  record(value: string, delayMs: number, fate: Fate, scheduleId?: string): ProducerRecord {
+    this.ledger.add(value, { delayMs });
+    this.ledger.settle(value, fate);
+    return { topic: TARGET, value, delayMs, scheduleId };
+  }
+
+  async schedule(value: string, delayMs: number, scheduleId?: string): Promise<void> {
+    await this.done(this.producer.send(this.record(value, delayMs, "must arrive", scheduleId)));
+  }
+
+  async untilDelivered(maxMs = 30_000): Promise<void> {
+    await this.#script.until(
+      "D3 everything is delivered",
+      () => this.ledger.missing().length === 0,
+      maxMs,
+    );
+  }
+}
+
+function scheduleScenario(
+  name: string,
+  title: string,
+  emit: (script: Script, stage: Stage) => Promise<void>,
+  scheduledConfigs: Record<string, string> = {},
+): Scenario {
+  const properties = { "log.cleaner.backoff.ms": "500" };
+  return scenario(name, title, { ...DEDICATED_CONTROLLER, properties }, async (script) => {
+    const stage = new Stage(script);
+    const strict = { "min.insync.replicas": "2" };
+    await stage.createTopic(SCHEDULED_TOPIC, [2, 3, 4], {
+      "cleanup.policy": "compact",
+      ...strict,
+      ...scheduledConfigs,
+    });
+    await stage.createTopic(TARGET, [4, 3, 2], strict);
+    await emit(script, stage);
+    await stage.untilDelivered();
+    await script.wait(3_000);
+    stage.ledger.judge();
+    await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
+  });
+}
+
+const failover = scheduleScenario(
+  "schedule-failover",
+  "the scheduler dies after the target has a batch, and its successor sends the batch again",
+  async (script, stage) => {
+    await stage.schedule("first", 200);
+    await stage.schedule("second", 4_000);
+    await script.until("the first is delivered", () => stage.ledger.delivered().length > 0);
+    script.losePower(SCHEDULER);
+    await stage.untilDelivered();
+    script.start(SCHEDULER);
+    script.expectEqual("the order", stage.ledger.delivered(), ["first", "second"]);
+  },
+);
+
+const claimedOnly = scheduleScenario(
+  "schedule-claimed-only",
+  "the scheduler dies after it has claimed a record, and before the target has it",
+  async (script, stage) => {
+    await stage.schedule("first", 200);
+    await script.untilSent("the batch leaves", ({ channel }) => channel === "shares");
+    script.mute([SCHEDULER], [TARGET_LEADER]);
+    script.losePower(SCHEDULER);
+    script.expectEqual("not yet delivered", stage.ledger.delivered(), []);
+    await stage.untilDelivered();
+  },
+);
+
+const deposed = scheduleScenario(
+  "schedule-deposed-leader",
+  "a scheduler that cannot commit still reaches the target, while its successor delivers",
+  async (script, stage) => {
+    await stage.schedule("first", 0);
+    await stage.untilDelivered();
+    await stage.schedule("second", 500);
+    script.cut([SCHEDULER], [1, SUCCESSOR]);
+    await script.wait(15_000);
+    await stage.untilDelivered();
+    script.join([SCHEDULER], [1, SUCCESSOR]);
+  },
+);
+
+const clockJumps = scheduleScenario(
+  "schedule-clock-jumps",
+  "the scheduler's clock jumps an hour ahead and an hour back, and no record is early",
+  async (script, stage) => {
+    const { node } = script.broker(SCHEDULER);
+    await stage.schedule("before the jump ahead", 8_000);
+    node.wallOffsetMs = HOUR_MS;
+    await script.wait(4_000);
+    node.wallOffsetMs = -HOUR_MS;
+    await stage.schedule("during the jump back", 6_000);
+    await script.wait(1_000);
+    node.wallOffsetMs = 0;
+  },
+);
+
+const cancelRace = scheduleScenario(
+  "schedule-cancel-race",
+  "a record comes due while its cancellation waits for a slow follower",
+  async (script, stage) => {
+    await stage.schedule("old", 300, "moved");
+    await stage.done(stage.producer.send(stage.record("cancelled", 300, "must not arrive", "id")));
+    stage.ledger.settle("old", "must not arrive");
+    script.pause(SUCCESSOR);
+    const cancel = stage.admin.cancelSchedule({ topic: TARGET, scheduleId: "id" });
+    const replace = stage.producer.send(stage.record("new", 1_000, "must arrive", "moved"));
+    await script.wait(600);
+    script.resume(SUCCESSOR);
+    script.expectEqual("the answer", await stage.done(cancel), { cancelled: true });
+    await stage.done(replace);
+  },
+);
+
+const transactions = scheduleScenario(
+  "schedule-transactions",
+  "an open transaction holds back the id that it replaces, and no other record",
+  async (script, stage) => {
+    const producer = new Producer({ ...stage.options, transactionalId: "schedules" });
+    await stage.done(producer.initTransactions());
+    for (const commits of [true, false]) {
+      const [old, fresh] = commits
+        ? (["must not arrive", "must arrive"] as const)
+        : (["must arrive", "must not arrive"] as const);
+      await stage.done(stage.producer.send(stage.record(`old ${commits}`, 1_000, old, "id")));
+      const ended = producer.transaction(async (transaction) => {
+        await transaction.send(stage.record(`new ${commits}`, 0, fresh, "id"));
+        await stage.options.environment.timers.sleep(3_000);
+        if (!commits) throw new Error("abort");
+      });
+      const outcome = ended.then(
+        () => true,
+        () => false,
+      );
+      await script.wait(500);
+      await stage.schedule(`other ${commits}`, 1_000);
+      await script.wait(2_000);
+      script.expectEqual(
+        "only the other",
+        stage.ledger.delivered().filter((value) => value.endsWith(`${commits}`)),
+        [`other ${commits}`],
+      );
+      script.expectEqual("the outcome", await stage.done(outcome), commits);
+      await stage.untilDelivered();
+    }
+    await stage.done(producer.close());
+  },
+);
+
+const targets = scheduleScenario(
+  "schedule-lost-targets",
+  "an offline target holds up no other, and a recreated topic gets nothing of its predecessor",
+  async (script, stage) => {
+    await stage.createTopic("offline", [SUCCESSOR], { "min.insync.replicas": "1" });
+    await stage.schedule("for the old topic", 6_000);
+    stage.ledger.settle("for the old topic", "must not arrive");
+    await stage.done(stage.admin.deleteTopics([TARGET]));
+    await stage.createTopic(TARGET, [4, 2, 3]);
+    await stage.done(stage.producer.send({ topic: "offline", value: "late", delayMs: 3_000 }));
+    await script.stop(SUCCESSOR);
+    await stage.schedule("for the new topic", 6_000);
+    await stage.untilDelivered();
+    const pending = async () =>
+      (await stage.done(stage.admin.listSchedules())).schedules.map(({ topic }) => topic);
+    script.expectEqual("pending", await pending(), ["offline"]);
+    script.expectEqual("dropped", script.said(/dropped scheduled records/).length, 1);
+    script.start(SUCCESSOR);
+    await script.untilAtRest();
+    await script.wait(2_000);
+    script.expectEqual("pending", await pending(), []);
+  },
+);
+
+const outage = scheduleScenario(
+  "schedule-cron-outage",
+  "a recurring record misses three times while every replica is down, and fires once for them",
+  async (script, stage) => {
+    await stage.createTopic("ticks", [4, 3, 2]);
+    const ticks = new ScheduleLedger(script.cluster, "ticks", true);
+    await stage.done(
+      stage.admin.createSchedule({
+        topic: "ticks",
+        scheduleId: "t",
+        cron: "*/20 * * * * *",
+        value: "tick",
+      }),
+    );
+    await stage.schedule("survivor", 30_000);
+    await script.until("the first tick", () => ticks.delivered().length === 1, 25_000);
+    script.losePower(2, 3, 4);
+    await script.wait(61_000);
+    script.start(2, 3, 4);
+    await stage.untilDelivered();
+    await script.wait(2_000);
+    script.expectEqual("one for the outage", ticks.delivered().length, 2);
+    await script.until("the next tick", () => ticks.delivered().length === 3, 20_000);
+    const name = { topic: "ticks", scheduleId: "t" };
+    script.expectEqual("cancelled", await stage.done(stage.admin.cancelSchedule(name)), {
+      cancelled: true,
+    });
+  },
+);
+
+const staleReplica = scheduleScenario(
+  "schedule-stale-replica",
+  "a replica misses a delivery and two cleanings, and then leads",
+  async (script, stage) => {
+    await stage.schedule("once", 3_000);
+    await script.stop(SUCCESSOR);
+    await stage.untilDelivered();
+    for (let round = 0; round < 10; round++) {
+      await stage.schedule(`filler ${round}`, 0);
+      await script.wait(1_500);
+    }
+    script.start(SUCCESSOR);
+    await script.untilAtRest();
+    await script.stop(SCHEDULER);
+    await stage.schedule("last", 1_000);
+  },
+  { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
+);
+
+export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
+  failover,
+  claimedOnly,
+  deposed,
+  clockJumps,
+  cancelRace,
+  transactions,
+  targets,
+  outage,
+  staleReplica,
+];

@@ -13,6 +13,7 @@ import { registerCompletion } from "./completion.ts";
 import { registerConfig } from "./config/config.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
+import { registerQueue } from "./group/queue.ts";
 import { registerMonitor } from "./monitor/monitor.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
@@ -37,6 +38,7 @@ export function makeProgram(): Command {
     registerConsume,
     registerSchedule,
     registerGroup,
+    registerQueue,
     registerTransaction,
     registerSchema,
     registerCluster,

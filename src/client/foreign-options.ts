@@ -211,14 +211,14 @@ const FOREIGN: readonly ForeignOption[] = [
       "share.delivery.count.limit",
     ],
     scope: "queue",
-    advice: "set deliveryCountLimit in new QueueConsumer(), and retryDelayMs in run()",
+    advice: "set retry: { attempts, backoffMs } in QueueConsumer.run()",
     isUnsafe: without("deliveryCountLimit"),
   },
   {
     // In a constructor, this is kafkajs's option for requests.
     names: ["retry"],
     scope: "queue",
-    advice: "set deliveryCountLimit in new QueueConsumer(), and retryDelayMs in run()",
+    advice: "set retry: { attempts, backoffMs } in QueueConsumer.run()",
     isUnsafe: (_, { groupId }) => groupId === undefined,
   },
   {

@@ -185,7 +185,16 @@ export type {
   TransactionGroup,
   TransactionOffset,
 } from "./producer/transaction/types.ts";
-export type { QueueMessage } from "./queue/message.ts";
+export { QueueAdmin } from "./queue/admin/queue-admin.ts";
+export type {
+  DeadLetterId,
+  QueueDeadLetter,
+  QueueDescription,
+  QueuePartitionDescription,
+  RedriveOptions,
+  RedriveResult,
+} from "./queue/admin/types.ts";
+export type { QueueMessage, ReleaseOptions } from "./queue/message.ts";
 export type { QueueConsumerOptions, QueueGroupOptions, QueueRunOptions } from "./queue/options.ts";
 export {
   type QueueCloseOptions,
@@ -193,6 +202,7 @@ export {
   type QueueEvents,
   type QueueStatus,
 } from "./queue/queue-consumer.ts";
+export type { RateLimit } from "./queue/rate-limiter.ts";
 export type { AuthOptions, SecurityOptions, TlsOptions } from "./security.ts";
 export {
   type AsyncDeserializer,

@@ -24,6 +24,9 @@ export interface ShareGroupConfig extends MembershipConfig {
   readonly lockDurationMs: number;
   readonly deliveryCountLimit: number;
   readonly maxRecordLocks: number;
+  readonly retryBackoffMs: number;
+  readonly maxRetryBackoffMs: number;
+  readonly isPaused: boolean;
   readonly isRenewalEnabled: boolean;
   /** A number is the duration of `by_duration` in ms. */
   readonly autoOffsetReset: "earliest" | "latest" | number;
@@ -56,6 +59,9 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       lockDurationMs: bounded("share.record.lock.duration.ms", sources),
       deliveryCountLimit: bounded("share.delivery.count.limit", sources),
       maxRecordLocks: bounded("share.partition.max.record.locks", sources),
+      retryBackoffMs: configNumber("group", "share.retry.backoff.ms", sources),
+      maxRetryBackoffMs: configNumber("group", "share.retry.backoff.max.ms", sources),
+      isPaused: configBoolean("group", "share.paused", sources),
       isRenewalEnabled: configBoolean("group", "share.renew.acknowledge.enable", sources),
       autoOffsetReset: parseOffsetReset(text(AUTO_OFFSET_RESET)),
       isolationLevel: text("share.isolation.level") as ShareGroupConfig["isolationLevel"],

@@ -10,6 +10,7 @@ import {
   deserializers,
   headerText,
   Producer,
+  QueueAdmin,
   QueueConsumer,
   type QueueMessage,
 } from "../../src/client/index.ts";
@@ -132,7 +133,7 @@ it.concurrent("renews a lock past its duration, until maxProcessingMs", async ()
   expect(second.deliveryCount).toBe(2);
   await second.ack();
   await expect(second.release()).rejects.toThrow(/already accept/);
-  await expect(second.release({ delayMs: 1_000 })).rejects.toThrow(/not options \(delayMs\)/);
+  await expect(second.release({ delayMs: -1 })).rejects.toThrow(/delayMs/);
 });
 
 it.concurrent("confirms outcomes and releases the other records on close", async () => {
@@ -237,4 +238,98 @@ it("never delivers a confirmed record again when the coordinator, also a leader,
   await eventually("all records are handled", () => seen.size === 600);
   await Promise.all([...queues.map((queue) => queue.close()), ...runs]);
   expect(repeated).toEqual([]);
+});
+
+it.concurrent("keeps a retry's delay in the broker, where a close spends no attempt", async () => {
+  const options = await queueOf("delayed", ["later", "prefetched"]);
+  const first = new QueueConsumer({ ...options, prefetch: 5 });
+  const message: QueueMessage<unknown, unknown> = (await first.messages().next()).value;
+  await eventually("both are held", () => first.status().heldRecords === 2);
+  await using queues = new QueueAdmin({ bootstrapServers: options.bootstrapServers });
+  expect((await queues.describe("delayed")).partitions).toMatchObject([{ waiting: 0, active: 2 }]);
+  const releasedMs = Date.now();
+  await message.release({ delayMs: 2_000 });
+  await first.close();
+
+  await using second = new QueueConsumer(options);
+  const counts = new Map<unknown, number>();
+  for await (const { ack, deliveryCount, value } of second) {
+    if (value === "later") expect(Date.now() - releasedMs).toBeGreaterThanOrEqual(2_000);
+    await ack();
+    if (counts.set(value, deliveryCount).size === 2) break;
+  }
+  expect(Object.fromEntries(counts)).toEqual({ later: 2, prefetched: 1 });
+});
+
+it.concurrent("takes a consumer's retry and deadLetter options", async () => {
+  const { deadLetterTopic: topic, ...options } = await queueOf("same", ["twelve", "hopeless"]);
+  await using queue = new QueueConsumer(options);
+  const calls: unknown[] = [];
+  const run = queue.run({
+    retry: {
+      attempts: 12,
+      backoff: (attempts) => attempts,
+      retryIf: (error) => !(error instanceof RangeError),
+    },
+    deadLetter: { topic },
+    rateLimit: { max: 5, durationMs: 20 },
+    eachMessage: ({ value }) => {
+      calls.push(value);
+      throw value === "hopeless" ? new RangeError("no address") : new Error("timed out");
+    },
+  });
+  expect(await deadLetters("same", 2)).toEqual({
+    twelve: "delivery count limit reached: timed out",
+    hopeless: "no address",
+  });
+  await Promise.all([queue.close(), run]);
+  expect(calls).toHaveLength(13);
+});
+
+it.concurrent("describes, pauses and resumes a queue, and sends each dead letter back once", async () => {
+  const options = await queueOf("operated", ["later", "a", "b", "c"]);
+  const { bootstrapServers } = options;
+  await using queues = new QueueAdmin({ bootstrapServers });
+  await using queue = new QueueConsumer(options);
+  const again: unknown[] = [];
+  const run = queue.run({
+    eachMessage: ({ offset, reject, release, value }) => {
+      if (offset === 0) return release({ delayMs: 3_600_000 });
+      return offset < 4 ? reject(`bad ${value}`) : again.push(value);
+    },
+  });
+  await deadLetters("operated", 3);
+  await eventually(
+    "nothing waits",
+    async () => (await queues.describe("operated")).partitions[0]?.waiting === 0,
+  );
+  await queues.pause("operated");
+  await metadataApplied(cluster);
+  const letters = [{ partition: 0, offset: 1 }];
+  expect(await queues.redrive("operated", { letters })).toEqual({ sent: 1, skipped: 0 });
+  await expect(queues.redrive("operated", { letters })).rejects.toThrow(/sent back before/);
+  expect(await queues.describe("operated")).toMatchObject({
+    paused: true,
+    dead: 2,
+    partitions: [{ waiting: 1, active: 0, delayed: 1 }],
+    lastErrors: [{ reason: "bad c" }, { reason: "bad a" }],
+  });
+  const environment = { OTTLA_BOOTSTRAP_SERVERS: bootstrapServers.join(",") };
+  const described = await ottla(["queue", "describe", "operated"], { environment });
+  expect(described.stdout).toMatch(
+    /operated +paused +1 +2 +operated.dead.*0:2 +operated +1 +bad c/s,
+  );
+  const url = `${cluster.httpUrl}/api/v1/queues/operated`;
+  const post = { method: "POST", headers: { "content-type": "application/json" } };
+  expect(await (await fetch(url)).json()).toEqual(await queues.describe("operated"));
+  const body = JSON.stringify({ letters: [{ partition: 0, offset: 0 }] });
+  const redriven = await fetch(`${url}/redrive`, { ...post, body });
+  expect(await redriven.json()).toEqual({ sent: 1, skipped: 0 });
+  expect(await queues.redrive("operated")).toEqual({ sent: 1, skipped: 0 });
+  expect([(await queues.describe("operated")).dead, again]).toEqual([0, []]);
+  await queues.resume("operated");
+  await eventually("the jobs come back", () => again.length === 3);
+  await Promise.all([queue.close(), run]);
+  expect(again).toEqual(["b", "a", "c"]);
+  await expect(queues.pause("nobody")).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
 });

@@ -12,6 +12,8 @@ export const WINDOW_SETTINGS: WindowSettings = {
   lockDurationMs: 1_000,
   deliveryCountLimit: 5,
   maxRecordLocks: 100,
+  retryBackoffMs: 0,
+  maxRetryBackoffMs: 60_000,
   deadLetterTopic: "dead",
 };
 
@@ -26,9 +28,16 @@ export function windowOver(
   log: readonly LogBatch[],
   settings: Partial<WindowSettings> = {},
   stored: SharePartitionState = { startOffset: 0, ranges: [] },
+  now = { monotonicMs: 0, wallMs: 0 },
 ): ShareWindow {
   const endOffset = (log.at(-1)?.last ?? -1) + 1;
-  return new ShareWindow(stored, endOffset, { ...WINDOW_SETTINGS, ...settings }, () => undefined);
+  return new ShareWindow(
+    stored,
+    endOffset,
+    { ...WINDOW_SETTINGS, ...settings },
+    () => undefined,
+    now,
+  );
 }
 
 export function acquireFrom(

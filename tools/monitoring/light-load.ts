@@ -1,10 +1,11 @@
 /** Something of everything that brokers count: records, groups, transactions, compaction, refusals. */
-import { Admin, Consumer, OttlaError, Producer } from "../../src/client/index.ts";
+import { Admin, Consumer, OttlaError, Producer, QueueConsumer } from "../../src/client/index.ts";
 
 export const TOPICS = ["orders", "states"] as const;
 /** Comes and goes, so that the controller has something to commit. */
 const PASSING = "passing";
 const GROUP = "billing";
+const QUEUE = "shipping";
 const PAUSE_MS = 50;
 /** Each so many turns the administrator asks for something, and for something that is refused. */
 const ADMIN_TURNS = 20;
@@ -16,6 +17,7 @@ export class LightLoad {
   readonly #producer: Producer;
   readonly #transactional: Producer;
   readonly #consumer: Consumer;
+  readonly #queue: QueueConsumer;
   #running: Promise<unknown> | undefined;
   #stopped = false;
   #changesTopics = true;
@@ -32,6 +34,7 @@ export class LightLoad {
       groupId: GROUP,
       autoOffsetReset: "earliest",
     });
+    this.#queue = new QueueConsumer({ bootstrapServers, groupId: QUEUE, topics: [TOPICS[0]] });
   }
 
   get acknowledgedCount(): number {
@@ -54,7 +57,8 @@ export class LightLoad {
       },
     ]);
     await load.#consumer.subscribe({ topics: [TOPICS[0]] });
-    load.#running = Promise.all([load.#produce(), load.#transact(), load.#consume()]);
+    const work = load.#queue.run({ concurrency: 100, eachMessage: () => undefined });
+    load.#running = Promise.all([load.#produce(), load.#transact(), load.#consume(), work]);
     // Whoever stops it hears of it.
     load.#running.catch(() => undefined);
     return load;
@@ -77,7 +81,7 @@ export class LightLoad {
   async stop(): Promise<void> {
     this.#stopped = true;
     try {
-      await this.#consumer.close();
+      await Promise.all([this.#consumer.close(), this.#queue.close()]);
       await this.#running;
     } finally {
       await this.#producer.close();

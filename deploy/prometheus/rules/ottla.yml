@@ -249,14 +249,23 @@ groups:
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
       - alert: OttlaShareRecordsFailing
-        expr: increase(ottla_share_records_total{event="exhausted"}[10m]) > 0
+        expr: increase(ottla_share_queue_exhausted_total[10m]) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Share groups on {{ $labels.instance }} gave up on records"
+          summary: "Queue {{ $labels.group }} gave up on records"
           description: The records reached the delivery count limit and will not be delivered again.
           runbook: docs/runbook.md#ottlasharerecordsfailing
+      - alert: OttlaQueueNearRetention
+        expr: ottla_consumergroup_retention_used_ratio > 0.75
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Retention will delete unprocessed jobs of queue {{ $labels.consumergroup }} in {{ $labels.topic }}"
+          description: The oldest unfinished job has used three quarters of the topic's retention.ms.
+          runbook: docs/runbook.md#ottlaqueuenearretention
 
   - name: ottla-transactions
     rules:

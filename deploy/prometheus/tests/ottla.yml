@@ -600,7 +600,7 @@ tests:
   - name: "records of a share group that use up their deliveries"
     interval: 15s
     input_series:
-      - series: 'ottla_share_records_total{event="exhausted",instance="ottla",job="ottla",cluster="ottla"}'
+      - series: 'ottla_share_queue_exhausted_total{group="mail",instance="ottla",job="ottla",cluster="ottla"}'
         values: '0x20 3x80'
       - series: 'ottla_share_records_total{event="accepted",instance="ottla",job="ottla",cluster="ottla"}'
         values: '0+50x100'
@@ -613,14 +613,37 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: warning
-              event: exhausted
+              group: mail
               instance: ottla
               job: ottla
               cluster: ottla
             exp_annotations:
-              summary: "Share groups on ottla gave up on records"
+              summary: "Queue mail gave up on records"
               description: "The records reached the delivery count limit and will not be delivered again."
               runbook: "docs/runbook.md#ottlasharerecordsfailing"
+  - name: "a job that nears its topic's retention"
+    interval: 15s
+    input_series:
+      - series: 'ottla_consumergroup_retention_used_ratio{consumergroup="mail",topic="emails",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '0.7x20 0.8x80'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaQueueNearRetention
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaQueueNearRetention
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              consumergroup: mail
+              topic: emails
+              instance: ottla
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "Retention will delete unprocessed jobs of queue mail in emails"
+              description: "The oldest unfinished job has used three quarters of the topic's retention.ms."
+              runbook: "docs/runbook.md#ottlaqueuenearretention"
   - name: "a transaction that stays open until its timeout"
     interval: 15s
     input_series:

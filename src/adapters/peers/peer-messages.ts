@@ -274,6 +274,7 @@ function decodeOffsetsQuestion(bytes: Buffer): OffsetsQuestion {
       topicId: each.topicId ?? "",
       partition: each.partition ?? 0,
       offsets: each.offsets ?? [],
+      ...(each.shareGroupId ? { shareGroupId: each.shareGroupId } : {}),
     })),
   };
 }
@@ -299,6 +300,7 @@ function decodeOffsetsAnswer(bytes: Buffer): OffsetsAnswer {
       timestamps: each.timestamps ?? [],
       ...(each.skippedCounts?.length ? { skippedCounts: each.skippedCounts } : {}),
       ...(each.unstableCount ? { unstableCount: each.unstableCount } : {}),
+      ...(each.lockedCount ? { lockedCount: each.lockedCount } : {}),
     })),
   };
 }

@@ -84,10 +84,14 @@ function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
 function toWire({ ranges, startOffset }: SharePartitionState): WireState {
   return {
     startOffset,
-    ranges: ranges.map((range) => ({
-      ...range,
-      state: STATES.indexOf(range.state),
-      reason: range.reason ?? null,
+    ranges: ranges.map(({ delay, deliveryCount, firstOffset, lastOffset, reason, state }) => ({
+      firstOffset,
+      lastOffset,
+      deliveryCount,
+      state: STATES.indexOf(state),
+      reason: reason ?? null,
+      dueAtMs: delay?.dueAtMs ?? null,
+      delayMs: delay?.lengthMs ?? null,
     })),
   };
 }
@@ -106,6 +110,9 @@ function fromWire({ ranges, startOffset }: WireState): SharePartitionState {
         state,
         deliveryCount: range.deliveryCount ?? 0,
         ...(typeof range.reason === "string" ? { reason: range.reason } : {}),
+        ...(range.dueAtMs
+          ? { delay: { dueAtMs: range.dueAtMs, lengthMs: range.delayMs ?? 0 } }
+          : {}),
       };
     }),
   };

@@ -13,6 +13,10 @@ export interface ShareGroupOffset extends TopicPartition {
   readonly leaderEpoch: LeaderEpoch;
   /** The offsets up to the high watermark that are not finished; -1 if unknown. */
   readonly lag: number;
+  /** The part of the lag that waits for a retry's delay. Left out if there is none. */
+  readonly delayedCount?: number;
+  /** The part of the lag that members hold. Left out if there is none. */
+  readonly lockedCount?: number;
 }
 
 export interface ShareGroupOffsetChange extends TopicPartition {
@@ -28,13 +32,17 @@ export async function listShareGroupOffsets(
     connection.call("DescribeShareOffsets", { groupId, partitions: [] }, call),
   );
   throwPartition(answer.partitions);
-  return answer.partitions.map(({ lag, leaderEpoch, partition, startOffset, topic }) => ({
-    topic,
-    partition,
-    startOffset,
-    leaderEpoch,
-    lag,
-  }));
+  return answer.partitions.map(
+    ({ delayedCount, lag, leaderEpoch, lockedCount, partition, startOffset, topic }) => ({
+      topic,
+      partition,
+      startOffset,
+      leaderEpoch,
+      lag,
+      ...(delayedCount > 0 && { delayedCount }),
+      ...(lockedCount > 0 && { lockedCount }),
+    }),
+  );
 }
 
 export async function alterShareGroupOffsets(

@@ -6,6 +6,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { invalid } from "./arguments.ts";
+import { backoffMsOf } from "./backoff.ts";
 import { DeserializationError, type RawRecord } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
@@ -15,9 +16,6 @@ import { type FailureParts, type Failures, isAssigned, moveTo, type Records } fr
 import type { GroupDriver, Thrown } from "./group/driver.ts";
 import type { ResolvedRetry } from "./run-options.ts";
 import type { DeadLetterOptions } from "./types.ts";
-
-/** Each backoff is shortened by up to this share, so that consumers do not retry in step. */
-const JITTER = 0.2;
 
 export interface RetryParts extends FailureParts {
   readonly group: GroupDriver | undefined;
@@ -114,7 +112,7 @@ export class Retries {
     let failure = first;
     let attempts = 1;
     while (failure !== undefined && attempts < retry.attempts && this.#mayRetry(failure.error)) {
-      await this.#backOff(attempts);
+      await this.#backOff(attempts, failure.error);
       if (this.#isInterrupted()) return this.#putBack();
       failure = await this.#attempt(task);
       attempts++;
@@ -177,14 +175,17 @@ export class Retries {
     return true;
   }
 
-  async #backOff(attempts: number): Promise<void> {
+  async #backOff(attempts: number, error: unknown): Promise<void> {
     const { change, cluster, maxPollIntervalMs } = this.#parts;
-    const { backoffMs, maxBackoffMs } = this.#policy.retry;
     const { random, timers } = cluster.environment;
-    const doubledMs = backoffMs * 2 ** Math.min(attempts - 1, 31);
-    const fullMs = Math.min(doubledMs, maxBackoffMs, maxPollIntervalMs / 2);
+    const waitMs = backoffMsOf(
+      this.#policy.retry,
+      { attempts, error },
+      random,
+      maxPollIntervalMs / 2,
+    );
     let isDue = false;
-    const timer = timers.after(fullMs - random.below(Math.floor(fullMs * JITTER) + 1), () => {
+    const timer = timers.after(waitMs, () => {
       isDue = true;
       change.notify();
     });

@@ -4,6 +4,7 @@ import { type KnownKeys, warnOnce } from "../check-options.ts";
 import { integerOption } from "../options.ts";
 import { checkTopicName } from "../topic-name.ts";
 import { type CallSettings, checkCall, checkFunction, invalid } from "./arguments.ts";
+import type { Backoff } from "./backoff.ts";
 import type { WindowLimits } from "./core/key-scheduler.ts";
 import type { BatchLimits } from "./cursor.ts";
 import type {
@@ -15,10 +16,8 @@ import type {
   RunOptions,
 } from "./types.ts";
 
-export interface ResolvedRetry {
+export interface ResolvedRetry extends Backoff {
   readonly attempts: number;
-  readonly backoffMs: number;
-  readonly maxBackoffMs: number;
   readonly retryIf: (error: unknown) => boolean;
 }
 
@@ -58,6 +57,7 @@ const RETRY_KEYS: KnownKeys<RetryOptions> = {
   attempts: true,
   backoffMs: true,
   maxBackoffMs: true,
+  backoff: true,
   retryIf: true,
 };
 const DEAD_LETTER_KEYS: KnownKeys<DeadLetterOptions> = { topic: true, onSent: true };
@@ -142,14 +142,16 @@ export function batchLimits({ maxBytes, maxMessages, maxWaitMs }: BatchSizeOptio
   };
 }
 
-function retryOptions(options: RetryOptions): ResolvedRetry {
+export function retryOptions(options: RetryOptions): ResolvedRetry {
   checkObject("retry", options, "an object such as { attempts: 3 }");
   checkCall("retry", options, RETRY_KEYS);
   checkOptional("retry.retryIf", options.retryIf, "function");
+  checkOptional("retry.backoff", options.backoff, "function");
   return {
     attempts: integerOption("retry.attempts", options.attempts, 3, { min: 1 }),
     backoffMs: integerOption("retry.backoffMs", options.backoffMs, 300, MILLISECONDS),
     maxBackoffMs: integerOption("retry.maxBackoffMs", options.maxBackoffMs, 30_000, MILLISECONDS),
+    backoff: options.backoff ?? undefined,
     retryIf: options.retryIf ?? (() => true),
   };
 }

@@ -120,6 +120,8 @@ export interface RetryOptions {
   readonly backoffMs?: number | undefined;
   /** The longest wait, in ms. Half of `maxPollIntervalMs` also limits it. Default 30,000. */
   readonly maxBackoffMs?: number | undefined;
+  /** Returns the wait in ms after this many failed attempts. It replaces `backoffMs` and `maxBackoffMs`. */
+  readonly backoff?: ((attempts: number, error: unknown) => number) | undefined;
   /** Returns false for an error that another attempt cannot fix. Default: retry every error. */
   readonly retryIf?: ((error: unknown) => boolean) | undefined;
 }

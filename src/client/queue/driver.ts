@@ -82,6 +82,16 @@ export class QueueDriver<Key, Value> {
     });
   }
 
+  /** Aborts when the consumer stops fetching. */
+  get stopping(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  /** Whether a run or a loop has begun, so that the group's settings are stored or being stored. */
+  get hasStarted(): boolean {
+    return this.#metadataTimer !== undefined;
+  }
+
   /** Begins a run or a loop, and joins the group at the first one. Returns a function that ends it. */
   addReader(): () => void {
     this.readersCount++;
@@ -115,10 +125,8 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   };
 
-  /** The delay doubles with each delivery. There is none after the last one. */
-  readonly releaseAfter = (record: HeldRecord, reason: string, firstDelayMs: number): void => {
-    const factor = record.isLastDelivery ? 0 : Math.min(2 ** (record.deliveryCount - 1), 32);
-    this.core.locks.releaseAt(record, reason, this.#cluster.nowMs() + firstDelayMs * factor);
+  readonly releaseAfter = (record: HeldRecord, reason: string, delayMs: number): void => {
+    this.core.locks.releaseAfter(record, reason, delayMs, this.#cluster.nowMs());
     this.#touch();
   };
 
@@ -136,10 +144,17 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   }
 
-  /** Releases the messages that the application has not settled. */
-  releaseAll(): void {
+  /**
+   * Releases the messages that the application has not settled. One that a finished loop has left
+   * behind may have made it throw, so its delivery counts.
+   */
+  releaseAll(areInterrupted: boolean): void {
     const { locks } = this.core;
-    for (const record of locks.open()) locks.giveUp(record, closedError("queue consumer"));
+    const error = closedError("queue consumer");
+    for (const record of locks.open()) {
+      if (areInterrupted || record.state === "waiting") locks.handBack(record, error);
+      else locks.giveUp(record, error);
+    }
     this.#touch();
   }
 
@@ -175,7 +190,7 @@ export class QueueDriver<Key, Value> {
     if (!isRead) {
       for (const record of locks.open()) {
         if (record.state === "waiting" || (isStopped && record.state === "delayed")) {
-          locks.giveUp(record, closedError("queue consumer"));
+          locks.handBack(record, closedError("queue consumer"));
         }
       }
     }

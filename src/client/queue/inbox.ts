@@ -7,7 +7,13 @@ import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { Locks } from "./core/locks.ts";
 import type { Acquired } from "./core/queue-core.ts";
 import { recordsOf } from "./decoding.ts";
-import { DeliveredMessage, Delivery, type QueueMessage, type Settle } from "./message.ts";
+import {
+  DeliveredMessage,
+  Delivery,
+  doubledDelayMs,
+  type QueueMessage,
+  type Settler,
+} from "./message.ts";
 
 /** The first delay before a record that could not be decoded is delivered again. */
 const RETRY_DELAY_MS = 1_000;
@@ -17,12 +23,10 @@ export interface Taken<Key, Value> {
   readonly record: HeldRecord;
 }
 
-export interface InboxOptions<Key, Value> {
+export interface InboxOptions<Key, Value> extends Settler {
   readonly cluster: ClusterClient;
   readonly locks: Locks;
   readonly deserializers: Deserializers<Key, Value>;
-  readonly settle: Settle;
-  readonly releaseAfter: (record: HeldRecord, reason: string, firstDelayMs: number) => void;
   readonly onBegun: (delivery: Delivery) => void;
   readonly onUndecodable: (record: HeldRecord, error: OttlaError) => void;
 }
@@ -110,17 +114,17 @@ export class Inbox<Key, Value> {
     if (!locks.begin(record, cluster.nowMs())) return;
     onUndecodable(record, error);
     if (outcome === "reject") settle(record, outcome, error.message);
-    else releaseAfter(record, error.message, RETRY_DELAY_MS);
+    else releaseAfter(record, error.message, doubledDelayMs(record, RETRY_DELAY_MS));
   }
 
   #match(): void {
-    const { cluster, locks, onBegun, settle } = this.#options;
+    const { cluster, locks, onBegun } = this.#options;
     while (this.#takers.length > 0) {
       const next = this.#ready.shift();
       if (next === undefined) return;
       const [record, decoded] = next;
       if (!locks.begin(record, cluster.nowMs())) continue;
-      const delivery = new Delivery(record, settle);
+      const delivery = new Delivery(record, this.#options);
       onBegun(delivery);
       this.#takers.shift()?.resolve({ message: new DeliveredMessage(decoded, delivery), record });
     }

@@ -1,6 +1,7 @@
 /** A record of a queue, with the methods that settle it. */
-import { OttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { describeValue } from "../arguments.ts";
+import { checkedDelayMs, LONGEST_DELAY_MS } from "../consumer/backoff.ts";
 import type { Message, MessageHeader } from "../consumer/core/messages.ts";
 import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";
 
@@ -21,25 +22,35 @@ export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
   /** Accepts the record. The group never gets it again. */
   ack(): Promise<void>;
   /** Returns the record to the queue for another delivery. */
-  release(reason?: string | Error): Promise<void>;
+  release(reason?: string | Error | ReleaseOptions): Promise<void>;
   /** Gives the record up. It goes to the dead-letter topic with the reason. */
   reject(reason?: string | Error): Promise<void>;
 }
 
-export type Settle = (record: HeldRecord, outcome: Outcome, reason: string) => void;
+export interface ReleaseOptions {
+  /** How long no worker gets the record, in ms. Default: the group's `share.retry.backoff.ms`. */
+  readonly delayMs?: number | undefined;
+  /** It reaches the dead letter if this is the last delivery. */
+  readonly reason?: string | Error | undefined;
+}
+
+export interface Settler {
+  readonly settle: (record: HeldRecord, outcome: Outcome, reason: string) => void;
+  readonly releaseAfter: (record: HeldRecord, reason: string, delayMs: number) => void;
+}
 
 /** The driver's side of a message. Signals and promises are made only when they are asked for. */
 export class Delivery {
   readonly record: HeldRecord;
-  readonly #settle: Settle;
+  readonly #settler: Settler;
   #lost: OttlaError | undefined;
   #controller: AbortController | undefined;
   #settled: Promise<void> | undefined;
   #finish: ((error: OttlaError | undefined) => void) | undefined;
 
-  constructor(record: HeldRecord, settle: Settle) {
+  constructor(record: HeldRecord, settler: Settler) {
     this.record = record;
-    this.#settle = settle;
+    this.#settler = settler;
   }
 
   get isLost(): boolean {
@@ -53,7 +64,7 @@ export class Delivery {
   }
 
   /** A repeated call with the same outcome gets the first call's result. */
-  settle(outcome: Outcome, reason: unknown): Promise<void> {
+  settle(outcome: Outcome, reason: unknown, delayMs = 0): Promise<void> {
     const { record } = this;
     if (this.#lost !== undefined) return handled(Promise.reject(this.#lost));
     const earlier = record.state === "delayed" ? "release" : record.outcome;
@@ -67,7 +78,8 @@ export class Delivery {
       }),
     );
     if (record.state === "ended") this.onEnded();
-    else this.#settle(record, outcome, reasonOf(reason));
+    else if (delayMs > 0) this.#settler.releaseAfter(record, reasonOf(reason), delayMs);
+    else this.#settler.settle(record, outcome, reasonOf(reason));
     return this.#settled;
   }
 
@@ -117,11 +129,14 @@ export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
     return () => this.#delivery.settle("accept", undefined);
   }
 
-  get release(): (reason?: string | Error) => Promise<void> {
-    return (reason) => {
-      if (!asksForDelay(reason)) return this.#delivery.settle("release", reason);
-      const message = `release() takes a reason, not options (${Object.keys(reason).join(", ")}); to retry later, throw in eachMessage and set retryDelayMs in run()`;
-      return Promise.reject(new OttlaError("INVALID_ARGUMENT", message, { field: "reason" }));
+  get release(): QueueMessage["release"] {
+    return (given) => {
+      try {
+        const { delayMs, reason } = releaseOf(given);
+        return this.#delivery.settle("release", reason, delayMs);
+      } catch (thrown) {
+        return Promise.reject(toOttlaError(thrown));
+      }
     };
   }
 
@@ -136,10 +151,24 @@ export function reasonOf(given: unknown): string {
   return typeof reason === "string" ? reason : describeValue(reason);
 }
 
-/** An object that is not an error and asks for a delay, which a release would ignore. */
-function asksForDelay(given: unknown): given is object {
-  if (typeof given !== "object" || given === null || given instanceof Error) return false;
-  return Object.keys(given).some((key) => /delay|backoff|deliverAt/i.test(key));
+/** The delay doubles with each delivery, up to 32 times the first one. */
+export function doubledDelayMs({ deliveryCount }: HeldRecord, firstDelayMs: number): number {
+  return Math.min(firstDelayMs * Math.min(2 ** (deliveryCount - 1), 32), LONGEST_DELAY_MS);
+}
+
+/** Any object that is not an error and has no key about a delay is a reason. Throws INVALID_ARGUMENT. */
+function releaseOf(given: unknown): { readonly reason: unknown; readonly delayMs: number } {
+  const isObject = typeof given === "object" && given !== null && !(given instanceof Error);
+  const keys = isObject ? Object.keys(given) : [];
+  const foreign = keys.find((key) => key !== "delayMs" && /delay|backoff|deliverAt/i.test(key));
+  if (foreign !== undefined) {
+    const message = `${foreign} is not an option of release(); use delayMs`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: foreign });
+  }
+  const isOptions = keys.includes("delayMs") || (isObject && keys.every((key) => key === "reason"));
+  if (!isOptions) return { reason: given, delayMs: 0 };
+  const { delayMs = 0, reason } = given as ReleaseOptions;
+  return { reason, delayMs: checkedDelayMs("delayMs", delayMs) };
 }
 
 function handled(promise: Promise<void>): Promise<void> {

@@ -3,6 +3,9 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type KnownKeys } from "../check-options.ts";
+import { LONGEST_DELAY_MS } from "../consumer/backoff.ts";
+import { type ResolvedRetry, retryOptions } from "../consumer/run-options.ts";
+import type { RetryOptions } from "../consumer/types.ts";
 import {
   CLIENT_OPTION_KEYS,
   type ClientOptions,
@@ -13,6 +16,7 @@ import {
 import type { AsyncDeserializer } from "../serializers.ts";
 import { checkTopicName, TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../topic-name.ts";
 import type { QueueMessage } from "./message.ts";
+import type { RateLimit } from "./rate-limiter.ts";
 
 /** What `new QueueConsumer` takes. Keys and values are Buffers. Any other type requires a deserializer. */
 export type QueueConsumerOptions<Key = Buffer | null, Value = Buffer | null> = QueueSettings<
@@ -77,6 +81,15 @@ export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
    * delivery, up to 32 times this value. Default 1,000.
    */
   readonly retryDelayMs?: number | undefined;
+  /**
+   * As in `Consumer.run`, but the broker keeps the waits, and an error that `retryIf` refuses rejects
+   * the message. `attempts` is the group's `deliveryCountLimit`, and keeps its value if left out.
+   */
+  readonly retry?: RetryOptions | undefined;
+  /** The same as `deadLetterTopic`. The broker writes the dead letters, so the topic is a name. */
+  readonly deadLetter?: { readonly topic: string } | undefined;
+  /** Limits how many handlers of this run start. Other workers have their own limits. */
+  readonly rateLimit?: RateLimit | undefined;
   /** Stops taking messages. `run` rejects with ABORTED when the running handlers have finished. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -87,6 +100,14 @@ export interface ResolvedQueueOptions {
   readonly prefetch: number;
   readonly maxProcessingMs: number;
   /** By Kafka's names. */
+  readonly groupConfigs: Map<string, string>;
+}
+
+export interface ResolvedQueueRun {
+  readonly concurrency: number;
+  readonly retryDelayMs: number;
+  readonly retry: ResolvedRetry | undefined;
+  readonly rateLimit: RateLimit | undefined;
   readonly groupConfigs: ReadonlyMap<string, string>;
 }
 
@@ -112,6 +133,9 @@ const RUN_KEYS: KnownKeys<QueueRunOptions> = {
   eachMessage: true,
   concurrency: true,
   retryDelayMs: true,
+  retry: true,
+  deadLetter: true,
+  rateLimit: true,
   signal: true,
 };
 
@@ -158,7 +182,7 @@ function groupConfigsOf(
   };
   choice("autoOffsetReset", "share.auto.offset.reset", ["earliest", "latest"]);
   choice("isolationLevel", "share.isolation.level", ["read_committed", "read_uncommitted"]);
-  integer("deliveryCountLimit", "share.delivery.count.limit", 2);
+  integer("deliveryCountLimit", "share.delivery.count.limit", 1);
   integer("lockDurationMs", "share.record.lock.duration.ms", 1_000);
   const { deadLetterTopic } = options;
   if (deadLetterTopic === undefined) return configs;
@@ -188,15 +212,72 @@ export function checkQueueCall<Options>(
 export function queueRunOptions<Key, Value>(
   options: QueueRunOptions<Key, Value>,
   settings: Pick<QueueGroupOptions, "autoOffsetReset">,
-): { readonly concurrency: number; readonly retryDelayMs: number } {
+  topics: readonly string[],
+): ResolvedQueueRun {
   checkQueueCall("QueueConsumer.run()", options, RUN_KEYS, settings);
-  const { concurrency, eachMessage, retryDelayMs, signal } = options;
+  const { concurrency, deadLetter, eachMessage, rateLimit, retry, retryDelayMs, signal } = options;
   if (typeof eachMessage !== "function") {
     throw invalidArgument("eachMessage", eachMessage, "a function");
   }
   checkSignal(signal);
+  if (retry !== undefined && retryDelayMs !== undefined) {
+    throw invalidArgument(
+      "retryDelayMs",
+      retryDelayMs,
+      "no value beside retry; set retry.backoffMs",
+    );
+  }
+  const resolvedRetry = retry === undefined ? undefined : retryOptions(retry);
+  const deadLetterTopic = deadLetter === undefined ? undefined : deadLetterTopicOf(deadLetter);
   return {
+    retry: resolvedRetry,
+    rateLimit: rateLimit === undefined ? undefined : rateLimitOf(rateLimit),
+    groupConfigs: groupConfigsOf({ deadLetterTopic, deliveryCountLimit: retry?.attempts }, topics),
     concurrency: integerOption("concurrency", concurrency, 1, { min: 1, max: RECORDS_COUNT }),
     retryDelayMs: integerOption("retryDelayMs", retryDelayMs, 1_000, { min: 0 }),
   };
+}
+
+function deadLetterTopicOf(deadLetter: { readonly topic: string }): string {
+  checkObject("deadLetter", deadLetter, "an object such as { topic: name }");
+  const { onSent, topic } = deadLetter as { readonly topic: unknown; readonly onSent?: unknown };
+  const why = "because the broker writes a queue's dead letters";
+  if (onSent !== undefined) throw invalidArgument("deadLetter.onSent", onSent, `no value, ${why}`);
+  if (typeof topic !== "string") throw invalidArgument("deadLetter.topic", topic, `a name, ${why}`);
+  return topic;
+}
+
+function rateLimitOf(given: RateLimit): RateLimit {
+  const example = "an object such as { max: 10, durationMs: 1000 }";
+  checkObject("rateLimit", given, example);
+  const { durationMs, max } = given as Partial<RateLimit>;
+  if (typeof max !== "number" || typeof durationMs !== "number") {
+    throw invalidArgument("rateLimit", given, example);
+  }
+  return {
+    max: integerOption("rateLimit.max", max, 1, { min: 1, max: RECORDS_COUNT }),
+    durationMs: integerOption("rateLimit.durationMs", durationMs, 1, {
+      min: 1,
+      max: LONGEST_DELAY_MS,
+    }),
+  };
+}
+
+/** Adds a run's settings to those that the consumer stores before it joins. Throws INVALID_ARGUMENT. */
+export function addGroupConfigs(
+  { groupConfigs }: ResolvedQueueOptions,
+  added: ReadonlyMap<string, string>,
+  hasStarted: boolean,
+): void {
+  for (const [key, value] of added) {
+    const earlier = groupConfigs.get(key);
+    if (earlier === value || (earlier === undefined && !hasStarted)) continue;
+    const field = key === DEAD_LETTER_KEY ? "deadLetter.topic" : "retry.attempts";
+    const allowed =
+      earlier === undefined
+        ? "no value, because this consumer has already joined its group without one"
+        : `${earlier}, which this consumer was given before`;
+    throw invalidArgument(field, value, allowed);
+  }
+  for (const [key, value] of added) groupConfigs.set(key, value);
 }

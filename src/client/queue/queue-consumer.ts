@@ -3,21 +3,27 @@ import { abortable, onAbort } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
+import { backoffMsOf } from "../consumer/backoff.ts";
 import type { IterationOptions, TopicPartition } from "../consumer/types.ts";
 import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
+import type { HeldRecord } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
-import { type QueueMessage, reasonOf } from "./message.ts";
+import { doubledDelayMs, type QueueMessage, reasonOf } from "./message.ts";
 import {
+  addGroupConfigs,
   checkQueueCall,
   type QueueConsumerOptions,
   type QueueGroupOptions,
   type QueueRunOptions,
   queueOptions,
   queueRunOptions,
+  type ResolvedQueueOptions,
+  type ResolvedQueueRun,
 } from "./options.ts";
+import { type RateLimit, RateLimiter } from "./rate-limiter.ts";
 
 export type QueueEvents = Omit<ConsumerEvents, "commit">;
 
@@ -60,12 +66,14 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #cluster: ClusterClient;
   readonly #driver: QueueDriver<Key, Value>;
   readonly #settings: Pick<QueueGroupOptions, "autoOffsetReset">;
+  readonly #options: ResolvedQueueOptions;
   readonly #runs = new Set<Promise<unknown>>();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
     const resolved = queueOptions(options);
+    this.#options = resolved;
     this.#settings = { autoOffsetReset: options.autoOffsetReset };
     this.#cluster = new ClusterClient(options);
     this.#driver = new QueueDriver(this.#cluster, resolved, {
@@ -77,15 +85,21 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /** Calls `eachMessage` for each message. Resolves after `close`, when the handlers have finished. */
   async run(options: QueueRunOptions<Key, Value>): Promise<void> {
-    const { concurrency, retryDelayMs } = queueRunOptions(options, this.#settings);
+    const resolved = queueRunOptions(options, this.#settings, this.#options.topics);
+    const { concurrency, groupConfigs, rateLimit } = resolved;
     const { eachMessage, signal } = options;
     const driver = this.#driver;
+    addGroupConfigs(this.#options, groupConfigs, driver.hasStarted);
+    const limiter = rateLimit && this.#limiter(rateLimit, signal);
     const { tracing } = this.#cluster.observer;
     const owner = {};
     const work = async (): Promise<void> => {
       while (signal?.aborted !== true) {
-        const taken = await driver.take(owner);
+        if (limiter !== undefined && !(await limiter.acquire())) return;
+        // An abort that came with the permit has found no `take` to cancel.
+        const taken = options.signal?.aborted === true ? undefined : await driver.take(owner);
         if (taken === undefined) return;
+        limiter?.use();
         const { message, record } = taken;
         try {
           await (tracing === undefined
@@ -94,7 +108,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
           driver.settle(record, "accept", "");
         } catch (thrown) {
           driver.report("process", record, thrown);
-          driver.releaseAfter(record, reasonOf(thrown), retryDelayMs);
+          this.#retry(record, thrown, resolved);
         }
       }
     };
@@ -212,7 +226,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       }
     };
     await waitAtMost(finished(), timeoutMs, timers);
-    driver.releaseAll();
+    driver.releaseAll(driver.readersCount > 0);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };
@@ -221,6 +235,36 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     await left;
     this.#cluster.close();
     this.#closed.abort();
+  }
+
+  #retry(record: HeldRecord, error: unknown, { retry, retryDelayMs }: ResolvedQueueRun): void {
+    const driver = this.#driver;
+    const reason = reasonOf(error);
+    let delayMs = doubledDelayMs(record, retryDelayMs);
+    try {
+      if (record.state !== "begun") return;
+      if (retry !== undefined && !retry.retryIf(error)) {
+        driver.settle(record, "reject", reason);
+        return;
+      }
+      const failure = { attempts: record.deliveryCount, error };
+      if (retry !== undefined)
+        delayMs = backoffMsOf(retry, failure, this.#cluster.environment.random);
+    } catch (thrown) {
+      // A faulty `retryIf` or `backoff` must cost no job, so the default delay applies.
+      driver.report("process", record, thrown);
+    }
+    driver.releaseAfter(record, reason, delayMs);
+  }
+
+  #limiter(limit: RateLimit, signal: AbortSignal | undefined): RateLimiter {
+    const cluster = this.#cluster;
+    const { stopping } = this.#driver;
+    const clock = {
+      nowMs: () => cluster.nowMs(),
+      sleep: (ms: number, until: AbortSignal) => cluster.environment.timers.sleep(ms, until),
+    };
+    return new RateLimiter(limit, clock, signal ? AbortSignal.any([stopping, signal]) : stopping);
   }
 
   /** Throws CLOSED. Returns a function that ends the run or loop. */

@@ -28,11 +28,11 @@ group.max.size | int | 2147483647 | 1.. | read-only | yes | Maximum members per 
 group.min.session.timeout.ms | int | 6000 | * | read-only | yes | Minimum session timeout that a classic member may request.
 group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a share group.
 group.share.assignors | list | simple | * | read-only | no | Server-side assignors for share groups.
-group.share.delivery.count.limit | int | 5 | 2..10 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
+group.share.delivery.count.limit | int | 5 | 1..50 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
 group.share.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of share groups.
 group.share.initialize.retry.interval.ms | int | 30000 | 1.. | read-only | no | Wait before the state of a share partition is initialized again.
 group.share.max.assignment.interval.ms | int | 15000 | 0.. | read-only | no | Upper bound for the group-level share.assignment.interval.ms.
-group.share.max.delivery.count.limit | int | 10 | 5..25 | read-only | yes | Upper bound for the group-level share.delivery.count.limit.
+group.share.max.delivery.count.limit | int | 50 | 5..50 | read-only | yes | Upper bound for the group-level share.delivery.count.limit.
 group.share.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | yes | Upper bound for the group-level share.heartbeat.interval.ms.
 group.share.max.partition.max.record.locks | int | 4000 | 2000..10000 | read-only | yes | Upper bound for the group-level share.partition.max.record.locks.
 group.share.max.record.lock.duration.ms | int | 60000 | 30000..3600000 | read-only | yes | Upper bound for the group-level share.record.lock.duration.ms.
@@ -40,7 +40,7 @@ group.share.max.session.timeout.ms | int | 60000 | 1.. | read-only | yes | Upper
 group.share.max.share.sessions | int | 2000 | 1.. | read-only | yes | Maximum share sessions per broker.
 group.share.max.size | int | 200 | 1..1000 | read-only | yes | Maximum members per share group.
 group.share.min.assignment.interval.ms | int | 0 | 0.. | read-only | no | Lower bound for the group-level share.assignment.interval.ms.
-group.share.min.delivery.count.limit | int | 2 | 2..5 | read-only | yes | Lower bound for the group-level share.delivery.count.limit.
+group.share.min.delivery.count.limit | int | 1 | 1..5 | read-only | yes | Lower bound for the group-level share.delivery.count.limit.
 group.share.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Lower bound for the group-level share.heartbeat.interval.ms.
 group.share.min.partition.max.record.locks | int | 100 | 100..2000 | read-only | yes | Lower bound for the group-level share.partition.max.record.locks.
 group.share.min.record.lock.duration.ms | int | 15000 | 1000..30000 | read-only | yes | Lower bound for the group-level share.record.lock.duration.ms.

@@ -191,6 +191,10 @@ export const COUNTERS = {
     help: "Records of share groups, by event: acquired, accepted, released, rejected, renewed, expired (the lock), exhausted (the delivery count limit) or dead_lettered.",
     labels: ["event"],
   },
+  ottla_share_queue_exhausted_total: {
+    help: "Records that reached the delivery count limit, by share group. After 1,000 groups, the label is empty.",
+    labels: ["group"],
+  },
   ottla_registry_requests_total: {
     help: "Requests to the schema registry, by operation.",
     labels: ["operation"],
@@ -550,6 +554,10 @@ export const GAUGES = {
     help: "Records that members of share groups have acquired and not yet acknowledged.",
     labels: [],
   },
+  ottla_share_queue_records: {
+    help: "Records of a share group with workers, by state: active or delayed. After 1,000 groups, the group label is empty.",
+    labels: ["group", "state"],
+  },
   ottla_share_pending_dead_letters: {
     help: "Records that wait for their dead letter to be written.",
     labels: [],
@@ -602,6 +610,10 @@ export const GAUGES = {
   ottla_consumergroup_generation: {
     help: "Generation of the group. It increases with each rebalance, also across coordinator changes.",
     labels: ["consumergroup"],
+  },
+  ottla_consumergroup_retention_used_ratio: {
+    help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms.",
+    labels: ["consumergroup", "topic"],
   },
   ottla_consumergroup_series_dropped: {
     help: "Group series omitted because of the series limit.",

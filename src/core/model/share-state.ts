@@ -12,6 +12,13 @@ export interface SharePartitionId extends TopicPartition {
 /** Locks are not stored. An `archiving` record waits for its dead letter to be written. */
 export type StoredDeliveryState = "available" | "acknowledged" | "archiving" | "archived";
 
+export interface RetryDelay {
+  /** On the wall clock of the leader that began the delay. */
+  readonly dueAtMs: number;
+  /** A later leader waits at most this long, however far its clock is behind. */
+  readonly lengthMs: number;
+}
+
 export interface StoredRange {
   readonly firstOffset: Offset;
   /** Inclusive, as in Kafka's share protocol. */
@@ -21,6 +28,8 @@ export interface StoredRange {
   readonly deliveryCount: number;
   /** Only with `archiving`: the reason for the dead letter. */
   readonly reason?: string | undefined;
+  /** Only with `available`: the wait before a retry. From `metadata.version` 10. */
+  readonly delay?: RetryDelay | undefined;
 }
 
 export interface SharePartitionState {

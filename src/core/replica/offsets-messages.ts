@@ -9,6 +9,8 @@ export interface AskedPartition {
   readonly partition: PartitionIndex;
   /** The offsets whose record timestamps are requested. */
   readonly offsets: readonly Offset[];
+  /** The share group whose locked records are counted. */
+  readonly shareGroupId?: string;
 }
 
 export interface OffsetsQuestion {
@@ -35,6 +37,8 @@ export interface AnsweredPartition {
   readonly skippedCounts?: readonly number[];
   /** The high watermark minus the last stable offset. Default: 0. */
   readonly unstableCount?: number;
+  /** The records that members of the share group hold. Default: 0. */
+  readonly lockedCount?: number;
 }
 
 export interface OffsetsAnswer {

@@ -12,6 +12,10 @@ export interface AcknowledgementBatch {
   readonly types: ArrayLike<number>;
   /** Why the records were rejected or released. It reaches the dead letter, cut to a limit. */
   readonly reason?: string | undefined;
+  /** How long released records are withheld. Default: the group's backoff. */
+  readonly delayMs?: number | undefined;
+  /** The delivery of released records does not count, as when their member shuts down. */
+  readonly isUncounted?: boolean | undefined;
 }
 
 export interface AcquiredRange {
@@ -49,7 +53,7 @@ export function acknowledgementsProblem(
 }
 
 /** Consecutive offsets with the same type. */
-export interface AcknowledgementRun {
+export interface AcknowledgementRun extends Pick<AcknowledgementBatch, "delayMs" | "isUncounted"> {
   readonly first: Offset;
   readonly last: Offset;
   readonly type: number;
@@ -58,12 +62,13 @@ export interface AcknowledgementRun {
 
 export function runsOf(batches: readonly AcknowledgementBatch[]): AcknowledgementRun[] {
   const runs: AcknowledgementRun[] = [];
-  for (const { firstOffset, lastOffset, types, reason } of batches) {
+  for (const { firstOffset, lastOffset, types, reason, delayMs, isUncounted } of batches) {
     let from = 0;
     for (let at = 1; at <= types.length; at++) {
       if (at < types.length && types[at] === types[from]) continue;
       const last = at === types.length ? lastOffset : firstOffset + at - 1;
-      runs.push({ first: firstOffset + from, last, type: types[from] as number, reason });
+      const type = types[from] as number;
+      runs.push({ first: firstOffset + from, last, type, reason, delayMs, isUncounted });
       from = at;
     }
   }

@@ -1,17 +1,20 @@
 /** The offsets of a window as contiguous ranges, each with one state. */
 import type { Offset } from "../model/ids.ts";
-import type { StoredDeliveryState } from "../model/share-state.ts";
+import type { RetryDelay, StoredDeliveryState } from "../model/share-state.ts";
 
 export interface Range {
   first: Offset;
   /** Inclusive. */
   last: Offset;
-  state: StoredDeliveryState | "acquired";
+  state: StoredDeliveryState | "acquired" | "delayed";
   /** Includes the current delivery of an acquired range. */
   deliveryCount: number;
   /** Of an acquired range. */
   owner: string;
+  /** When the lock or the delay ends, on the clock of the locks. */
   deadlineMs: number;
+  /** Of a delayed range. */
+  delay: RetryDelay | undefined;
   /** Of an archiving range: why, and the version of the window in which it began. */
   reason: string;
   sinceVersion: number;
@@ -25,6 +28,7 @@ export function newRange(first: Offset, last: Offset, state: Range["state"]): Ra
     deliveryCount: 0,
     owner: "",
     deadlineMs: 0,
+    delay: undefined,
     reason: "",
     sinceVersion: 0,
   };
@@ -42,6 +46,9 @@ function areAlike(a: Range, b: Range): boolean {
   if (isFinished(a) && isFinished(b)) return true;
   if (a.state !== b.state || a.deliveryCount !== b.deliveryCount) return false;
   if (a.state === "acquired") return a.owner === b.owner && a.deadlineMs === b.deadlineMs;
+  if (a.state === "delayed") {
+    return a.deadlineMs === b.deadlineMs && a.delay?.dueAtMs === b.delay?.dueAtMs;
+  }
   return a.state === "available" || (a.reason === b.reason && a.sinceVersion === b.sinceVersion);
 }
 

@@ -6,6 +6,12 @@ export interface SharePartitionSettings {
   readonly deliveryCountLimit: number;
   /** `share.partition.max.record.locks` */
   readonly maxRecordLocks: number;
+  /** `share.retry.backoff.ms` */
+  readonly retryBackoffMs: number;
+  /** `share.retry.backoff.max.ms` */
+  readonly maxRetryBackoffMs: number;
+  /** `share.paused` */
+  readonly isPaused: boolean;
   /** `share.renew.acknowledge.enable` */
   readonly isRenewalEnabled: boolean;
   /** `share.auto.offset.reset`. A number is the duration of `by_duration` in ms. */

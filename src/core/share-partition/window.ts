@@ -3,7 +3,7 @@
  * finished. It is ahead of the stored state, and `version` says when it must be stored again.
  */
 import type { Offset } from "../model/ids.ts";
-import type { SharePartitionState, StoredRange } from "../model/share-state.ts";
+import type { RetryDelay, SharePartitionState, StoredRange } from "../model/share-state.ts";
 import {
   ACKNOWLEDGE,
   type AcknowledgementBatch,
@@ -17,8 +17,19 @@ import type { SharePartitionSettings } from "./settings.ts";
 
 export type WindowSettings = Pick<
   SharePartitionSettings,
-  "lockDurationMs" | "deliveryCountLimit" | "maxRecordLocks" | "deadLetterTopic"
+  | "lockDurationMs"
+  | "deliveryCountLimit"
+  | "maxRecordLocks"
+  | "deadLetterTopic"
+  | "retryBackoffMs"
+  | "maxRetryBackoffMs"
 >;
+
+interface Now {
+  /** The clock of the locks. */
+  readonly monotonicMs: number;
+  readonly wallMs: number;
+}
 
 /** Offsets from `first` to `last`, inclusive. */
 export interface Span {
@@ -55,6 +66,10 @@ export type WindowEvent =
 /** Reasons are part of the stored state, which must fit into one record with 10,000 of them. */
 export const REASON_BYTES = 256;
 
+/** Delayed records beyond this number take up places of `maxRecordLocks`, which bounds the state. */
+export const DELAYED_RECORDS = 10_000;
+const LONGEST_DELAY_MS = 0x7fff_ffff;
+
 export class ShareWindow {
   settings: WindowSettings;
   readonly #ranges: Ranges;
@@ -63,7 +78,9 @@ export class ShareWindow {
   #unfinishedCount = 0;
   #lockedCount = 0;
   #archivingCount = 0;
+  #delayedCount = 0;
   #nextDeadlineMs = Infinity;
+  #nextDueMs = Infinity;
 
   /** State at or past `logEndOffset` is dropped: an unclean election has removed those records. */
   constructor(
@@ -71,17 +88,21 @@ export class ShareWindow {
     logEndOffset: Offset,
     settings: WindowSettings,
     count: (event: WindowEvent, recordsCount: number) => void,
+    now: Now,
   ) {
     this.settings = settings;
     this.#count = count;
     const ranges = new Ranges(Math.min(stored.startOffset, logEndOffset));
     this.#ranges = ranges;
-    for (const { firstOffset, lastOffset, state, deliveryCount, reason } of stored.ranges) {
+    for (const { firstOffset, lastOffset, state, deliveryCount, reason, delay } of stored.ranges) {
       if (firstOffset >= logEndOffset) break;
       if (firstOffset > ranges.end) ranges.extend(firstOffset - 1, "available");
       const range = ranges.extend(Math.min(lastOffset, logEndOffset - 1), state);
       range.deliveryCount = deliveryCount;
       range.reason = reason ?? "";
+      if (delay === undefined) continue;
+      const leftMs = Math.min(delay.dueAtMs - now.wallMs, delay.lengthMs);
+      if (leftMs > 0) withhold(range, delay, now.monotonicMs + leftMs);
     }
     const storedEnd = (stored.ranges.at(-1)?.lastOffset ?? stored.startOffset - 1) + 1;
     if (storedEnd > logEndOffset) this.#version++;
@@ -110,6 +131,15 @@ export class ShareWindow {
     return this.#nextDeadlineMs;
   }
 
+  get delayedCount(): number {
+    return this.#delayedCount;
+  }
+
+  /** When the first delayed record is due, or Infinity. */
+  get nextDueMs(): number {
+    return this.#nextDueMs;
+  }
+
   /** Demands a write although nothing has changed. */
   touch(): void {
     this.#version++;
@@ -119,6 +149,11 @@ export class ShareWindow {
   stored(): SharePartitionState {
     const ranges: StoredRange[] = [];
     for (const range of this.#ranges.all) {
+      if (range.state === "delayed") {
+        const { first: firstOffset, last: lastOffset, deliveryCount, delay } = range;
+        ranges.push({ firstOffset, lastOffset, state: "available", deliveryCount, delay });
+        continue;
+      }
       const isLocked = range.state === "acquired";
       const state = range.state === "acquired" ? "available" : range.state;
       const deliveryCount = isFinished(range) ? 0 : range.deliveryCount - (isLocked ? 1 : 0);
@@ -128,6 +163,7 @@ export class ShareWindow {
       const joins =
         state === "available" &&
         previous?.state === state &&
+        previous.delay === undefined &&
         previous.deliveryCount === deliveryCount &&
         previous.lastOffset === range.first - 1;
       if (joins) ranges[ranges.length - 1] = { ...previous, lastOffset: range.last };
@@ -139,7 +175,8 @@ export class ShareWindow {
   /** The lowest offset from `floor` on that `claim` may acquire, if the log has it. */
   nextOffset(claim: Claim, floor: Offset): Offset | undefined {
     const { all, end } = this.#ranges;
-    if (this.#unfinishedCount > this.#lockedCount + this.#archivingCount) {
+    if (this.#freeLocks() <= 0) return undefined;
+    if (this.#unfinishedCount > this.#lockedCount + this.#archivingCount + this.#delayedCount) {
       for (const { first, last, state, deliveryCount } of all) {
         if (state !== "available" || last < floor) continue;
         if (claim.allowance(deliveryCount) > 0) return Math.max(first, floor);
@@ -165,6 +202,7 @@ export class ShareWindow {
     const lock = (range: Range): void => {
       claim.addRecords(sizeOf(range), range.deliveryCount);
       takenCount += sizeOf(range);
+      this.#lockedCount += sizeOf(range);
       range.state = "acquired";
       range.deliveryCount++;
       range.owner = owner;
@@ -195,11 +233,15 @@ export class ShareWindow {
     this.#tidy();
   }
 
-  /** Applies valid batches, all or none. Returns the first offset that `owner` does not hold. */
+  /**
+   * Applies valid batches, all or none. Returns the first offset that `owner` does not hold. Delays
+   * are stored with `wallMs`, and are ignored without it.
+   */
   acknowledge(
     owner: string,
     batches: readonly AcknowledgementBatch[],
     nowMs: number,
+    wallMs?: number,
   ): Offset | undefined {
     const runs = runsOf(batches);
     for (const run of runs) {
@@ -209,7 +251,7 @@ export class ShareWindow {
     for (const run of runs) {
       for (const range of this.#ranges.overlapping(run.first, run.last)) {
         if (range.state !== "acquired") continue;
-        this.#apply(this.#ranges.cut(range, run.first, run.last), run, nowMs);
+        this.#apply(this.#ranges.cut(range, run.first, run.last), run, nowMs, wallMs);
       }
     }
     this.#tidy();
@@ -222,6 +264,15 @@ export class ShareWindow {
       if (range.state !== "acquired" || range.deadlineMs > nowMs) continue;
       this.#count("expired", sizeOf(range));
       this.#release(range, "its lock expired");
+    }
+    this.#tidy();
+  }
+
+  /** Makes the due records available. That need not be stored, because their due times have passed. */
+  endDelays(nowMs: number): void {
+    if (nowMs < this.#nextDueMs) return;
+    for (const range of this.#ranges.all) {
+      if (range.state === "delayed" && range.deadlineMs <= nowMs) range.state = "available";
     }
     this.#tidy();
   }
@@ -272,9 +323,15 @@ export class ShareWindow {
     this.#tidy();
   }
 
-  /** Finished records do not count, so one slow record does not stop the partition. */
+  /** Finished and delayed records do not count, so slow or failing ones do not stop the partition. */
   #room(): number {
-    return this.settings.maxRecordLocks - this.#unfinishedCount;
+    const exemptCount = Math.min(this.#delayedCount, DELAYED_RECORDS);
+    return this.settings.maxRecordLocks - this.#unfinishedCount + exemptCount;
+  }
+
+  /** More records than `maxRecordLocks` can be available when their delays end together. */
+  #freeLocks(): number {
+    return this.settings.maxRecordLocks - this.#lockedCount - this.#archivingCount;
   }
 
   #take({ first, last }: Span, claim: Claim, lock: (range: Range) => void): void {
@@ -282,7 +339,7 @@ export class ShareWindow {
     for (const range of ranges.overlapping(first, last)) {
       if (range.state !== "available") continue;
       const from = Math.max(first, range.first);
-      const allowance = claim.allowance(range.deliveryCount);
+      const allowance = Math.min(claim.allowance(range.deliveryCount), this.#freeLocks());
       if (allowance > 0) lock(ranges.cut(range, from, Math.min(last, from + allowance - 1)));
     }
     if (first > ranges.end) return;
@@ -296,7 +353,7 @@ export class ShareWindow {
   #skip(first: Offset, last: Offset): void {
     const ranges = this.#ranges;
     for (const range of ranges.overlapping(first, last)) {
-      if (range.state !== "available") continue;
+      if (range.state !== "available" && range.state !== "delayed") continue;
       ranges.cut(range, first, last).state = "archived";
       this.#version++;
     }
@@ -317,7 +374,8 @@ export class ShareWindow {
     return last >= end ? Math.max(first, end) : undefined;
   }
 
-  #apply(range: Range, { type, reason }: AcknowledgementRun, nowMs: number): void {
+  #apply(range: Range, run: AcknowledgementRun, nowMs: number, wallMs: number | undefined): void {
+    const { type, reason, isUncounted } = run;
     switch (type) {
       case ACKNOWLEDGE.renew:
         this.#count("renewed", sizeOf(range));
@@ -325,7 +383,10 @@ export class ShareWindow {
         return;
       case ACKNOWLEDGE.release:
         this.#count("released", sizeOf(range));
+        if (isUncounted === true) range.deliveryCount--;
         this.#release(range, reason || "its consumer released it");
+        if (isUncounted === true || wallMs === undefined) return;
+        this.#backOff(range, run.delayMs, { monotonicMs: nowMs, wallMs });
         return;
       case ACKNOWLEDGE.reject:
         this.#count("rejected", sizeOf(range));
@@ -351,6 +412,17 @@ export class ShareWindow {
     this.#version++;
   }
 
+  #backOff(range: Range, wantedMs: number | undefined, now: Now): void {
+    const { maxRetryBackoffMs, retryBackoffMs } = this.settings;
+    const doubledMs = retryBackoffMs * 2 ** (range.deliveryCount - 1);
+    const delayMs = wantedMs ?? Math.min(doubledMs, Math.max(retryBackoffMs, maxRetryBackoffMs));
+    if (range.state !== "available" || delayMs <= 0) return;
+    const lengthMs = Math.min(delayMs, LONGEST_DELAY_MS);
+    // The wall clock may be rounded down, and a retry must not be early.
+    const dueAtMs = Math.floor(now.wallMs) + 1 + lengthMs;
+    withhold(range, { dueAtMs, lengthMs }, now.monotonicMs + lengthMs);
+  }
+
   #giveUp(range: Range, reason: string): void {
     range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
     range.reason = shortened(reason);
@@ -362,16 +434,29 @@ export class ShareWindow {
     this.#unfinishedCount = 0;
     this.#lockedCount = 0;
     this.#archivingCount = 0;
+    this.#delayedCount = 0;
     this.#nextDeadlineMs = Infinity;
+    this.#nextDueMs = Infinity;
     for (const range of this.#ranges.all) {
       if (isFinished(range)) continue;
       this.#unfinishedCount += sizeOf(range);
       if (range.state === "archiving") this.#archivingCount += sizeOf(range);
+      if (range.state === "delayed") {
+        this.#delayedCount += sizeOf(range);
+        this.#nextDueMs = Math.min(this.#nextDueMs, range.deadlineMs);
+      }
       if (range.state !== "acquired") continue;
       this.#lockedCount += sizeOf(range);
       this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, range.deadlineMs);
     }
   }
+}
+
+/** The deadline is on the monotonic clock, so a jump of the wall clock does not move it. */
+function withhold(range: Range, delay: RetryDelay, deadlineMs: number): void {
+  range.state = "delayed";
+  range.delay = delay;
+  range.deadlineMs = deadlineMs;
 }
 
 function shortened(reason: string): string {

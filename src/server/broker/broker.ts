@@ -230,7 +230,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     });
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
-    new GroupMetrics(ports, { image, shards: () => this.#groups.shards(), ends }).register();
+    new GroupMetrics(ports, {
+      image,
+      properties: config.properties,
+      shards: () => this.#groups.shards(),
+      ends,
+    }).register();
     this.tiering = startTiering(ports, lifecycle, isBackupRunning);
     this.#backups = new BrokerBackups(ports, {
       deliveryHold: this.#schedules.hold,

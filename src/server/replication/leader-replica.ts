@@ -266,6 +266,12 @@ export class LeaderReplica implements ReadableReplica {
     for (const reader of this.#readers) reader.onWatermark();
   }
 
+  lockedCountOf(groupId: string): number {
+    let count = 0;
+    for (const reader of this.#readers) count += reader.lockedCountOf?.(groupId) ?? 0;
+    return count;
+  }
+
   removeReader(reader: LeaderListener): void {
     this.#readers.delete(reader);
   }

@@ -13,6 +13,8 @@ export interface LeaderListener {
   onWatermark(): void;
   /** Called when the replica loses its role. No other call follows. */
   onLeaderGone(error: ErrorCode): void;
+  /** Of a share partition: how many records it has locked for this group's members. */
+  lockedCountOf?(groupId: string): number;
 }
 
 export interface ReadableReplica {

@@ -18,9 +18,8 @@ afterEach(() => {
 
 describe("an option that is unsafe to ignore", () => {
   it.each([
-    { deadLetter: { topic: "dead" } },
     { deadLetterTopic: "dead" },
-    { retry: { attempts: 50 } },
+    { attempts: 50 },
     { deliveryCountLimit: 10 },
     { fromBeginning: true },
     { autoOffsetReset: "earliest" },

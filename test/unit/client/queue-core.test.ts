@@ -55,6 +55,7 @@ function setUp(leaders: readonly number[]) {
       correlationId: ids.get(call)!,
       lockDurationMs: 10_000,
       deliveryCountLimit: 5,
+      keepsDelays: false,
     };
     const acquired = core.onResponse(broker, { ...response, partitions: [partition] }, nowMs);
     const records = acquired.flatMap((each) => each.records);
@@ -111,6 +112,15 @@ describe("locks", () => {
     answer("1 accept 0-0", { code: "INVALID_RECORD_STATE" });
     answer("1 accept 1-1");
     expect(records.map(endOf)).toEqual(["INVALID_RECORD_STATE", "ended", "settling"]);
+  });
+
+  it("keeps the lock for a delay that the broker cannot keep, also when the handler returns", () => {
+    const { answer, core, step } = setUp([1]);
+    step(1);
+    const [record] = answer("1 fetch 1", { count: 1 });
+    core.locks.releaseAfter(record!, "later", 3_000, 0);
+    core.locks.settle(record!, "accept", "");
+    expect([step(0, 2_999), step(0, 3_000)]).toEqual([[], ["1 release 0-0"]]);
   });
 
   it("renews at half time, and keeps a lock whose renewal was refused until it expires", () => {

@@ -130,13 +130,21 @@ class ShareStream {
   #respond(correlationId: number, result: Promise<ShareResult>): void {
     const { stream } = this.#options;
     const responded = result
-      .then(({ deliveryCountLimit, error, lockDurationMs, partitions: all }) => {
-        if (error !== undefined) throw new OttlaError(error.code, error.message);
-        const partitions = all.flatMap((each) => this.#partitionMessage(each));
-        const response = { correlationId, lockDurationMs, deliveryCountLimit, partitions };
-        stream.write(encodeMessage(ottla.v1.ShareResponse, response));
-        return stream.drained();
-      })
+      .then(
+        ({ deliveryCountLimit, error, keepsDelays = false, lockDurationMs, partitions: all }) => {
+          if (error !== undefined) throw new OttlaError(error.code, error.message);
+          const partitions = all.flatMap((each) => this.#partitionMessage(each));
+          const response = {
+            correlationId,
+            lockDurationMs,
+            deliveryCountLimit,
+            keepsDelays,
+            partitions,
+          };
+          stream.write(encodeMessage(ottla.v1.ShareResponse, response));
+          return stream.drained();
+        },
+      )
       .catch((thrown: unknown) => (this.#connection.closed ? undefined : stream.fail(thrown)))
       .then(() => {
         this.#inFlight.delete(responded);
@@ -177,5 +185,12 @@ function acknowledgementOf(range: ottla.v1.ShareAcknowledgement.$Properties): Ac
   }
   const firstOffset = checkNumber("ranges.first_offset", range.firstOffset, 0);
   const lastOffset = checkNumber("ranges.last_offset", range.lastOffset, firstOffset);
-  return { firstOffset, lastOffset, types: [type], reason: range.reason || undefined };
+  return {
+    firstOffset,
+    lastOffset,
+    types: [type],
+    reason: range.reason || undefined,
+    delayMs: range.delayMs || undefined,
+    isUncounted: range.uncounted || undefined,
+  };
 }

@@ -12,6 +12,7 @@ import { BACKUP_ROUTES } from "./routes/backups.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { GROUP_ROUTES } from "./routes/groups.ts";
 import { OPERATION_ROUTES } from "./routes/operations.ts";
+import { QUEUE_ROUTES } from "./routes/queues.ts";
 import { RECORD_ROUTES } from "./routes/records.ts";
 import { REPLICA_ROUTES } from "./routes/replicas.ts";
 import { SCHEDULE_ROUTES } from "./routes/schedules.ts";
@@ -56,6 +57,7 @@ export const ROUTES: readonly Route[] = [
   ...REPLICA_ROUTES,
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
+  ...QUEUE_ROUTES,
   ...TRANSACTION_ROUTES,
   ...SCHEDULE_ROUTES,
   ...BACKUP_ROUTES,

@@ -35,8 +35,8 @@ export function explainQueue(facts: GroupFacts): Finding[] {
 }
 
 /**
- * The window of deliverable records begins at the oldest unfinished one. If most of the window is
- * finished, that record is what limits the workers.
+ * The start offset stays at the oldest unfinished record. If many records after it are finished, that
+ * record is slow or failing.
  */
 function lockedRecords({ locks }: GroupFacts, behind: readonly GroupPartition[]): Finding[] {
   if (locks === undefined) return [];
@@ -44,7 +44,7 @@ function lockedRecords({ locks }: GroupFacts, behind: readonly GroupPartition[])
   const findings = held.slice(0, NAMED_COUNT).map(
     (one): Finding => ({
       kind: "held-by-locks",
-      sentence: `The record at offset ${one.currentOffset} of ${nameOf(one)} is not finished, although ${finishedAhead(one)} after it are. Workers get no record more than ${locks.windowCount} past it (share.partition.max.record.locks). It is locked by a slow worker or being retried; a lock that is not renewed expires after ${span(locks.durationMs)}.`,
+      sentence: `The record at offset ${one.currentOffset} of ${nameOf(one)} is not finished, although ${finishedAhead(one)} after it are. It is locked by a slow worker or waits for a retry, and holds up no other record. A lock that is not renewed expires after ${span(locks.durationMs)}.`,
     }),
   );
   return [...findings, ...more("held-by-locks", held.length, "partition")];

@@ -17,6 +17,8 @@ export interface HeldRecord {
   readonly offset: Offset;
   readonly deliveryCount: number;
   readonly isLastDelivery: boolean;
+  /** Whether the broker keeps a release's delay. Otherwise the member keeps the lock for that long. */
+  readonly keepsDelay: boolean;
   /** The broker that holds the lock. Only its stream can acknowledge the record. */
   readonly brokerId: BrokerId;
   /**
@@ -26,6 +28,9 @@ export interface HeldRecord {
   state: "waiting" | "begun" | "delayed" | "settling" | "ended";
   outcome: Outcome | undefined;
   reason: string;
+  /** Of a release: the delay that the broker keeps, and whether the delivery does not count. */
+  delayMs: number;
+  uncounted: boolean;
   expiresAtMs: number;
   /** Infinity while a renewal is in flight, and after the broker has refused one. */
   renewAtMs: number;
@@ -38,21 +43,29 @@ export interface HeldRecord {
 /** The values of `ShareAcknowledgement.Type`. */
 const TYPES = { accept: 1, release: 2, reject: 3, renew: 4 } as const;
 
-/** Merges consecutive records with the same outcome and reason into ranges. */
+type Acknowledgement = SharePartitionAcknowledgementsMessage["ranges"][number];
+type Range = { -readonly [Key in keyof Acknowledgement]: Acknowledgement[Key] };
+
+/** Merges consecutive records with the same outcome into ranges. */
 export function acknowledgementsOf(
   records: readonly HeldRecord[],
   isRenewal: boolean,
 ): SharePartitionAcknowledgementsMessage[] {
   return [...groupBy(records, ({ place }) => place)].map(([{ partition, topicId }, all]) => {
-    const ranges: { firstOffset: Offset; lastOffset: Offset; type: number; reason: string }[] = [];
+    const ranges: Range[] = [];
     for (const record of all.sort((left, right) => left.offset - right.offset)) {
-      const { offset } = record;
+      const { delayMs, offset, uncounted } = record;
       const type = TYPES[isRenewal ? "renew" : (record.outcome ?? "release")];
       const reason = isRenewal ? "" : record.reason;
       const last = ranges.at(-1);
-      if (last?.lastOffset === offset - 1 && last.type === type && last.reason === reason) {
-        last.lastOffset = offset;
-      } else ranges.push({ firstOffset: offset, lastOffset: offset, type, reason });
+      const isAlike =
+        last?.type === type &&
+        last.reason === reason &&
+        last.delayMs === delayMs &&
+        last.uncounted === uncounted;
+      if (isAlike && last.lastOffset === offset - 1) last.lastOffset = offset;
+      else
+        ranges.push({ firstOffset: offset, lastOffset: offset, type, reason, delayMs, uncounted });
     }
     return { topicId, partition, ranges };
   });

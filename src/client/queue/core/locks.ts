@@ -13,7 +13,7 @@ const ISOLATION_MS = 1_000;
 
 export type Acquisition = Pick<
   HeldRecord,
-  "place" | "offset" | "deliveryCount" | "isLastDelivery" | "brokerId"
+  "place" | "offset" | "deliveryCount" | "isLastDelivery" | "keepsDelay" | "brokerId"
 >;
 
 export interface LockEvents {
@@ -53,7 +53,7 @@ export class Locks {
   }
 
   acquire(acquisition: Acquisition, lockDurationMs: number, nowMs: number): HeldRecord {
-    const { brokerId, deliveryCount, isLastDelivery, offset, place } = acquisition;
+    const { brokerId, deliveryCount, isLastDelivery, keepsDelay, offset, place } = acquisition;
     const earlier = this.#open.get(place)?.get(offset);
     if (earlier !== undefined) this.end(earlier, lockError(earlier, "was delivered again"));
     const record: HeldRecord = {
@@ -61,17 +61,22 @@ export class Locks {
       offset,
       deliveryCount,
       isLastDelivery,
+      keepsDelay,
       brokerId,
       state: "waiting",
       outcome: undefined,
       reason: "",
+      delayMs: 0,
+      uncounted: false,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
       limitAtMs: nowMs + this.#maxProcessingMs,
       error: undefined,
     };
     this.#open.set(place, (this.#open.get(place) ?? new Map()).set(offset, record));
-    if (isLastDelivery) this.#isolatedUntilMs.set(record, nowMs + ISOLATION_MS);
+    // With a limit of one delivery, every record is on its last, and none is a suspect.
+    if (isLastDelivery && deliveryCount > 1)
+      this.#isolatedUntilMs.set(record, nowMs + ISOLATION_MS);
     this.waitingCount++;
     this.count++;
     this.renewed(record, lockDurationMs, nowMs);
@@ -97,9 +102,9 @@ export class Locks {
     return true;
   }
 
-  /** Does nothing if the record has an outcome, or has ended. */
+  /** Does nothing if the record has an outcome, waits for its release, or has ended. */
   settle(record: HeldRecord, outcome: Outcome, reason: string): void {
-    if (!isOpen(record)) return;
+    if (!isOpen(record) || (record.state === "delayed" && outcome !== "release")) return;
     this.#close(record);
     record.state = "settling";
     record.outcome = outcome;
@@ -107,9 +112,15 @@ export class Locks {
     this.#unsent.push(record);
   }
 
-  /** Keeps the lock until `atMs`, and then releases the record. */
-  releaseAt(record: HeldRecord, reason: string, atMs: number): void {
+  /** Releases the record for a later delivery. If the broker cannot keep the delay, the lock does. */
+  releaseAfter(record: HeldRecord, reason: string, delayMs: number, nowMs: number): void {
     if (record.state !== "begun") return;
+    if (record.keepsDelay || record.isLastDelivery || delayMs === 0) {
+      record.delayMs = delayMs;
+      this.settle(record, "release", reason);
+      return;
+    }
+    const atMs = nowMs + delayMs;
     record.state = "delayed";
     record.reason = reason;
     record.limitAtMs = atMs;
@@ -121,6 +132,12 @@ export class Locks {
     const isBegun = record.state === "begun";
     this.settle(record, "release", record.reason === "" ? error.message : record.reason);
     if (isBegun) this.#events.onLost(record, error);
+  }
+
+  /** Like `giveUp`, but the delivery does not count, unless its handler has already failed. */
+  handBack(record: HeldRecord, error: OttlaError): void {
+    if (record.state === "waiting" || record.state === "begun") record.uncounted = true;
+    this.giveUp(record, error);
   }
 
   end(record: HeldRecord, error: OttlaError | undefined): void {

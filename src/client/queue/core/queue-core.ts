@@ -310,7 +310,7 @@ export class QueueCore {
   #onFetched(
     brokerId: BrokerId,
     result: SharePartitionResultMessage,
-    { deliveryCountLimit, lockDurationMs }: ShareResponse,
+    { deliveryCountLimit, keepsDelays: keepsDelay, lockDurationMs }: ShareResponse,
     nowMs: number,
   ): HeldRecord[] {
     const place = this.#partitions.get(partitionKey(result.topicId, result.partition));
@@ -328,7 +328,7 @@ export class QueueCore {
     for (const { deliveryCount, firstOffset, lastOffset } of result.acquired) {
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
-        const acquisition = { place, offset, deliveryCount, isLastDelivery, brokerId };
+        const acquisition = { place, offset, deliveryCount, isLastDelivery, keepsDelay, brokerId };
         records.push(this.locks.acquire(acquisition, lockDurationMs, nowMs));
       }
     }

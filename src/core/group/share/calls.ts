@@ -80,6 +80,10 @@ export interface DescribedShareOffset extends SharePartitionResult {
   readonly leaderEpoch: LeaderEpoch;
   /** The offsets up to the high watermark that are not finished. -1 if the leader did not answer. */
   readonly lag: number;
+  /** The part of the lag that waits for a retry's delay. Left out if there is none. */
+  readonly delayedCount?: number;
+  /** The part of the lag that members hold. Left out if there is none. */
+  readonly lockedCount?: number;
 }
 
 export interface DescribedShareOffsets {

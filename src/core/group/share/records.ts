@@ -64,6 +64,8 @@ const STATES: readonly StoredDeliveryState[] = [
   "archiving",
   "archived",
 ];
+/** Stored instead of the index of `available`. The range then ends with its delay. */
+const DELAYED = 4;
 
 const scratch = new WireWriter();
 
@@ -203,9 +205,12 @@ function writeState(writer: WireWriter, value: ShareStateValue): void {
   for (const range of value.state.ranges) {
     writer.int64(range.firstOffset);
     writer.int64(range.lastOffset);
-    writer.uvarint(STATES.indexOf(range.state));
+    writer.uvarint(range.delay === undefined ? STATES.indexOf(range.state) : DELAYED);
     writer.uvarint(range.deliveryCount);
     writer.compactNullableString(range.reason ?? null);
+    if (range.delay === undefined) continue;
+    writer.int64(range.delay.dueAtMs);
+    writer.uvarint(range.delay.lengthMs);
   }
 }
 
@@ -221,10 +226,14 @@ function readState(reader: WireReader): ShareStateValue {
 function readRange(reader: WireReader): StoredRange {
   const firstOffset = reader.int64();
   const lastOffset = reader.int64();
-  const state = STATES[reader.uvarint()];
+  const code = reader.uvarint();
+  const state = code === DELAYED ? "available" : STATES[code];
   if (state === undefined) throw new MalformedFrame("a range has an unknown state");
   const range = { firstOffset, lastOffset, state, deliveryCount: reader.uvarint() };
   const reason = reader.compactNullableString();
+  if (code === DELAYED) {
+    return { delay: { dueAtMs: reader.int64(), lengthMs: reader.uvarint() }, ...range };
+  }
   return reason === null ? range : { ...range, reason };
 }
 

@@ -132,8 +132,12 @@ export class ShareGroups implements GroupKind {
     this.#answer(token, results, (error) => requests.map(() => refusedState(error)));
   }
 
-  describeOffsets(token: Token, { groupId, partitions: asked }: DescribeShareGroupOffsets): void {
-    const partitions = this.#states.describe(this.#groups.get(groupId), asked);
+  describeOffsets(
+    token: Token,
+    { groupId, partitions: asked }: DescribeShareGroupOffsets,
+    now?: Now,
+  ): void {
+    const partitions = this.#states.describe(this.#groups.get(groupId), asked, now?.wallMs);
     this.#answer<StoredShareOffsets>(token, { error: undefined, partitions }, refusedPartitions);
   }
 

@@ -122,12 +122,13 @@ export class ShareStates {
   describe(
     group: ShareGroup | undefined,
     partitions: readonly NamedPartition[] | null,
+    wallMs = Infinity,
   ): readonly StoredShareOffset[] {
     if (partitions !== null) {
       return partitions.map((named) => {
         const topicId = this.#topics.byName(named.topic)?.id;
         const stored = group?.states.get(topicId ?? "")?.get(named.partition);
-        return describeState(named, topicId, stored);
+        return describeState(named, topicId, stored, wallMs);
       });
     }
     return [...(group?.states ?? [])].flatMap(([topicId, states]) => {
@@ -135,7 +136,7 @@ export class ShareStates {
       if (topic === undefined) return [];
       return [...states]
         .sort(([left], [right]) => left - right)
-        .map(([partition, stored]) => describeState({ topic, partition }, topicId, stored));
+        .map(([partition, stored]) => describeState({ topic, partition }, topicId, stored, wallMs));
     });
   }
 
@@ -195,12 +196,18 @@ function describeState(
   { partition, topic }: NamedPartition,
   topicId: TopicId | undefined,
   stored: ShareStateValue | undefined,
+  wallMs: number,
 ): StoredShareOffset {
   const none = { topic, partition, topicId, error: undefined, ...NO_SHARE_OFFSET };
   if (stored === undefined) return { ...none, finishedCount: 0 };
   const { leaderEpoch, state } = stored;
   const { startOffset } = state;
-  return { ...none, startOffset, leaderEpoch, finishedCount: finishedCountOf(state) };
+  const described = { ...none, startOffset, leaderEpoch, finishedCount: finishedCountOf(state) };
+  let delayedCount = 0;
+  for (const { delay, firstOffset, lastOffset } of state.ranges) {
+    if (delay !== undefined && delay.dueAtMs > wallMs) delayedCount += lastOffset - firstOffset + 1;
+  }
+  return delayedCount === 0 ? described : { ...described, delayedCount };
 }
 
 function finishedCountOf({ ranges }: SharePartitionState): number {

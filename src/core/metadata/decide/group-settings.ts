@@ -5,6 +5,7 @@ import { LIMITS } from "../../model/limits.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
   requireMetadataVersion,
+  SCHEDULES_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
 import { groupSources } from "../group-configs.ts";
 import type { MetadataImage } from "../image.ts";
@@ -25,7 +26,7 @@ export function checkGroupResource(image: MetadataImage, groupId: string): void 
   );
 }
 
-/** Throws INVALID_CONFIG. */
+/** Throws INVALID_CONFIG and UNSUPPORTED_VERSION. */
 export function checkGroupChanges(
   image: MetadataImage,
   groupId: string,
@@ -43,6 +44,16 @@ export function checkGroupChanges(
     changes.map(({ key }) => key),
     { ...sources, group },
   );
+  for (const { key, value } of changes) {
+    if (value === null || !isIgnoredByOlderBrokers(key, value)) continue;
+    requireMetadataVersion(image.metadataVersion, SCHEDULES_METADATA_VERSION, `${key}=${value}`);
+  }
+}
+
+/** A broker of release 0.2.0 would go on delivering, or clamp the limit, without a word. */
+function isIgnoredByOlderBrokers(key: string, value: string): boolean {
+  if (key === "share.delivery.count.limit") return Number(value) < 2 || Number(value) > 25;
+  return key === "share.paused" || key.startsWith("share.retry.");
 }
 
 function checkDeadLetterTopic(topic: string): void {

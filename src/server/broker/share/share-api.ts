@@ -78,6 +78,8 @@ export interface ShareResult {
   readonly lockDurationMs: number;
   /** A record with this delivery count is on its last delivery. */
   readonly deliveryCountLimit: number;
+  /** Whether a release's delay is applied. */
+  readonly keepsDelays?: boolean;
   /** The request's partitions, and the session's other partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[];
 }

@@ -6,6 +6,7 @@ import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { ShareStateRequest } from "../../../core/model/share-state.ts";
 import type { AcknowledgementBatch } from "../../../core/share-partition/acknowledgements.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
@@ -29,7 +30,11 @@ export interface ShareContext {
   /** The clock of the locks, which stands still during a stall. */
   readonly nowMs: () => number;
   readonly requestTick: (atMs: number) => void;
-  readonly count: (event: WindowEvent | "dead_lettered", recordsCount: number) => void;
+  readonly count: (
+    groupId: string,
+    event: WindowEvent | "dead_lettered",
+    recordsCount: number,
+  ) => void;
 }
 
 interface Commit {
@@ -42,6 +47,12 @@ interface Commit {
 export const COMMIT_TIMEOUT_MS = 10_000;
 /** How long the coordinator's last answer allows deliveries. It is shorter than a broker's session. */
 const CONFIRMED_MS = 1_000;
+/**
+ * Each write carries the whole state, which thousands of delayed retries make large. Such a write is
+ * followed by a pause, so that a partition stores at most this many ranges per ms.
+ */
+const RANGES_PER_MS = 100;
+const UNPACED_RANGES = 1_000;
 const FIRST_RETRY_MS = 20;
 const LAST_RETRY_MS = 500;
 const LAST_DEAD_LETTER_RETRY_MS = 2_000;
@@ -88,6 +99,10 @@ export class SharePartition implements LeaderListener {
     this.#run(this.#load());
   }
 
+  get groupId(): string {
+    return this.#groupId;
+  }
+
   /** Why this object serves no more requests. */
   get ended(): ItemError | undefined {
     return this.#ended;
@@ -97,8 +112,16 @@ export class SharePartition implements LeaderListener {
     return this.#window?.lockedCount ?? 0;
   }
 
+  lockedCountOf(groupId: string): number {
+    return groupId === this.#groupId ? this.lockedCount : 0;
+  }
+
   get archivingCount(): number {
     return this.#window?.archivingCount ?? 0;
+  }
+
+  get delayedCount(): number {
+    return this.#window?.delayedCount ?? 0;
   }
 
   /** Whether ending it would lose nothing. */
@@ -109,6 +132,7 @@ export class SharePartition implements LeaderListener {
   /** The window, if records may be acquired from it. Call `changed` after acquiring. */
   deliverable(): ShareWindow | undefined {
     if (this.#committedVersion < this.#requiredVersion) return undefined;
+    if (this.#context.settingsOf(this.#groupId).isPaused) return undefined;
     const window = this.#current();
     window?.removeBelow(this.leader.whole.logStartOffset);
     return window;
@@ -149,7 +173,9 @@ export class SharePartition implements LeaderListener {
     if (window === undefined) return Promise.resolve(notHeld(batches[0]?.firstOffset ?? NONE));
     const nowMs = this.#context.nowMs();
     const before = window.version;
-    const offset = window.acknowledge(owner, batches, nowMs);
+    const { image, ports } = this.#context;
+    const wallMs = storesDueTimes(image()) ? ports.clock.wallMs() : undefined;
+    const offset = window.acknowledge(owner, batches, nowMs, wallMs);
     if (offset !== undefined) return Promise.resolve(notHeld(offset));
     if (window.version === before) return Promise.resolve(undefined);
     return this.#commit(window);
@@ -171,6 +197,10 @@ export class SharePartition implements LeaderListener {
       this.#current()?.expire(nowMs);
       this.#wake.schedule();
     }
+    if (window.nextDueMs <= nowMs) {
+      window.endDelays(nowMs);
+      this.#wake.schedule();
+    }
     // The acknowledgement stays in the window and is written again: it may be stored already.
     while ((this.#commits[0]?.deadlineMs ?? Infinity) <= nowMs) {
       const message = `the group's coordinator did not store the acknowledgement within ${COMMIT_TIMEOUT_MS} ms`;
@@ -184,7 +214,7 @@ export class SharePartition implements LeaderListener {
     const window = this.#window;
     if (window === undefined || this.#ended !== undefined) return;
     this.#context.requestTick(
-      Math.min(window.nextDeadlineMs, this.#commits[0]?.deadlineMs ?? Infinity),
+      Math.min(window.nextDeadlineMs, window.nextDueMs, this.#commits[0]?.deadlineMs ?? Infinity),
     );
     if (this.#isWriting || window.version === this.#committedVersion) return;
     this.#isWriting = true;
@@ -255,7 +285,8 @@ export class SharePartition implements LeaderListener {
         { ...state, startOffset },
         logEndOffset,
         settingsOf(this.#groupId),
-        count,
+        (event, recordsCount) => count(this.#groupId, event, recordsCount),
+        { monotonicMs: this.#context.nowMs(), wallMs: this.#context.ports.clock.wallMs() },
       );
       // A new leader would choose a later start, and skip the records that were delivered from this one.
       if (isNew) window.touch();
@@ -292,6 +323,8 @@ export class SharePartition implements LeaderListener {
       if (error === undefined) {
         failures = 0;
         this.#onCommitted(window, version);
+        const pauseMs = Math.ceil((request.state.ranges.length - UNPACED_RANGES) / RANGES_PER_MS);
+        if (pauseMs > 0) await this.#context.ports.timers.sleep(pauseMs);
         continue;
       }
       if (FINAL_ERRORS.has(error.code)) this.end(error);
@@ -329,7 +362,9 @@ export class SharePartition implements LeaderListener {
       const isWanted = settings.deadLetterTopic !== "";
       try {
         const spans = isWanted ? await this.#deadLetters.write(dead, settings) : dead;
-        if (isWanted) for (const { first, last } of spans) count("dead_lettered", last - first + 1);
+        if (isWanted)
+          for (const { first, last } of spans)
+            count(this.#groupId, "dead_lettered", last - first + 1);
         window.archive(spans);
         failures = 0;
         this.changed();
@@ -358,6 +393,11 @@ export class SharePartition implements LeaderListener {
   #run(task: Promise<void>): void {
     task.catch((error: unknown) => this.#context.ports.fatal("a share partition failed", error));
   }
+}
+
+/** Below this level, a coordinator may be of a release that cannot store them. */
+export function storesDueTimes({ metadataVersion }: MetadataImage): boolean {
+  return metadataVersion >= SCHEDULES_METADATA_VERSION;
 }
 
 export function notHeld(offset: Offset): ItemError {

@@ -20,6 +20,7 @@ export type TopicCheck = ((topic: string) => ItemError | undefined) | undefined;
 
 const SWEEP_MS = 1_000;
 const IDLE_SWEEPS = 60;
+const NAMED_GROUPS = 1_000;
 const EVENTS = [
   "acquired",
   "accepted",
@@ -41,6 +42,8 @@ export class SharePartitions {
   readonly #context: ShareContext;
   readonly #clock: CoordinatorClock;
   readonly #open = new Map<string, { readonly partition: SharePartition; idleSweeps: number }>();
+  /** The groups that have their own series. */
+  readonly #named = new Set<string>();
   #sweeper: Timer | undefined;
   #sequence = 0;
 
@@ -56,16 +59,29 @@ export class SharePartitions {
       nextSequence: () => ++this.#sequence,
       nowMs: () => this.nowMs(),
       requestTick: (atMs) => this.#clock.requestTick(atMs),
-      count: (event, amount) => ports.meter.count("ottla_share_records_total", { event }, amount),
+      count: (groupId, event, amount) => {
+        ports.meter.count("ottla_share_records_total", { event }, amount);
+        if (event === "exhausted") this.#countExhausted(groupId, amount);
+      },
     };
     for (const event of EVENTS) ports.meter.count("ottla_share_records_total", { event }, 0);
     ports.meter.onCollect((set) => {
       let locked = 0;
       let archiving = 0;
+      const groups = new Map<string, { active: number; delayed: number }>();
       for (const { partition } of this.#open.values()) {
         if (partition.ended !== undefined) continue;
         locked += partition.lockedCount;
         archiving += partition.archivingCount;
+        const group = this.#labelOf(partition.groupId);
+        const sum = groups.get(group) ?? { active: 0, delayed: 0 };
+        groups.set(group, sum);
+        sum.active += partition.lockedCount;
+        sum.delayed += partition.delayedCount;
+      }
+      for (const [group, { active, delayed }] of groups) {
+        set("ottla_share_queue_records", { group, state: "active" }, active);
+        set("ottla_share_queue_records", { group, state: "delayed" }, delayed);
       }
       set("ottla_share_locked_records", {}, locked);
       set("ottla_share_pending_dead_letters", {}, archiving);
@@ -111,6 +127,8 @@ export class SharePartitions {
     }
     known?.partition.end(UNUSED);
     const partition = new SharePartition(this.#context, groupId, leader);
+    // Prometheus sees no increase in a series that begins above 0.
+    this.#countExhausted(groupId, 0);
     this.#open.set(key, { partition, idleSweeps: 0 });
     this.#sweeper ??= this.#ports.timers.every(SWEEP_MS, () => this.#sweep());
     return partition;
@@ -131,6 +149,16 @@ export class SharePartitions {
     this.#sweeper?.cancel();
     for (const { partition } of this.#open.values()) partition.end(UNUSED);
     this.#open.clear();
+  }
+
+  #countExhausted(groupId: string, amount: number): void {
+    const group = this.#labelOf(groupId);
+    this.#ports.meter.count("ottla_share_queue_exhausted_total", { group }, amount);
+  }
+
+  #labelOf(groupId: string): string {
+    if (this.#named.size < NAMED_GROUPS) this.#named.add(groupId);
+    return this.#named.has(groupId) ? groupId : "";
   }
 
   #sweep(): void {

@@ -22,7 +22,7 @@ import {
   type ShareResult,
 } from "./share-api.ts";
 import { LONGEST_WAIT_MS, ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";
-import { SharePartition } from "./share-partition.ts";
+import { SharePartition, storesDueTimes } from "./share-partition.ts";
 import { SharePartitions, type SharePartitionsOptions } from "./share-partitions.ts";
 
 export interface ShareServiceOptions
@@ -203,7 +203,8 @@ export class ShareService implements ShareApi {
     const results = request.partitions.map((one) => this.#acknowledgeOne(session, request, one));
     if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
     const partitions = await Promise.all(results);
-    return { error: undefined, lockDurationMs, deliveryCountLimit, partitions };
+    const keepsDelays = storesDueTimes(this.#options.image());
+    return { error: undefined, lockDurationMs, deliveryCountLimit, keepsDelays, partitions };
   }
 
   async #acknowledgeOne(

@@ -34,7 +34,7 @@ export async function answerOffsets(
   const { clock, timers } = ports;
   const answers: AnsweredPartition[] = [];
   let sliceMs = clock.monotonicMs();
-  for (const { offsets, partition, topicId } of asked) {
+  for (const { offsets, partition, shareGroupId, topicId } of asked) {
     const leader = lookup(topicId, partition);
     if (leader === undefined) continue;
     // Read first: a record that is stable now cannot be aborted while the offsets are looked up.
@@ -59,6 +59,7 @@ export async function answerOffsets(
       timestamps,
       ...(skippedCounts.some((count) => count > 0) && { skippedCounts }),
       ...(log.producers.hasTransactions && { unstableCount: highWatermark - stableOffset }),
+      ...(shareGroupId !== undefined && { lockedCount: leader.lockedCountOf(shareGroupId) }),
     });
   }
   return answers;

@@ -4,11 +4,13 @@
  * scrape. The work yields to the event loop regularly.
  */
 
+import { effectiveTopicConfig } from "../../../config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
 import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { topicSources } from "../../../core/metadata/image-configs.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
@@ -17,6 +19,8 @@ import type { LogEnds, WantedPartition } from "./log-ends.ts";
 
 export interface GroupMetricsOptions {
   readonly image: () => MetadataImage;
+  /** The broker's static settings, which may hold the default retention. */
+  readonly properties?: ReadonlyMap<string, string>;
   /** Groups of the partitions that this broker coordinates now. */
   readonly shards: () => Iterable<MeasuredShard>;
   readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp" | "skippedCount">;
@@ -120,7 +124,9 @@ export class GroupMetrics {
           const topicId = topicIds.get(one.topic);
           if (topicId === undefined) continue;
           const isNew = !topics.has(one.topic);
-          if (!take(groupId, PARTITION_SERIES_COUNT + (isNew ? TOPIC_SERIES_COUNT : 0))) continue;
+          // A share group also has the ratio of its topic's retention.
+          const topicCount = TOPIC_SERIES_COUNT + (one.finishedCount === undefined ? 0 : 1);
+          if (!take(groupId, PARTITION_SERIES_COUNT + (isNew ? topicCount : 0))) continue;
           topics.add(one.topic);
           partitions.push({ ...one, topicId });
         }
@@ -141,6 +147,7 @@ export class GroupMetrics {
     set("ottla_consumergroup_state", { consumergroup, state }, 1);
     set("ottla_consumergroup_generation", { consumergroup }, generation);
     const sums = new Map<string, { offset: number; lag: number }>();
+    const queueSeconds = new Map<string, number>();
     const nowMs = this.#ports.clock.wallMs();
     let maxLag: number | undefined;
     let maxSeconds: number | undefined;
@@ -161,8 +168,11 @@ export class GroupMetrics {
         const inSeconds = { group: groupId, topic, partition };
         set("kafka_consumergroup_group_lag_seconds", inSeconds, seconds);
         maxSeconds = Math.max(maxSeconds ?? 0, seconds);
+        if (one.finishedCount === undefined) continue;
+        queueSeconds.set(topic, Math.max(queueSeconds.get(topic) ?? 0, seconds));
       }
     }
+    for (const [topic, seconds] of queueSeconds) this.#showRetention(set, groupId, topic, seconds);
     for (const [topic, sum] of sums) {
       const labels = { consumergroup, topic };
       set("kafka_consumergroup_current_offset_sum", labels, sum.offset);
@@ -173,6 +183,16 @@ export class GroupMetrics {
     if (maxSeconds !== undefined) {
       set("kafka_consumergroup_group_max_lag_seconds", labels, maxSeconds);
     }
+  }
+
+  #showRetention(set: SetGauge, consumergroup: string, topic: string, ageSeconds: number): void {
+    const { image, properties = new Map<string, string>() } = this.#options;
+    const { cleanupPolicy, retentionMs } = effectiveTopicConfig(
+      topicSources(image(), topic, properties),
+    );
+    if (retentionMs <= 0 || !cleanupPolicy.includes("delete")) return;
+    const ratio = (ageSeconds * 1000) / retentionMs;
+    set("ottla_consumergroup_retention_used_ratio", { consumergroup, topic }, ratio);
   }
 
   /** A value is undefined until the leader has reported what it needs. */

@@ -30,10 +30,13 @@ export interface WantedPartition {
   readonly partition: PartitionIndex;
   /** Committed ones. */
   readonly offsets: ReadonlySet<Offset>;
+  /** The share group that `lockedCount` is about. */
+  readonly shareGroupId?: string;
 }
 
 interface KnownPartition {
   readonly highWatermark: Offset;
+  readonly lockedCount?: number | undefined;
   /** By committed offset. */
   readonly waiting: ReadonlyMap<Offset, WaitingRecord>;
 }
@@ -67,6 +70,11 @@ export class LogEnds {
     return this.#known.get(partitionKey(topicId, partition))?.highWatermark;
   }
 
+  /** The records that the share group's members held at the last refresh. */
+  lockedCount(topicId: TopicId, partition: PartitionIndex): number {
+    return this.#known.get(partitionKey(topicId, partition))?.lockedCount ?? 0;
+  }
+
   /** The timestamp of the first record at or after the offset, in ms since 1970. */
   timestamp(topicId: TopicId, partition: PartitionIndex, offset: Offset): number | undefined {
     const waiting = this.#known.get(partitionKey(topicId, partition))?.waiting.get(offset);
@@ -86,7 +94,7 @@ export class LogEnds {
     this.#known = new Map();
     const byLeader = new Map<BrokerId, AskedPartition[]>();
     const { topics } = this.#options.image();
-    for (const { offsets, partition, topicId } of wanted) {
+    for (const { offsets, partition, shareGroupId, topicId } of wanted) {
       const key = partitionKey(topicId, partition);
       const known = before.get(key);
       const waiting = new Map<Offset, WaitingRecord>();
@@ -102,7 +110,7 @@ export class LogEnds {
       const leader = topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
       const asked = byLeader.get(leader) ?? [];
-      asked.push({ topicId, partition, offsets: unknown });
+      asked.push({ topicId, partition, offsets: unknown, ...(shareGroupId && { shareGroupId }) });
       byLeader.set(leader, asked);
     }
     await Promise.all([...byLeader].map(([leader, asked]) => this.#ask(leader, asked)));
@@ -160,7 +168,7 @@ export class LogEnds {
         const isFinal = timestamp !== NONE && offset + skippedCount < stableOffset;
         waiting.set(offset, { timestamp, skippedCount, isFinal });
       });
-      this.#known.set(key, { highWatermark, waiting });
+      this.#known.set(key, { highWatermark, waiting, lockedCount: given.lockedCount });
     }
   }
 }

@@ -90,13 +90,16 @@ export class ShareGroupCoordinator implements ShareGroupApi {
       this.#shardFor(request.groupId, "refusal");
     if ("code" in shard) return refusedPartitions(shard);
     const stored = await shard.submit<StoredShareOffsets>(
-      (groups, token) => groups.kind(ShareGroups).describeOffsets(token, request),
+      (groups, token, now) => groups.kind(ShareGroups).describeOffsets(token, request, now),
       refusedPartitions,
     );
     const ends = new LogEnds(this.#ports, this.#options);
+    const shareGroupId = request.groupId;
     await ends.refresh(
       stored.partitions.flatMap(({ partition, startOffset, topicId = "" }) =>
-        startOffset === NONE ? [] : [{ topicId, partition, offsets: new Set([startOffset]) }],
+        startOffset === NONE
+          ? []
+          : [{ topicId, partition, offsets: new Set([startOffset]), shareGroupId }],
       ),
     );
     const partitions = stored.partitions.map(({ finishedCount, ...described }) => {
@@ -104,7 +107,9 @@ export class ShareGroupCoordinator implements ShareGroupApi {
       const end = ends.highWatermark(topicId, partition);
       if (end === undefined) return described;
       const skippedCount = ends.skippedCount(topicId, partition, startOffset);
-      return { ...described, lag: shareLag({ startOffset, finishedCount }, end, skippedCount) };
+      const lag = shareLag({ startOffset, finishedCount }, end, skippedCount);
+      const lockedCount = ends.lockedCount(topicId, partition);
+      return { ...described, lag, ...(lockedCount > 0 && { lockedCount }) };
     });
     return { error: stored.error, partitions };
   }

@@ -15,6 +15,13 @@ const state: SharePartitionState = {
   startOffset: 0,
   ranges: [
     { firstOffset: 0, lastOffset: 0, state: "available", deliveryCount: 0 },
+    {
+      firstOffset: 0,
+      lastOffset: 0,
+      state: "available",
+      deliveryCount: 1,
+      delay: { dueAtMs: 2 ** 41, lengthMs: 2 ** 31 - 1 },
+    },
     { firstOffset: 1, lastOffset: 2 ** 40, state: "archiving", deliveryCount: 5, reason: "" },
   ],
 };

@@ -29,6 +29,17 @@ test("below level 5 nothing is stored", () => {
   expect(() => checkRecordLevels(alter(settings).records, 4)).toThrow(/metadata.version 5/);
 });
 
+test.each([
+  ["share.paused", "true"],
+  ["share.retry.backoff.ms", "100"],
+  ["share.delivery.count.limit", "1"],
+  ["share.delivery.count.limit", "50"],
+])("%s=%s waits for level 10, because older brokers would not apply it", (key, value) => {
+  const refused = alter({ [key]: value }, { ...IMAGE, metadataVersion: 9 });
+  expect(refused).toMatchObject({ records: [], error: { code: "UNSUPPORTED_VERSION" } });
+  expect(alter({ [key]: value }, { ...IMAGE, metadataVersion: 10 }).records).toHaveLength(1);
+});
+
 test("an override beats the broker's value, for its group only", () => {
   const { image } = alter({
     "share.record.lock.duration.ms": "20000",
@@ -65,7 +76,7 @@ test("members heartbeat within their session, whatever the broker's two values a
 test.each([
   ["share.record.lock.duration.ms", "2000", /at least 15000 \(group.share.min.record.lock/],
   ["share.partition.max.record.locks", "5000", /at most 4000/],
-  ["share.delivery.count.limit", "11", /at most 10/],
+  ["share.delivery.count.limit", "51", /at most 50/],
   ["share.auto.offset.reset", "none", /earliest, latest, or by_duration/],
   ["share.auto.offset.reset", "by_duration:PT", /ISO 8601/],
   ["share.auto.offset.reset", "by_duration:-PT1H", /ISO 8601/],

@@ -1,10 +1,11 @@
 /** Share groups: locks, the stored state and its fencing, dead letters, and a log that changes. */
-import { scenario, TOPIC } from "../script/script.ts";
+import { type Script, scenario, TOPIC } from "../script/script.ts";
 import {
   ask,
   COORDINATOR,
   DEAD_LETTER_LEADER,
   QUEUE_SHAPE,
+  type QueueMember,
   ScriptedQueue,
 } from "../script/scripted-queue.ts";
 import { ScriptedTransactor, untilMarked } from "../script/scripted-transactions.ts";
@@ -242,6 +243,72 @@ const logChanges = scenario(
   },
 );
 
+const retryDelay = scenario(
+  "queue-retry-delay",
+  "a retry is neither early nor lost when its member, its leader and its coordinator go",
+  QUEUE_SHAPE,
+  async (script) => {
+    const delayMs = 30_000;
+    const queue = await ScriptedQueue.start(script, { "share.retry.backoff.ms": `${delayMs}` });
+    await queue.produce("m0", "m1");
+    const first = queue.member();
+    await first.expectFetch("one record is locked", [0], 1);
+    const dueMs = script.world.nowMs + delayMs;
+    await first.acknowledge("release", 0);
+    await first.expectFetch("the next record passes the retry", [1]);
+    await first.acknowledge("accept", 1);
+    script.kill(COORDINATOR);
+    await queue.failOver();
+    const next = queue.member();
+    const offsets = await awaitRetry(script, next, dueMs - script.world.nowMs);
+    script.expectEqual("the retry is delivered", offsets, [0]);
+    const earlyMs = dueMs - script.world.nowMs;
+    script.expect("the retry is not early", earlyMs <= 0, `${earlyMs} ms early`);
+    await next.acknowledge("accept", 0);
+    queue.invariants.checkDrained();
+  },
+);
+
+const retryClocks = scenario(
+  "queue-retry-clocks",
+  "a jump of the wall clock does not end a retry's delay, and a slow clock does not prolong it",
+  QUEUE_SHAPE,
+  async (script) => {
+    const [delayMs, jumpMs] = [5_000, 600_000];
+    const queue = await ScriptedQueue.start(script, { "share.retry.backoff.ms": `${delayMs}` });
+    await queue.produce("m0");
+    const first = queue.member();
+    await first.expectFetch("the record is locked", [0]);
+    const releasedMs = script.world.nowMs;
+    await first.acknowledge("release", 0);
+    script.broker(script.leader).node.wallOffsetMs = jumpMs;
+    script.expectEqual("the retry comes", await awaitRetry(script, first, delayMs), [0]);
+    const earlyMs = releasedMs + delayMs - script.world.nowMs;
+    script.expect("the retry is not early", earlyMs <= 0, `${earlyMs} ms early`);
+
+    // This due time is stored by the fast clock, and the next leader reads it by a correct one.
+    await first.acknowledge("release", 0);
+    await queue.failOver();
+    const next = queue.member();
+    await next.expectFetch("the second delay holds", []);
+    script.expectEqual("it ends in time", await awaitRetry(script, next, 2 * delayMs), [0]);
+    await next.acknowledge("accept", 0);
+    queue.invariants.checkDrained();
+  },
+);
+
+/** Fetches until a record comes, or until 2 s after a delay that begins now. */
+async function awaitRetry(
+  script: Script,
+  member: QueueMember,
+  delayMs: number,
+): Promise<readonly number[]> {
+  const untilMs = script.world.nowMs + delayMs + 2_000;
+  let offsets: readonly number[] = [];
+  while (offsets.length === 0 && script.world.nowMs < untilMs) offsets = await member.fetch();
+  return offsets;
+}
+
 export const QUEUE_SCENARIOS = [
   locks,
   nothingEarly,
@@ -253,4 +320,6 @@ export const QUEUE_SCENARIOS = [
   poison,
   readCommitted,
   logChanges,
+  retryDelay,
+  retryClocks,
 ];

@@ -175,6 +175,18 @@ describe("the log", () => {
   });
 });
 
+describe("a paused group", () => {
+  test("gets no records until it is resumed, and can settle those it holds", async () => {
+    await share.produce(2);
+    await a.fetch();
+    set({ isPaused: true });
+    await a.acknowledge(0, 0, release);
+    expect(await a.fetch()).toBe("");
+    set({ isPaused: false });
+    expect(await a.fetch()).toBe("0-0#2");
+  });
+});
+
 describe("dead letters", () => {
   beforeEach(async () => {
     set({ deadLetterTopic: TOPIC, deliveryCountLimit: 2 });

@@ -1,0 +1,106 @@
+/** `ottla queue ...`: share groups as job queues. */
+import { type Command, InvalidArgumentError } from "commander";
+import { shownGroup } from "../../api/services/inspect/group-facts.ts";
+import type { DeadLetterId, QueueAdmin, QueueDescription } from "../../client/index.ts";
+import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
+import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+
+type Options = ClusterOptions & OutputOptions;
+
+interface RedriveFlags extends Options {
+  readonly all?: true;
+  readonly letter?: readonly DeadLetterId[];
+}
+
+export function registerQueue(program: Command): void {
+  const queue = program.command("queue").description("inspect and operate job queues");
+  const command = (name: string, description: string, ...examples: string[]): Command =>
+    withOutput(withCluster(queue.command(name).description(description)))
+      .argument("<group>", "the share group")
+      .addHelpText(
+        "after",
+        `\nExamples:${examples.map((each) => `\n  $ ottla queue ${name} ${each}`).join("")}`,
+      );
+
+  command("describe", "count jobs by state, and show the last errors", "mail").action(
+    async (groupId: string, options: Options) => {
+      const described = await withQueues(options, (queues) => queues.describe(groupId));
+      await (options.output === "json" ? writeJson(described) : printQueue(described));
+    },
+  );
+
+  for (const [name, description] of [
+    ["pause", "stop delivering jobs to the workers"],
+    ["resume", "deliver jobs again after a pause"],
+  ] as const) {
+    command(name, description, "mail").action(async (groupId: string, options: Options) => {
+      await withQueues(options, (queues) => queues[name](groupId));
+      if (options.output === "json") await writeJson({ groupId, paused: name === "pause" });
+      else await writeLine(`queue ${shownGroup(groupId)} ${name}d`);
+    });
+  }
+
+  command("redrive", "send dead letters back to their topics", "mail --all", "mail --letter 0:17")
+    .option("--all", "send every dead letter")
+    .option("--letter <partition:offset>", "send this dead letter; repeatable", addLetter)
+    .action(async (groupId: string, options: RedriveFlags) => {
+      const { all, letter: letters } = options;
+      if ((all === undefined) === (letters === undefined)) {
+        throw new UsageError("specify either --all or --letter");
+      }
+      const result = await withQueues(options, (queues) => queues.redrive(groupId, { letters }));
+      if (options.output === "json") await writeJson({ groupId, ...result });
+      else await writeLine(`dead letters sent back: ${result.sent}`);
+      if (result.skipped > 0)
+        note(`Skipped, because they hold no key or value: ${result.skipped}.`);
+    });
+}
+
+function addLetter(text: string, earlier: readonly DeadLetterId[] = []): readonly DeadLetterId[] {
+  const match = /^(\d{1,9}):(\d{1,15})$/.exec(text);
+  if (match === null) throw new InvalidArgumentError("Expected partition:offset, such as 0:17.");
+  return [...earlier, { partition: Number(match[1]), offset: Number(match[2]) }];
+}
+
+async function withQueues<Result>(
+  options: ClusterOptions,
+  use: (queues: QueueAdmin) => Promise<Result>,
+): Promise<Result> {
+  const { QueueAdmin } = await import("../../client/index.ts");
+  await using queues = new QueueAdmin({
+    bootstrapServers: options.bootstrapServer,
+    ...options.security,
+    requestTimeoutMs: options.timeoutMs,
+  });
+  return await use(queues);
+}
+
+async function printQueue(queue: QueueDescription): Promise<void> {
+  const { dead, deadLetterTopic, groupId, lastErrors, partitions, paused, workers } = queue;
+  const summary = [
+    shownGroup(groupId),
+    paused ? "paused" : "running",
+    workers,
+    dead,
+    deadLetterTopic ?? "-",
+  ];
+  await writeLine(
+    formatTable(["QUEUE", "STATE", "WORKERS", "DEAD", "DEAD-LETTER-TOPIC"], [summary]),
+  );
+  const jobs = partitions.map((each) => [
+    each.topic,
+    each.partition,
+    each.waiting ?? "-",
+    each.active ?? "-",
+    each.delayed,
+  ]);
+  await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "WAITING", "ACTIVE", "DELAYED"], jobs)}`);
+  if (lastErrors.length === 0) return;
+  const errors = lastErrors.map((each) => [
+    `${each.partition}:${each.offset}`,
+    printable(each.topic),
+    each.deliveryCount,
+    printable(each.reason),
+  ]);
+  await writeLine(`\n${formatTable(["LETTER", "TOPIC", "DELIVERIES", "ERROR"], errors)}`);
+}

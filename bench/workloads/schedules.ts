@@ -12,7 +12,7 @@ const RATE = 1_000;
 const WARM_SECONDS = 5;
 const SECONDS = 10;
 const LEAD_MS = 3_000;
-const CHUNK_COUNT = 2_000;
+const CHUNK_COUNT = 5_000;
 const DAY_MS = 86_400_000;
 
 /** From the due time until a consumer has the record. One record is due each millisecond. */
@@ -48,19 +48,28 @@ export async function scheduleLateness(runs: number): Promise<Figure[]> {
   }));
 }
 
-/** Anonymous resident memory of three brokers, with a tenth of the records pending and with all. */
+/**
+ * Anonymous resident memory of a broker, with a tenth of the records pending and with all. It has
+ * every partition of `__scheduled`, as each of three brokers would. Each record is due after a day.
+ */
 export async function scheduleMemory(count: number): Promise<Figure[]> {
-  await using cluster = await startCluster({ brokers: 3, topics: [TOPIC] });
-  await using producer = new Producer(cluster.clientOptions);
+  await using cluster = await startCluster({
+    topics: [{ ...TOPIC, replicationFactor: 1 }],
+    brokers: 1,
+  });
+  await using producer = new Producer({ ...cluster.clientOptions, batchSize: 256 * 1024 });
   await using admin = new Admin({ ...cluster.clientOptions, requestTimeoutMs: 300_000 });
   let sent = 0;
   const memoryAt = async (pending: number): Promise<number> => {
-    while (sent < pending) {
-      const records = Array.from({ length: Math.min(CHUNK_COUNT, pending - sent) }, () => {
-        return { key: `${sent++}`, value: VALUE, delayMs: DAY_MS * (1 + Math.random()) };
-      });
-      await producer.sendBatch(TOPIC.name, records);
-    }
+    const load = async (): Promise<void> => {
+      while (sent < pending) {
+        const length = Math.min(CHUNK_COUNT, pending - sent);
+        sent += length;
+        const records = Array.from({ length }, () => ({ value: VALUE, delayMs: DAY_MS }));
+        await producer.sendBatch(TOPIC.name, records);
+      }
+    };
+    await Promise.all([load(), load()]);
     // A listing waits until the indexes have everything.
     const { total } = await admin.listSchedules({ limit: 1 });
     if (total !== pending) throw new Error(`${total} records are pending; expected ${pending}`);
@@ -69,7 +78,7 @@ export async function scheduleMemory(count: number): Promise<Figure[]> {
   };
   const tenth = Math.round(count / 10);
   const [small, large] = [await memoryAt(tenth), await memoryAt(count)];
-  const note = `${small.toFixed(0)} and ${large.toFixed(0)} MB of anonymous RSS in three brokers`;
+  const note = `${small.toFixed(0)} and ${large.toFixed(0)} MB of anonymous RSS`;
   return [
     {
       name: `memory with ${count} pending records, against ${tenth}`,

@@ -56,6 +56,8 @@ export interface KeyValueStore {
    */
   readonly hasLostWrites?: boolean;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
+  /** Like `get` for each key, in a store that can do that in one call. */
+  getMany?(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   write(operations: readonly WriteOperation[], options: { readonly sync: boolean }): Promise<void>;
   iterate(range: KeyRange): EntryIterator;
   close(): Promise<void>;

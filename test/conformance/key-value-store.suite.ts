@@ -55,6 +55,10 @@ export function keyValueStoreSuite(name: string, make: () => KeyValueStoresSubje
       expect(await store.get(utf8("a"))).toEqual(utf8("1"));
       expect(await store.get(utf8("b"))).toEqual(utf8(""));
       expect(await store.get(utf8("c"))).toBeUndefined();
+      if (store.getMany !== undefined) {
+        const values = await store.getMany(["b", "c", "a"].map(utf8));
+        expect(values).toEqual([utf8(""), undefined, utf8("1")]);
+      }
       await store.close();
     });
 

@@ -200,6 +200,15 @@ class LevelStore implements KeyValueStore {
     }
   }
 
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    this.#checkOpen();
+    try {
+      return await this.#run(this.#getMany(keys));
+    } catch (thrown) {
+      throw levelError(thrown, `cannot read ${this.#path}`);
+    }
+  }
+
   write(operations: readonly WriteOperation[], options: { readonly sync: boolean }): Promise<void> {
     if (this.#closing !== undefined) return Promise.reject(this.#closed());
     const before = this.#lastWrite;
@@ -228,6 +237,16 @@ class LevelStore implements KeyValueStore {
     const value = await this.#level.get(key);
     if (value === undefined) return undefined;
     return isPointer(value) ? (await this.#values.read([value]))[0] : plain(value);
+  }
+
+  async #getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const values: (Uint8Array | undefined)[] = [];
+    for (const value of await this.#level.getMany([...keys])) {
+      if (value !== undefined && isPointer(value))
+        values.push(...(await this.#values.read([value])));
+      else values.push(value && plain(value));
+    }
+    return values;
   }
 
   async #write(

@@ -3,7 +3,7 @@
  * keeps its producer, sequence and number of records, so idempotence and transactions work unchanged.
  */
 import type { TopicConfig } from "../../../config/topic-config.ts";
-import { base64Url, utf8 } from "../../../core/base/bytes.ts";
+import { base64Url } from "../../../core/base/bytes.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
@@ -79,7 +79,7 @@ export class Admission {
           this.#checkRight(request.topic);
           const target = this.#known(request.topic) ?? (await this.#confirmed(request));
           const [key, value] = this.#changeOf(request, content, target, index);
-          stored.appendFields(0, utf8(key), value, []);
+          stored.appendFields(0, key, value, []);
         } catch (thrown) {
           throw refusalOfRecord(index, thrown);
         }

@@ -9,6 +9,7 @@ import type {
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
 import type { IndexWrite } from "./core/index-draft.ts";
+import { allocate, encode } from "./core/slab.ts";
 
 const PAGE_BYTES = 256 * 1024;
 const FIRST_PAGE_COUNT = 16;
@@ -34,11 +35,22 @@ export class IndexStore {
     });
   }
 
+  /** One read for each key would fill the thread pool, where the log's syncs wait too. */
+  getMany(names: readonly string[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const store = this.#store;
+    const keys = names.map((name) => encode(name));
+    return this.#call(async () => {
+      const values = await (store.getMany?.(keys) ??
+        Promise.all(keys.map((key) => store.get(key))));
+      return values.map((value) => value && this.#verified(value));
+    });
+  }
+
   /** Not synced: what a power loss takes is read from the log again. */
   write(writes: readonly IndexWrite[]): Promise<void> {
     const operations = writes.map(([key, body]): WriteOperation => {
       if (body === undefined) return { type: "delete", key };
-      const value = new Uint8Array(4 + body.length);
+      const value = allocate(4 + body.length);
       value.set(body, 4);
       writeInt32(value, 0, this.#crc32c(body));
       return { type: "put", key, value };

@@ -25,7 +25,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { RETIRED_PRODUCER_IDS } from "../../tiering/restore/core/batches.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
-import { type Entry, FIRST_PLACE, LAST_PLACE } from "./core/index-draft.ts";
+import { FIRST_PLACE, LAST_PLACE } from "./core/index-draft.ts";
 import type { RecentWrites } from "./core/recent-writes.ts";
 import {
   appendDelivery,
@@ -258,13 +258,11 @@ export class Lane {
     this.#from = LAST_PLACE;
     try {
       const { isFull, next, records } = await this.#read(from, untilMs);
-      const entries = hasHolds
-        ? await Promise.all(records.map(({ key }) => index.get<Entry>(key)))
-        : undefined;
+      const entries = hasHolds ? await index.entries(records.map(({ key }) => key)) : undefined;
       const free: IndexedRecord[] = [];
       let first = next;
-      for (const [at, record] of records.entries()) {
-        const entry = entries?.[at]?.head;
+      for (const record of records) {
+        const entry = entries?.get(record.key);
         const isHeld =
           entries !== undefined && (entry?.offset !== record.offset || entry.holds > 0);
         if (!isHeld && writes.isSeen(record.key, indexOffset)) free.push(record);

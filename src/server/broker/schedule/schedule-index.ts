@@ -113,6 +113,16 @@ export class ScheduleIndex {
     return value && unpack<Head>(value);
   }
 
+  /** The entries that the ids have, by key. */
+  async entries(keys: readonly string[]): Promise<Map<string, Entry>> {
+    const entries = new Map<string, Entry>();
+    if (keys.length === 0) return entries;
+    for (const [at, value] of (await this.#opened.getMany(keys)).entries()) {
+      if (value !== undefined) entries.set(keys[at] as string, unpack<Entry>(value).head);
+    }
+    return entries;
+  }
+
   /** Visits a lane's records in the order of delivery, until `visit` returns false. */
   scan(lane: string, from: DuePlace, visit: (record: IndexedRecord) => boolean): Promise<void> {
     const range = { gte: dueKey(lane, from), lt: dueKey(lane, LAST_PLACE) };
@@ -251,13 +261,7 @@ export class ScheduleIndex {
     const keys = new Set(
       changes.filter(({ change }) => needsEntry(change)).map(({ change }) => change[0]),
     );
-    const entries = new Map<string, Entry>();
-    await Promise.all(
-      [...keys].map(async (key) => {
-        const stored = await this.get<Entry>(key);
-        if (stored !== undefined) entries.set(key, stored.head);
-      }),
-    );
+    const entries = await this.entries([...keys]);
     const draft = new IndexDraft(entries, this.#counts, this.#position.holds);
     for (const change of changes) {
       if (committed === undefined) draft.add(change);

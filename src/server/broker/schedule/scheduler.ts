@@ -1,6 +1,5 @@
 /** Runs the lanes of one partition of `__scheduled`, for one leadership and one opening of its index. */
 
-import { utf8 } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, Offset } from "../../../core/model/ids.ts";
 import { compareDue, type DuePlace, type PendingSchedule } from "../../../core/model/schedules.ts";
@@ -95,7 +94,7 @@ export class Scheduler implements LaneOwner, LeaderListener {
       changes.reduce((sum, [key, value]) => sum + 16 + key.length + (value?.length ?? 0), 64),
     );
     const nowMs = Math.floor(clock.wallMs());
-    for (const [key, value] of changes) builder.appendFields(nowMs, utf8(key), value, []);
+    for (const [key, value] of changes) builder.appendFields(nowMs, key, value, []);
     const bytes = builder.seal({ crc32c: codecs.crc32c, ...NO_PRODUCER });
     this.leader.append({ bytes, header: readBatchHeader(bytes) });
     return this.leader.log.logEndOffset;

@@ -10,16 +10,11 @@
  * | `s<producer id><offset>` | A record of an open transaction |
  * | `c<lane>`, `b<lane>` | As in the log |
  */
-import {
-  concatBytes,
-  EMPTY_BYTES,
-  readInt64,
-  utf8,
-  writeInt64,
-} from "../../../../core/base/bytes.ts";
+import { EMPTY_BYTES, readInt64, utf8, writeInt64 } from "../../../../core/base/bytes.ts";
 import type { LeaderEpoch, Offset, ProducerId } from "../../../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../../../core/model/schedules.ts";
 import { type Change, isFirstOfKey, isRecordKey, pack, type Timing, unpack } from "./records.ts";
+import { encode } from "./slab.ts";
 
 export interface Position {
   /** The first offset that is not in the index. */
@@ -54,10 +49,10 @@ export const LAST_PLACE: DuePlace = { dueMs: Number.MAX_SAFE_INTEGER, offset: 0 
 const NO_ENTRY: Entry = { offset: -1, holds: 0 };
 
 function keyOf(prefix: string, first: number, second: number): Uint8Array {
-  const numbers = new Uint8Array(16);
-  writeInt64(numbers, 0, first);
-  writeInt64(numbers, 8, second);
-  return concatBytes([utf8(prefix), numbers]);
+  const key = encode(prefix, 0, 16);
+  writeInt64(key, key.length - 16, first);
+  writeInt64(key, key.length - 8, second);
+  return key;
 }
 
 export function dueKey(lane: string, { dueMs, offset }: DuePlace): Uint8Array {
@@ -127,7 +122,7 @@ export class IndexDraft {
     for (const key of this.#changed) {
       const entry = this.#entries.get(key) as Entry;
       const isNeeded = entry.pending !== undefined || entry.holds > 0;
-      writes.push([utf8(key), isNeeded ? pack(entry) : undefined]);
+      writes.push([encode(key), isNeeded ? pack(entry) : undefined]);
     }
     for (const [lane, count] of this.counts) {
       writes.push([utf8(`n${lane}`), count > 0 ? pack([count]) : undefined]);

@@ -23,6 +23,7 @@ import {
   type NewRecord,
   type StoredRecord,
 } from "../../../../core/record/records.ts";
+import { allocate, encode } from "./slab.ts";
 
 /** A lane is the queue of one partition of `__scheduled` for one target partition. */
 export interface LaneTarget {
@@ -86,11 +87,10 @@ export function isFirstOfKey([key, value]: Change): boolean {
 }
 
 export function pack(head: object, body: Uint8Array = EMPTY_BYTES): Uint8Array {
-  const json = utf8(JSON.stringify(head));
-  const bytes = new Uint8Array(4 + json.length + body.length);
-  writeInt32(bytes, 0, json.length);
-  bytes.set(json, 4);
-  bytes.set(body, 4 + json.length);
+  const bytes = encode(JSON.stringify(head), 4, body.length);
+  const end = bytes.length - body.length;
+  writeInt32(bytes, 0, end - 4);
+  bytes.set(body, end);
   return bytes;
 }
 
@@ -101,7 +101,7 @@ export function unpack<Head>(bytes: Uint8Array): Packed<Head> {
 
 /** Content is stored as one record of a batch. */
 export function encodeContent({ headers, key, value }: Content): Uint8Array {
-  const builder = new BatchBuilder(128 + (key?.length ?? 0) + (value?.length ?? 0));
+  const builder = new BatchBuilder(0, allocate(128 + (key?.length ?? 0) + (value?.length ?? 0)));
   builder.appendFields(0, key, value, headers);
   return builder.section();
 }
@@ -128,7 +128,7 @@ export function appendDelivery(
   id: string,
   dueMs: number,
 ): void {
-  const headers = [...content.headers, { key: DELIVERY_HEADERS.at, value: utf8(String(dueMs)) }];
+  const headers = [...content.headers, { key: DELIVERY_HEADERS.at, value: encode(String(dueMs)) }];
   if (!isGeneratedId(id)) headers.push({ key: DELIVERY_HEADERS.id, value: utf8(id) });
   builder.appendFields(0, content.key, content.value, headers);
 }

@@ -9,6 +9,7 @@ import {
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
+import { REMINDERS_TOPIC } from "./schedules.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
 import { OPEN_TOPIC } from "./transactions.ts";
 
@@ -101,7 +102,7 @@ export async function readContents(
   await using admin = new build.sdk.Admin({ bootstrapServers });
   const topics: Record<string, TopicContents> = {};
   for (const { name, id, partitions } of await admin.listTopics()) {
-    if (name.startsWith("__") || name === OPEN_TOPIC) continue;
+    if (name.startsWith("__") || name === OPEN_TOPIC || name === REMINDERS_TOPIC) continue;
     const read = partitions.map(({ partition }) =>
       readPartitionContents(build, bootstrapServers, admin, { topic: name, partition }),
     );

@@ -8,6 +8,7 @@ import {
   CONSUMER_GROUPS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
+  SCHEDULES_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
@@ -35,6 +36,7 @@ import {
   SHUTDOWNS,
 } from "./manifest.ts";
 import { JOB } from "./reassignment-job.ts";
+import { remindersOf, retryQueue, YEARLY } from "./schedules.ts";
 import { ACL, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
 import {
@@ -51,10 +53,17 @@ const fixtures = [...RELEASES, ...FORMATS].flatMap((set) =>
   SHUTDOWNS.map((shutdown) => [set.version, shutdown, filesOf(set, shutdown)] as const),
 );
 
+async function expectSchedules({ bootstrapServers }: MixedCluster): Promise<void> {
+  await using admin = new build.sdk.Admin({ bootstrapServers });
+  await expect.poll(async () => (await admin.listSchedules()).schedules).toMatchObject([YEARLY]);
+  await expect.poll(() => remindersOf(build, bootstrapServers)).toEqual(["delivered", "pending"]);
+}
+
 // The tests of a fixture share one broker, and run in order.
 describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, files) => {
   const { contents, producer }: Manifest = JSON.parse(readFileSync(files.manifest, "utf8"));
   const hasStore = contents.metadataVersion >= REMOTE_STORAGE_METADATA_VERSION;
+  const hasSchedules = contents.metadataVersion >= SCHEDULES_METADATA_VERSION;
   let cluster: MixedCluster;
 
   beforeAll(async () => {
@@ -161,6 +170,18 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
     });
   }
 
+  if (hasSchedules) {
+    it("delivers the pending record once, and keeps the recurring one", () =>
+      expectSchedules(cluster));
+
+    it("delivers the job that waited for its retry", async () => {
+      await using queue = retryQueue(build, cluster.bootstrapServers);
+      const { value: job } = await queue.messages().next();
+      expect(job).toMatchObject({ offset: 0, deliveryCount: 2 });
+      await job?.ack();
+    });
+  }
+
   it("remembers the idempotent producer", async () => {
     const { batches, ...identity } = producer;
     const send = (index: number) => sendSequenced(cluster.kafkaBootstrapServers, identity, index);
@@ -256,6 +277,7 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
           it.replace(/at \d+/, ""),
         ]);
       expect(offsetsOf(restored)).toEqual(offsetsOf(contents));
+      if (hasSchedules) await expectSchedules(empty);
     });
   }
 });

@@ -9,6 +9,7 @@ import {
   CONSUMER_GROUPS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
+  SCHEDULES_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
@@ -20,6 +21,7 @@ import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
 import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
 import { writeReassignmentJob } from "./reassignment-job.ts";
 import { writeTieredTopic } from "./remote-storage.ts";
+import { writeDelayedRetry, writeSchedules } from "./schedules.ts";
 import { writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
@@ -90,6 +92,10 @@ export async function writeFixture(
     if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)
       await writeShareGroup(build, bootstrapServers, client);
   });
+  if (formatVersion >= SCHEDULES_METADATA_VERSION) {
+    await writeDelayedRetry(build, bootstrapServers, admin);
+    await writeSchedules(build, bootstrapServers, admin);
+  }
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);

@@ -101,6 +101,7 @@ export class LightLoad {
       );
       sends.push(
         this.#producer.send({ topic: TOPICS[1], key: `state-${turn % 5}`, value: `${turn}` }),
+        this.#producer.send({ topic: TOPICS[0], value: "reminder", delayMs: 1_000 }),
       );
       this.#acknowledgedCount += (await Promise.all(sends)).length;
       if (turn % ADMIN_TURNS === 0) {

@@ -167,5 +167,35 @@ export const TOPICS_DASHBOARD: Dashboard = {
       [{ expr: `ottla_remote_upload_pending_seconds{${C}}`, legend: "{{instance}}" }],
       { unit: "s" },
     ),
+    row("Scheduled records"),
+    lines("Pending records", [{ expr: sumByTopic("ottla_scheduled_records"), legend }], {
+      width: 6,
+    }),
+    lines(
+      "Oldest overdue record",
+      [{ expr: `max by (topic) (ottla_scheduled_overdue_seconds{${T}})`, legend }],
+      { unit: "s", width: 6 },
+    ),
+    lines(
+      "Delivered and dropped, all topics",
+      [
+        { expr: `sum(rate(ottla_scheduled_delivered_total{${C}}${RATE}))`, legend: "delivered" },
+        {
+          expr: `sum by (reason) (rate(ottla_scheduled_dropped_total{${C}}${RATE}))`,
+          legend: "dropped: {{reason}}",
+        },
+      ],
+      { unit: "cps", width: 6 },
+    ),
+    lines(
+      "Lateness, all topics",
+      [
+        {
+          expr: `histogram_quantile(0.99, sum by (le) (rate(ottla_scheduled_lateness_seconds_bucket{${C}}${RATE})))`,
+          legend: "p99",
+        },
+      ],
+      { unit: "s", width: 6 },
+    ),
   ],
 };

@@ -124,6 +124,8 @@ export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/topics/{topic}/records": { value: "v" },
   "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
   "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" }, execute: true },
+  "POST /api/v1/queues/{group}/pause": {},
+  "POST /api/v1/queues/{group}/resume": {},
   "POST /api/v1/queues/{group}/redrive": { letters: "all" },
   "POST /api/v1/transactions/{transactionalId}/abort": {},
   "POST /api/v1/users": { name: "new", password: PASSWORD },

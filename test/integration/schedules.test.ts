@@ -221,6 +221,21 @@ test("the command and HTTP create, list and cancel", async () => {
   ).toBe(400);
 });
 
+test("a killed broker repeats and loses nothing", async () => {
+  await using single = await startCluster({ brokers: 1, properties, topics: [{ name: "killed" }] });
+  await using writer = new Producer(single.clientOptions);
+  const sent = Array.from({ length: 1_000 }, (_, index) => `${index}`);
+  const firstMs = Date.now() + 1_000;
+  await writer.sendBatch(
+    "killed",
+    sent.map((value, at) => ({ key: "k", value, deliverAt: firstMs + 3 * at })),
+  );
+  await read("killed", 50, 0, single);
+  await single.killBroker(1);
+  await single.startBroker(1);
+  expect(await values("killed", sent.length, 0, single)).toEqual(sent);
+});
+
 test("a restored cluster has the pending records, and repeats no delivered one", async () => {
   const topic = await topicOf("restored");
   await producer.send({ topic, value: "tomorrow", scheduleId: "far", delayMs: DAY_MS });

@@ -40,7 +40,7 @@ export function Chart(props: {
         padding: [10, 24, 0, 0],
         cursor: { y: false, drag: { x: false, y: false } },
         scales: {
-          x: { range: (_, min, max) => [Math.min(min, max - MIN_SPAN_S), max] },
+          x: { range: timeRange },
           y: { range: (_, __, max) => [0, Math.max(max * 1.2, 4)] },
         },
         axes: [
@@ -85,6 +85,12 @@ export function Chart(props: {
   useEffect(() => plot.current?.setData(dataOf(props.points)), [props.points]);
 
   return <div ref={element} class="chart" role="img" aria-label={props.label} />;
+}
+
+/** uPlot's own range for a single point spans years. */
+function timeRange({ data: [times] }: Plot): [number, number] {
+  const last = times[times.length - 1] ?? Date.now() / 1000;
+  return [Math.min(times[0] ?? last, last - MIN_SPAN_S), last];
 }
 
 function dataOf(points: readonly Point[]): Plot.AlignedData {

@@ -5,7 +5,7 @@ import { ottla } from "../../lib/cluster.ts";
 import type { ClusterState } from "../../lib/cluster-state.ts";
 import type { UpgradeResult } from "../../lib/contract.ts";
 import { useResource } from "../../lib/resource.ts";
-import { param, setParams } from "../../lib/router.ts";
+import { param, setParams, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Loaded } from "../../ui/states.tsx";
@@ -39,7 +39,7 @@ function UpgradeDialog(): VNode {
   const check = useResource("upgrade", () => send<UpgradeResult>("POST", "/cluster/upgrade", {}), {
     everyMs: Infinity,
   });
-  const { metadataVersion, previousMetadataVersion } = check.value ?? {};
+  const { dormantTieringTopics, metadataVersion, previousMetadataVersion } = check.value ?? {};
   async function run(): Promise<string> {
     await send("POST", "/cluster/upgrade", { metadataVersion, execute: true });
     return `Raised metadata.version to ${metadataVersion}.`;
@@ -65,6 +65,30 @@ function UpgradeDialog(): VNode {
           )
         }
       </Loaded>
+      {dormantTieringTopics && <DormantTopics topics={dormantTieringTopics} />}
     </ActionDialog>
+  );
+}
+
+function DormantTopics({ topics }: { topics: readonly string[] }): VNode {
+  return (
+    <Notice tone="info">
+      <p>
+        These topics got <code>remote.storage.enable=true</code> while it had no effect. They are
+        not tiered, and keep their local data:
+      </p>
+      <ul>
+        {topics.map((topic) => (
+          <li key={topic}>
+            <a href={topicHref(topic, "settings")}>{topic}</a>
+          </li>
+        ))}
+      </ul>
+      <p>
+        To tier one, check its <code>local.retention.ms</code> and{" "}
+        <code>local.retention.bytes</code>. Then set <code>remote.storage.enable=true</code> again,
+        once the brokers have an object store.
+      </p>
+    </Notice>
   );
 }

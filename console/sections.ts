@@ -41,6 +41,18 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/groups/groups.tsx")).GroupsSection,
   },
   {
+    path: "queues",
+    label: "Queues",
+    icon: "queues",
+    load: async () => (await import("./pages/queues/queues.tsx")).QueuesSection,
+  },
+  {
+    path: "schedules",
+    label: "Schedules",
+    icon: "schedules",
+    load: async () => (await import("./pages/schedules.tsx")).SchedulesPage,
+  },
+  {
     path: "brokers",
     label: "Brokers",
     icon: "brokers",

@@ -46,9 +46,9 @@ export function path(parts: TemplateStringsArray, ...values: readonly (string | 
   return String.raw(parts, ...values.map((value) => encodeURIComponent(value)));
 }
 
-/** The path of a group, transaction or user. A browser cannot send "", "." or ".." as a segment. */
+/** The path of an item with any id. A browser cannot send "", "." or ".." as a segment. */
 export function idPath(
-  collection: "groups" | "transactions" | "users",
+  collection: "groups" | "queues" | "transactions" | "users",
   id: string,
   action = "",
 ): string {

@@ -2,3 +2,5 @@
 export type * from "../../src/api/http/v1/backups-contract.ts";
 export type * from "../../src/api/http/v1/contract.ts";
 export type * from "../../src/api/http/v1/operations-contract.ts";
+export type * from "../../src/api/http/v1/queues-contract.ts";
+export type * from "../../src/api/http/v1/schedules-contract.ts";

@@ -50,8 +50,12 @@ export const topicHref = (name: string, tab?: string, query?: Query): string =>
 /** Browsers remove `.` and `..` from a path, so such ids and the empty id go into the query. */
 export const fitsInPath = (id: string): boolean => !/^\.{0,2}$/.test(id);
 
-export const groupHref = (id: string): string =>
-  fitsInPath(id) ? href(["groups", id]) : href(["groups"], { id });
+const idHref = (section: string, id: string): string =>
+  fitsInPath(id) ? href([section, id]) : href([section], { id });
+
+export const groupHref = (id: string): string => idHref("groups", id);
+
+export const queueHref = (id: string): string => idHref("queues", id);
 
 export function navigate(to: string, { replace = false } = {}): void {
   const url = new URL(to, location.href);

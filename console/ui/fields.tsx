@@ -100,7 +100,8 @@ export function Select<T extends string>(
   );
 }
 
-export function Checkbox(props: FieldProps<boolean>): VNode {
+/** `bare` shows the box without its label. */
+export function Checkbox(props: FieldProps<boolean> & { bare?: boolean }): VNode {
   return (
     <label class="checkbox">
       <input
@@ -108,7 +109,7 @@ export function Checkbox(props: FieldProps<boolean>): VNode {
         checked={props.value}
         onChange={(event) => props.onChange(event.currentTarget.checked)}
       />
-      {props.label}
+      {props.bare ? <span class="visually-hidden">{props.label}</span> : props.label}
     </label>
   );
 }

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { Admin, Producer } from "../../src/client/index.ts";
+import { Admin, deserializers, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
 import { ORDERS_COUNT, openShop } from "./shop.ts";
@@ -150,6 +150,7 @@ describe("the shell", () => {
       ["nowhere", "Page not found"],
       ["topics/no.such.topic", "Topic not found"],
       ["groups/no-such-group", "Group not found"],
+      ["queues/billing", "Queue not found"],
       ["brokers/99", "Broker not found"],
     ] as const) {
       await open(path);
@@ -169,6 +170,8 @@ describe("the shell", () => {
       "topics/orders/settings",
       "groups",
       "groups/billing",
+      "queues",
+      "schedules",
       "brokers",
       "brokers/1",
       "transactions",
@@ -520,6 +523,95 @@ describe("groups", () => {
     expect((await column(1))[0]).toBe("many-150");
     await open("groups?search=many&sort=-group");
     await expect.poll(async () => (await column(1))[0]).toBe("many-219");
+  });
+});
+
+describe("jobs", () => {
+  it("counts a queue's jobs, pauses it, and sends dead letters back", async () => {
+    await admin.createTopics(["mails", "mails.dead"].map((name) => ({ name, partitions: 1 })));
+    const values = ["later", "a", "b", "c"];
+    await Promise.all(values.map((value) => producer.send({ topic: "mails", value })));
+    const groupId = `mail/${MARKUP}`;
+    await using queue = new QueueConsumer({
+      bootstrapServers: cluster.bootstrapServers,
+      groupId,
+      topics: ["mails"],
+      autoOffsetReset: "earliest",
+      deadLetterTopic: "mails.dead",
+      valueDeserializer: deserializers.string,
+    });
+    const again: unknown[] = [];
+    const run = queue.run({
+      concurrency: 1,
+      eachMessage: async ({ offset, reject, release, value }) => {
+        if (offset === 0) await release({ delayMs: 3_600_000 });
+        else if (offset < values.length) await reject(`${value}: ${MARKUP}`);
+        else again.push(value);
+      },
+    });
+    const counts = (): Promise<string[]> => page.locator(".stats dd").allTextContents();
+    const errors = page.getByLabel("Last errors");
+
+    await open("queues");
+    await link(groupId).click();
+    await expect.poll(counts).toEqual(["0", "0", "1", "3"]);
+    await link("Pause").click();
+    await submit("Pause");
+    await shows(/^Paused$/);
+    await errors
+      .getByRole("row")
+      .filter({ hasText: `b: ${MARKUP}` })
+      .getByRole("checkbox")
+      .check();
+    await expectAccessible();
+    await link("Send selected back").click();
+    await submit("Send back");
+    await expect.poll(counts).toEqual(["1", "0", "1", "2"]);
+    await link("Send all back").click();
+    await submit("Send back");
+    await shows("Sent 2 dead letters back.");
+    expect(again).toEqual([]);
+    await link("Resume").click();
+    await runShownCommand();
+    await expect.poll(() => again).toEqual(["b", "a", "c"]);
+    await Promise.all([queue.close(), run]);
+  });
+
+  it("schedules a record as the shown command does, and cancels it", async () => {
+    const pending = async () => (await admin.listSchedules({ topic: "reminders" })).schedules;
+    await admin.createTopics([{ name: "reminders", partitions: 1 }]);
+    await open("topics/reminders?dialog=produce");
+    await field("Value").fill("cart");
+    await field("Deliver").selectOption("After a delay");
+    await field("Delay").fill("3");
+    await field("Unit").selectOption("days");
+    await runShownCommand();
+    await submit("Schedule");
+    await page.getByRole("main").getByRole("link", { name: "Schedules" }).click();
+    await expect.poll(() => column(3)).toEqual(["2 d 23 h", "2 d 23 h"]);
+
+    const id = `a/b&c ${MARKUP}`;
+    await link("Schedule a record").click();
+    await field("Value").fill("run");
+    await field("Deliver").selectOption("Repeatedly");
+    await field("Cron").fill("99 9 * * *");
+    await field("Time zone").fill("Europe/Berlin");
+    await field("Schedule id").fill(id);
+    await button("Schedule").click();
+    await shows("99 9 * * *", dialog().getByRole("alert"));
+    await expectAccessible();
+    await field("Cron").fill("0 9 29 2 *");
+    await runShownCommand();
+    const byCommand = await pending();
+    expect(byCommand[2]).toMatchObject({ scheduleId: id, timeZone: "Europe/Berlin" });
+    await submit("Schedule");
+    expect(await pending()).toEqual(byCommand);
+    await link(`Cancel ${id}`).waitFor();
+    await expectAccessible();
+    await link(`Cancel ${id}`).click();
+    await submit("Cancel the record");
+    expect(await pending()).toEqual(byCommand.slice(0, 2));
+    expect(await contentsOf("reminders")).toEqual([]);
   });
 });
 

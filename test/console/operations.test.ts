@@ -141,9 +141,13 @@ it("offers the upgrade once the brokers run a new release", async () => {
     await running?.ready;
   }
 
+  await using admin = new Admin({ bootstrapServers: `127.0.0.1:${grpcPort}` });
+  await admin.createTopics([{ name: "asked", configs: { "remote.storage.enable": "true" } }]);
+
   await page.goto(`http://127.0.0.1:${httpPort}/console/brokers`);
   await click("Upgrade");
   await shows(new RegExp(`from ${NEXT_LEVEL - 1} to ${NEXT_LEVEL}`));
+  expect(await dialog().getByRole("listitem").allTextContents()).toEqual(["asked"]);
   await expectAccessible("upgrade");
   await submit("Upgrade");
   await shows(new RegExp(`· metadata.version ${NEXT_LEVEL}$`));

@@ -5,7 +5,7 @@ import { ottla } from "../../lib/cluster.ts";
 import type { Group, GroupMember, GroupState, GroupType } from "../../lib/contract.ts";
 import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { href, hrefWith, param, topicHref } from "../../lib/router.ts";
+import { href, hrefWith, param, queueHref, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Page, Stats, Tabs } from "../../ui/layout.tsx";
@@ -78,6 +78,9 @@ export function GroupView({ id }: { id: string }): VNode {
       actions={
         group && (
           <>
+            {group.type === "share" && (
+              <Button icon="queues" iconOnly label="Show the queue's jobs" href={queueHref(id)} />
+            )}
             <Button
               icon="trash"
               iconOnly

@@ -1,10 +1,10 @@
-/** Writes one record: a new one, or a copy of `original` that may be edited first. */
+/** Writes or schedules one record: a new one, or a copy of `original` that may be edited first. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { type Options, quote } from "../../lib/command-line.ts";
-import type { ProduceResponse, Topic, TopicRecord } from "../../lib/contract.ts";
+import type { ProduceResponse, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
 import { parsePairs } from "../../lib/pairs.ts";
 import { queryString, setParams } from "../../lib/router.ts";
@@ -17,6 +17,7 @@ import { useSubjectNames } from "../schemas/subject-names.ts";
 import { loadTemplate } from "../schemas/template/load.ts";
 import { dumpContent } from "./dump.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
+import { initialTiming, TimingFields, timingOptions } from "./timing.tsx";
 
 type Form = "text" | "base64" | "null";
 
@@ -32,26 +33,31 @@ const formOf = ({ data, base64 }: Payload): Form =>
   data === null ? "null" : base64 ? "base64" : "text";
 
 export function Produce(props: {
-  topic: Topic;
+  topic: string;
   original?: TopicRecord;
-  onWritten: () => void;
+  /** Asks for the topic, and offers only later times. */
+  scheduled?: boolean;
+  onWritten?: () => void;
 }): VNode {
+  const { scheduled = false } = props;
   const original = props.original && withBinaryFrames(props.original);
   const originalKey = (original && recordKey(original).data) ?? "";
   const originalHeaders = (original?.headers ?? [])
     .map(({ key, value }) => (value === null ? key : `${key}=${value}`))
     .join("\n");
-  const [target, setTarget] = useState(props.topic.name);
+  const [target, setTarget] = useState(props.topic);
   const [key, setKey] = useState(originalKey);
   const [value, setValue] = useState((original && recordValue(original).data) ?? "");
   const [form, setForm] = useState<Form>(original ? formOf(recordValue(original)) : "text");
   const [headers, setHeaders] = useState(originalHeaders);
   const [partition, setPartition] = useState("");
-  const subjects = useSubjectNames(props.topic.name) ?? [];
+  const [timing, setTiming] = useState(() => initialTiming(scheduled ? "delay" : "now"));
+  const schemaTopic = original ? props.topic : target;
+  const subjects = useSubjectNames(schemaTopic) ?? [];
   const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
   // A copy keeps its bytes unless a subject is chosen.
   const subjectOf = (part: "key" | "value"): string => {
-    const own = `${props.topic.name}-${part}`;
+    const own = `${schemaTopic}-${part}`;
     return chosen[part] ?? (original === undefined && subjects.includes(own) ? own : "");
   };
   const [keySubject, valueSubject] = [subjectOf("key"), subjectOf("value")];
@@ -97,37 +103,52 @@ export function Produce(props: {
           })),
   };
 
+  const isLater = timing.kind !== "now";
+  const when = timingOptions(timing);
+
   async function run(): Promise<string> {
     const record = { ...content, partition: partition === "" ? undefined : Number(partition) };
     const query = queryString({
       keySubject: keySubject || null,
       valueSubject: valueSubject || null,
+      ...when.query,
     });
     const {
       results: [result],
     } = await send<ProduceResponse>("POST", path`/topics/${target}/records` + query, record);
     if (result === undefined || "error" in result) throw new Error(result?.error.message);
+    if (isLater) return `Scheduled a record for ${target}.`;
     return `Wrote offset ${result.offset} of partition ${result.partition} of ${target}.`;
   }
   const onDone = (): void => {
     setParams({ dialog: null, record: null });
-    props.onWritten();
+    props.onWritten?.();
   };
+  const flags = {
+    partition: partition || undefined,
+    "key-subject": keySubject || undefined,
+    "value-subject": valueSubject || undefined,
+    ...((keySubject || valueSubject) && REGISTRY_OPTION),
+    ...when.flags,
+  };
+  const timingFields = <TimingFields timing={timing} scheduled={scheduled} onChange={setTiming} />;
   const brokenJson = form === "text" && /^\s*[[{]/.test(value) && !isJson(value);
   return (
     <ActionDialog
-      title={original ? "Send again" : "Produce a record"}
-      action="Send"
-      command={commandFor(target, content, {
-        partition: partition || undefined,
-        "key-subject": keySubject || undefined,
-        "value-subject": valueSubject || undefined,
-        ...((keySubject || valueSubject) && REGISTRY_OPTION),
-      })}
+      title={original ? "Send again" : scheduled ? "Schedule a record" : "Produce a record"}
+      action={isLater ? "Schedule" : "Send"}
+      command={
+        isLater && (timing.id !== "" || timing.kind === "cron")
+          ? scheduleCommand(target, timing.id, content, flags)
+          : commandFor(target, content, flags)
+      }
       run={run}
       onDone={onDone}
     >
-      {original && <TextField label="Topic" required value={target} onChange={setTarget} />}
+      {(original || scheduled) && (
+        <TextField label="Topic" required value={target} onChange={setTarget} />
+      )}
+      {scheduled && timingFields}
       <TextField
         label={keyEncoding === "base64" ? "Key (base64)" : "Key"}
         mono
@@ -204,6 +225,7 @@ export function Produce(props: {
         onChange={setHeaders}
         hint="Optional. One name=value per line."
       />
+      {!scheduled && timingFields}
     </ActionDialog>
   );
 }
@@ -217,8 +239,8 @@ function withBinaryFrames(record: TopicRecord): TopicRecord {
   };
 }
 
-/** A line of text goes in as it is. Anything else needs the JSON input format. */
-function commandFor(topic: string, content: Content, flags: Options): string | undefined {
+/** The record as a value and options. Undefined unless each of its parts is one line of text. */
+function plainForm(content: Content): { value: string; options: Options } | undefined {
   const { key, value, headers } = content;
   const isLine = (text: unknown): text is string =>
     typeof text === "string" && /^[^\p{Cc}\ufeff]+$/u.test(text);
@@ -230,15 +252,32 @@ function commandFor(topic: string, content: Content, flags: Options): string | u
       (header) =>
         header.encoding === "text" && /^[\w.-]+$/.test(header.key) && isLine(header.value),
     );
-  const input = plain ? value : jsonLine(content, flags);
+  if (!plain) return undefined;
+  const header = headers.map((each) => `${each.key}=${each.value}`);
+  return { value, options: { key: (key as string | null) ?? undefined, header } };
+}
+
+/** A line of text goes in as it is. Anything else needs the JSON input format. */
+function commandFor(topic: string, content: Content, flags: Options): string | undefined {
+  const { value: input, options } = plainForm(content) ?? {
+    value: jsonLine(content, flags),
+    options: { input: "json" },
+  };
   if (input.length > MAX_COMMAND_LENGTH) return undefined;
-  const options = plain
-    ? {
-        key: (key as string | null) ?? undefined,
-        header: headers.map((header) => `${header.key}=${header.value}`),
-      }
-    : { input: "json" };
   return `printf '%s\\n' ${quote(input)} | ${ottla("produce", [topic], { ...options, ...flags })}`;
+}
+
+/** Only `schedule create` takes an id, and it takes neither bytes nor a subject. */
+function scheduleCommand(
+  topic: string,
+  id: string,
+  content: Content,
+  flags: Options,
+): string | undefined {
+  const plain = plainForm(content);
+  const encodes = (flags["key-subject"] ?? flags["value-subject"]) !== undefined;
+  if (plain === undefined || encodes || plain.value.length > MAX_COMMAND_LENGTH) return undefined;
+  return ottla("schedule create", [topic, id], { ...flags, ...plain.options, value: plain.value });
 }
 
 /** The command takes a key or value that a subject encodes as JSON, not as a string. */

@@ -69,7 +69,7 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
   }
   const resource = useResource(id, load, { everyMs: Infinity });
   if (resource.value && param("dialog") === "resend") {
-    return <Produce topic={topic} original={resource.value} onWritten={props.onWritten} />;
+    return <Produce topic={topic.name} original={resource.value} onWritten={props.onWritten} />;
   }
   return (
     <Dialog

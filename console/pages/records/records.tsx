@@ -44,7 +44,7 @@ export function Records({ topic }: { topic: Topic }): VNode {
       {selection.filter === undefined && (
         <Command line={ottla("consume", [topic.name], consumeOptions(selection))} />
       )}
-      {dialog === "produce" && <Produce topic={topic} onWritten={onWritten} />}
+      {dialog === "produce" && <Produce topic={topic.name} onWritten={onWritten} />}
       {dialog === "import" && <Import topic={topic} onWritten={onWritten} />}
       {dialog === "export" && <Export topic={topic} selection={selection} />}
     </>

@@ -1,4 +1,4 @@
-/** Links from a topic to its schemas and its ACLs. */
+/** Links from a topic to its schemas, scheduled records and ACLs. */
 import type { VNode } from "preact";
 import { servedBy } from "../../lib/connection.ts";
 import type { Topic } from "../../lib/contract.ts";
@@ -17,6 +17,7 @@ export function Related({ topic: { internal, name } }: { topic: Topic }): VNode 
       {canHaveSchema && subjects?.includes(value) === false && (
         <a href={href(["schemas"], { dialog: "register", item: value })}>Add a schema</a>
       )}
+      {!internal && <a href={href(["schedules"], { topic: name })}>Schedules</a>}
       <a href={href(["access", "acls"], { topic: name })}>ACLs</a>
     </span>
   );

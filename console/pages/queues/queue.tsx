@@ -1,0 +1,171 @@
+/** One queue: its jobs by state, and pausing it. */
+import type { VNode } from "preact";
+import { idPath, isNotFound, send } from "../../lib/api.ts";
+import { ottla } from "../../lib/cluster.ts";
+import type { Queue } from "../../lib/contract.ts";
+import { count, number, shownId } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { groupHref, href, hrefWith, param, topicHref } from "../../lib/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Command } from "../../ui/code.tsx";
+import { ActionDialog } from "../../ui/dialog.tsx";
+import { Card, Page, Stats } from "../../ui/layout.tsx";
+import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
+import { Badge } from "../../ui/status.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { DeadLetters } from "./dead-letters.tsx";
+
+type Partition = Queue["partitions"][number];
+
+const BACK = { label: "Queues", href: href(["queues"]) };
+
+/** A count is null if the partition's leader did not answer. */
+const JOB_STATES: readonly {
+  readonly label: string;
+  readonly hint: string;
+  readonly of: (partition: Partition) => number | null;
+}[] = [
+  { label: "Waiting", hint: "Jobs that wait for a worker", of: ({ waiting }) => waiting },
+  { label: "Active", hint: "Jobs that a worker holds", of: ({ active }) => active },
+  { label: "Delayed", hint: "Jobs that wait for a retry", of: ({ delayed }) => delayed },
+];
+
+const COLUMNS: readonly Column<Partition>[] = [
+  {
+    title: "Topic",
+    sort: (row) => row.topic,
+    cell: ({ topic, partition }) => (
+      <a href={topicHref(topic, undefined, { partition })}>{topic}</a>
+    ),
+  },
+  {
+    title: "Partition",
+    narrowTitle: "Part.",
+    sort: (row) => row.partition,
+    number: true,
+    cell: ({ partition }) => partition,
+  },
+  ...JOB_STATES.map(({ label, of }) => ({
+    title: label,
+    sort: of,
+    number: true,
+    cell: (row: Partition) => number(of(row)),
+  })),
+];
+
+function sum(counts: readonly (number | null)[]): number | null {
+  return counts.includes(null) ? null : counts.reduce<number>((all, each) => all + (each ?? 0), 0);
+}
+
+export function QueueView({ id }: { id: string }): VNode {
+  const resource = useApi<Queue>(idPath("queues", id), {}, 2000);
+  const queue = resource.value;
+  const dialog = param("dialog");
+  if (isNotFound(resource.error)) {
+    return (
+      <NotFound title="Queue not found" back={BACK}>
+        {resource.error?.message}
+      </NotFound>
+    );
+  }
+  return (
+    <Page
+      title={shownId(id)}
+      back={BACK}
+      badges={queue && <QueueState queue={queue} />}
+      summary={
+        queue && (
+          <>
+            {count(queue.workers, "worker")}
+            <span class="related">
+              <a href={groupHref(id)}>Members and offsets</a>
+            </span>
+          </>
+        )
+      }
+      actions={
+        queue &&
+        (queue.paused ? (
+          <Button icon="play" kind="primary" label="Resume" href={hrefWith({ dialog: "resume" })} />
+        ) : (
+          <Button icon="pause" label="Pause" href={hrefWith({ dialog: "pause" })} />
+        ))
+      }
+    >
+      <Loaded resource={resource}>
+        {(value) => (
+          <>
+            <Stats
+              stats={[
+                ...JOB_STATES.map(({ label, hint, of }) => ({
+                  label,
+                  hint,
+                  value: number(sum(value.partitions.map(of))),
+                })),
+                {
+                  label: "Dead",
+                  hint: "Dead letters that were not sent back",
+                  value: number(value.deadLetterTopic === null ? null : value.dead),
+                  tone: value.dead > 0 ? "bad" : undefined,
+                },
+              ]}
+            />
+            <DeadLetters queue={value} />
+            <Partitions queue={value} />
+            <Command line={ottla("queue describe", [id])} />
+          </>
+        )}
+      </Loaded>
+      {(dialog === "pause" || dialog === "resume") && <PauseDialog id={id} action={dialog} />}
+    </Page>
+  );
+}
+
+function QueueState({ queue: { paused, workers } }: { queue: Queue }): VNode {
+  return (
+    <Badge tone={paused ? "warn" : workers === 0 ? "neutral" : "good"} dot>
+      {paused ? "Paused" : workers === 0 ? "No workers" : "Running"}
+    </Badge>
+  );
+}
+
+function Partitions({ queue: { partitions } }: { queue: Queue }): VNode {
+  return (
+    <Card title="Partitions">
+      {partitions.length === 0 ? (
+        <Empty icon="records" tone="neutral" title="No partitions">
+          A partition appears when a worker first fetches from it.
+        </Empty>
+      ) : (
+        <Table
+          label="List of partitions"
+          rows={partitions}
+          rowKey={({ topic, partition }) => `${topic} ${partition}`}
+          columns={COLUMNS}
+        />
+      )}
+    </Card>
+  );
+}
+
+function PauseDialog({ id, action }: { id: string; action: "pause" | "resume" }): VNode {
+  const verb = action === "pause" ? "Pause" : "Resume";
+  async function run(): Promise<string> {
+    await send("POST", idPath("queues", id, `/${action}`));
+    return `${verb}d ${shownId(id)}.`;
+  }
+  return (
+    <ActionDialog
+      title={`${verb} the queue`}
+      action={verb}
+      command={ottla(`queue ${action}`, [id])}
+      run={run}
+    >
+      <p>
+        {action === "pause"
+          ? "Workers finish the jobs that they hold, and get no more. Producers can still add jobs."
+          : "Workers get jobs again."}
+      </p>
+    </ActionDialog>
+  );
+}

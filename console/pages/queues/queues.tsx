@@ -1,0 +1,91 @@
+/** The list of job queues, which are the share groups. */
+import type { VNode } from "preact";
+import { ottla } from "../../lib/cluster.ts";
+import type { GroupPage, GroupSummary } from "../../lib/contract.ts";
+import { number, shownId } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
+import { param, queueHref, segments } from "../../lib/router.ts";
+import { Command } from "../../ui/code.tsx";
+import { Card, Page } from "../../ui/layout.tsx";
+import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
+import { Empty, Loaded } from "../../ui/states.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { MissingGroups } from "../groups/group-table.tsx";
+import { QueueView } from "./queue.tsx";
+
+const COLUMNS: readonly Column<GroupSummary>[] = [
+  {
+    title: "Queue",
+    sort: (row) => row.groupId,
+    cell: ({ groupId }) => (
+      <a href={queueHref(groupId)} title={groupId}>
+        {shownId(groupId)}
+      </a>
+    ),
+  },
+  {
+    title: "Topics",
+    sort: (row) => row.topics[0],
+    wideOnly: true,
+    cell: ({ topics }) => <span class="soft">{topics.slice(0, 20).join(", ")}</span>,
+  },
+  {
+    title: "Workers",
+    sort: (row) => row.members,
+    number: true,
+    cell: ({ members }) => number(members),
+  },
+  {
+    title: "Unfinished jobs",
+    narrowTitle: "Jobs",
+    sort: (row) => row.lag,
+    number: true,
+    cell: ({ lag }) => number(lag),
+  },
+];
+
+export function QueuesSection(): VNode {
+  const id = segments()[1] ?? param("id");
+  return id === undefined ? <QueueList /> : <QueueView key={id} id={id} />;
+}
+
+function QueueList(): VNode {
+  const search = param("search");
+  const resource = useApi<GroupPage>("/groups", { search, type: "share", ...pageQuery() });
+  return (
+    <Page title="Queues" summary="A queue is a share group. Each job goes to one of its workers.">
+      <MissingGroups page={resource.value} />
+      <Card>
+        <div class="toolbar">
+          <ListSearch label="Search queues" />
+        </div>
+        <Loaded resource={resource}>
+          {(page) => {
+            if (page.total === 0 && search !== undefined) return <NoMatch noun="queue" />;
+            if (page.total === 0) {
+              return (
+                <Empty icon="queues" title="No queues yet">
+                  A queue appears when a worker starts: a <code>QueueConsumer</code>, a Kafka share
+                  consumer, or <code>ottla consume --queue</code>.
+                </Empty>
+              );
+            }
+            return (
+              <>
+                <Table
+                  label="List of queues"
+                  rows={page.groups}
+                  rowKey={({ groupId }) => groupId}
+                  rowHref={({ groupId }) => queueHref(groupId)}
+                  columns={COLUMNS}
+                />
+                <Pager noun="queue" page={page} />
+              </>
+            );
+          }}
+        </Loaded>
+      </Card>
+      <Command line={ottla("group list")} />
+    </Page>
+  );
+}

@@ -1,0 +1,205 @@
+/** The scheduled records that have not been delivered. */
+import type { VNode } from "preact";
+import { path, send } from "../lib/api.ts";
+import { cluster, ottla } from "../lib/cluster.ts";
+import type { CancelResult, Schedule, SchedulePage, TopicPage } from "../lib/contract.ts";
+import { count, dateTime, duration, printable, size } from "../lib/format.ts";
+import { useApi } from "../lib/resource.ts";
+import { hrefWith, param, queryString, setParams, topicHref } from "../lib/router.ts";
+import { Button } from "../ui/button.tsx";
+import { Command } from "../ui/code.tsx";
+import { ActionDialog } from "../ui/dialog.tsx";
+import { Select } from "../ui/fields.tsx";
+import { Card, Page } from "../ui/layout.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { type Column, Table } from "../ui/table.tsx";
+import { Produce } from "./records/produce.tsx";
+
+/** The `metadata.version` that has scheduled records. */
+const NEEDED_VERSION = 10;
+const PAGE_SIZE = 50;
+const LISTED_TOPICS = 100;
+const SUMMARY = "A scheduled record waits in the cluster, and appears in its topic when it is due.";
+
+/** A topic's name has no slash, so the first one ends it. */
+const itemOf = ({ topic, scheduleId }: Schedule): string => `${topic}/${scheduleId}`;
+
+function dueIn({ deliverAt }: Schedule): string {
+  const leftMs = deliverAt - Date.now();
+  return leftMs < 1000 ? "Due" : duration(leftMs);
+}
+
+const COLUMNS: readonly Column<Schedule>[] = [
+  {
+    title: "Id",
+    cell: ({ scheduleId }) => (
+      <span class={scheduleId.startsWith("@") ? "soft" : undefined} title={scheduleId}>
+        {printable(scheduleId)}
+      </span>
+    ),
+  },
+  {
+    title: "Topic",
+    cell: ({ topic, partition }) => (
+      <a href={topicHref(topic)} title={`Partition ${partition} of ${topic}`}>
+        {topic}
+      </a>
+    ),
+  },
+  { title: "Due in", whole: true, cell: dueIn },
+  {
+    title: "Due at",
+    whole: true,
+    wideOnly: true,
+    cell: ({ deliverAt }) => dateTime(deliverAt).slice(0, 19),
+  },
+  {
+    title: "Repeats",
+    wideOnly: true,
+    cell: ({ cron, timeZone }) =>
+      cron === null ? (
+        <span class="soft">No</span>
+      ) : (
+        <span title={`${cron} in ${timeZone ?? "UTC"}`}>
+          <span class="mono">{printable(cron)}</span> <span class="soft">{timeZone}</span>
+        </span>
+      ),
+  },
+  { title: "Size", number: true, wideOnly: true, cell: ({ sizeBytes }) => size(sizeBytes) },
+  {
+    title: "Actions",
+    hideTitle: true,
+    cell: (row) => (
+      <Button
+        compact
+        iconOnly
+        kind="quiet"
+        icon="trash"
+        label={`Cancel ${printable(row.scheduleId)}`}
+        href={hrefWith({ dialog: "cancel", item: itemOf(row) })}
+      />
+    ),
+  },
+];
+
+export function SchedulesPage(): VNode {
+  const version = cluster.value?.metadataVersion ?? NEEDED_VERSION;
+  const [topic, dialog] = [param("topic"), param("dialog")];
+  const [, itemTopic, itemId] = /^([^/]+)\/(.+)$/s.exec(param("item") ?? "") ?? [];
+  if (version < NEEDED_VERSION) {
+    return (
+      <Page title="Schedules" summary={SUMMARY}>
+        <Card>
+          <Empty icon="schedules" tone="neutral" title="Scheduled records are off">
+            They need metadata.version {NEEDED_VERSION}, and this cluster is at {version}. The
+            upgrade cannot be undone.
+          </Empty>
+        </Card>
+        <Command line={ottla("cluster upgrade")} />
+      </Page>
+    );
+  }
+  const create = hrefWith({ dialog: "schedule" });
+  return (
+    <Page
+      title="Schedules"
+      summary={SUMMARY}
+      actions={<Button kind="primary" icon="plus" label="Schedule a record" href={create} />}
+    >
+      <Card>
+        <TopicFilter topic={topic} />
+        <List topic={topic} />
+      </Card>
+      <Command line={ottla("schedule list", topic === undefined ? [] : [topic])} />
+      {dialog === "schedule" && <Produce topic={topic ?? ""} scheduled />}
+      {dialog === "cancel" && itemTopic && itemId && (
+        <Cancel topic={itemTopic} scheduleId={itemId} />
+      )}
+    </Page>
+  );
+}
+
+function TopicFilter({ topic = "" }: { topic: string | undefined }): VNode {
+  const listed = useApi<TopicPage>("/topics", { limit: LISTED_TOPICS }, Infinity).value;
+  const names = new Set(["", ...(listed?.topics ?? []).map(({ name }) => name), topic]);
+  return (
+    <div class="toolbar">
+      <Select
+        bare
+        label="Topic"
+        options={[...names].map((name) => [name, name || "All topics"] as const)}
+        value={topic}
+        onChange={(chosen) => setParams({ topic: chosen || null, cursor: null })}
+      />
+    </div>
+  );
+}
+
+function List({ topic }: { topic: string | undefined }): VNode {
+  const cursor = param("cursor");
+  const resource = useApi<SchedulePage>("/schedules", { topic, cursor, limit: PAGE_SIZE });
+  return (
+    <Loaded resource={resource}>
+      {(page) =>
+        page.schedules.length === 0 && cursor === undefined ? (
+          <Empty icon="schedules" title="No scheduled records">
+            A record that is sent with a delay, a time or a cron expression is listed here until it
+            is delivered.
+          </Empty>
+        ) : (
+          <>
+            <Table
+              label="List of schedules"
+              rows={page.schedules}
+              rowKey={itemOf}
+              columns={COLUMNS}
+            />
+            <div class="card-footer">
+              <span>{count(page.total, "scheduled record")}, the earliest first</span>
+              {(cursor ?? page.cursor) !== null && (
+                <span class="row">
+                  <Button
+                    compact
+                    label="First page"
+                    href={hrefWith({ cursor: null })}
+                    disabled={cursor === undefined}
+                  />
+                  <Button
+                    compact
+                    label="Next page"
+                    href={hrefWith({ cursor: page.cursor })}
+                    disabled={page.cursor === null}
+                  />
+                </span>
+              )}
+            </div>
+          </>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Cancel({ topic, scheduleId }: { topic: string; scheduleId: string }): VNode {
+  const name = printable(scheduleId);
+  async function run(): Promise<string> {
+    const target = path`/topics/${topic}/schedules` + queryString({ scheduleId });
+    const { cancelled } = await send<CancelResult>("DELETE", target);
+    if (!cancelled) throw new Error(`${name} is not pending. It may have been delivered.`);
+    return `Cancelled ${name}.`;
+  }
+  return (
+    <ActionDialog
+      title="Cancel the scheduled record"
+      action="Cancel the record"
+      danger
+      command={ottla("schedule cancel", [topic, scheduleId])}
+      run={run}
+    >
+      <p>
+        <strong>{name}</strong> will not be delivered to <strong>{printable(topic)}</strong>. A
+        recurring record ends.
+      </p>
+    </ActionDialog>
+  );
+}

@@ -21,16 +21,16 @@ export async function freePort(): Promise<number> {
 }
 
 /** Retries, because a worker refuses requests until it has started and joined its group. */
-async function createConnector(url: string): Promise<void> {
+async function createConnector(url: string, name: string, body: string): Promise<void> {
   const request = {
     method: "PUT",
     headers: { "content-type": "application/json" },
-    body: readFileSync(examplePath(EXAMPLE, "file-source.json"), "utf8"),
+    body,
   };
   let answer = "";
   await eventually("the worker accepts the connector", async () => {
     try {
-      const response = await fetch(`${url}/connectors/file-source/config`, request);
+      const response = await fetch(`${url}/connectors/${name}/config`, request);
       answer = await response.text();
       if (response.ok) return true;
     } catch (thrown) {
@@ -43,20 +43,40 @@ async function createConnector(url: string): Promise<void> {
   });
 }
 
-async function copyFile(context: SuiteContext, jars: string): Promise<readonly string[]> {
-  const { admin, directory, kafkaServers } = context;
+export interface Worker {
+  /** To be run in the context's directory. */
+  readonly command: readonly string[];
+  createConnector(name: string, settingsJson: string): Promise<void>;
+}
+
+/** Writes an example's worker.properties with this cluster's addresses and a free port. */
+export async function prepareWorker(
+  { directory, kafkaServers }: SuiteContext,
+  example: string,
+  jars: string,
+): Promise<Worker> {
   const url = `http://127.0.0.1:${await freePort()}`;
-  const settings = readFileSync(examplePath(EXAMPLE, "worker.properties"), "utf8");
+  const settings = readFileSync(examplePath(example, "worker.properties"), "utf8");
   // In a properties file, the last value of a name wins.
   const addresses = `bootstrap.servers=${kafkaServers}\nlisteners=${url}\n`;
   writeFileSync(join(directory, "worker.properties"), settings + addresses);
+  return {
+    command: [...JAVA, "-cp", jars, WORKER, "worker.properties"],
+    createConnector: (name, settingsJson) => createConnector(url, name, settingsJson),
+  };
+}
+
+async function copyFile(context: SuiteContext, jars: string): Promise<readonly string[]> {
+  const { admin, directory } = context;
+  const worker = await prepareWorker(context, EXAMPLE, jars);
+  const connector = readFileSync(examplePath(EXAMPLE, "file-source.json"), "utf8");
   await admin.createTopics([{ name: "file-lines", partitions: 1, replicationFactor: 3 }]);
   const { inputs, records } = await runWithKills(context, {
-    command: [...JAVA, "-cp", jars, WORKER, "worker.properties"],
+    command: worker.command,
     options: { directory },
     output: "file-lines",
     outputsPerInput: 1,
-    configure: () => createConnector(url),
+    configure: () => worker.createConnector("file-source", connector),
     feed: async (index) => appendFileSync(join(directory, "input.txt"), `${lineOf(index)}\n`),
   });
   return difference(

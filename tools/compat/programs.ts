@@ -9,6 +9,8 @@ export interface ProgramOptions {
   readonly input?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly directory?: string;
+  /** The account to run as. Only root may choose one. */
+  readonly user?: { readonly uid: number; readonly gid: number };
   /** Default `STEP_MS`. */
   readonly timeoutMs?: number;
 }
@@ -32,6 +34,7 @@ function start(command: readonly string[], options: ProgramOptions): ChildProces
   const child = spawn(file as string, rest, {
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
+    ...options.user,
     env: { ...process.env, ...options.environment },
     ...(options.directory === undefined ? {} : { cwd: options.directory }),
   });

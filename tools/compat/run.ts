@@ -21,7 +21,9 @@ import { kafkaStreams } from "./kafka-streams.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
 import { mirrorMaker } from "./mirror-maker.ts";
+import { nestjs } from "./nestjs.ts";
 import { newGroupsSuite } from "./new-groups.ts";
+import { outbox } from "./outbox.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
 import { checkPythonExample } from "./python-example.ts";
@@ -38,7 +40,7 @@ const CLIENTS: readonly ClientFacts[] = [
   franzGo,
   javaTools,
 ];
-/** They run last, because the last three kill brokers. */
+/** They run last, because the later ones kill brokers. */
 const SUITES: readonly Suite[] = [
   recordsSuite(reportNotRun),
   schemasSuite(reportNotRun),
@@ -49,6 +51,8 @@ const SUITES: readonly Suite[] = [
   mirrorMaker,
   kafkaStreams,
   kafkaConnect,
+  nestjs,
+  outbox,
 ];
 const START_MS = 120_000;
 
@@ -76,7 +80,9 @@ function chosen(prefixes: readonly string[]): readonly string[] {
     const known = names.map((name) => `"${name}"`).join(", ");
     throw new Error(`--client is ${unknown.join(", ")}; the clients are ${known}`);
   }
-  if (prefixes.length === 0) return names;
+  if (prefixes.length === 0) {
+    return names.filter((name) => !SUITES.some((suite) => suite.onRequest && suite.name === name));
+  }
   return names.filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
 }
 

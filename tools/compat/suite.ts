@@ -11,6 +11,8 @@ export interface SuiteContext extends World, Omit<Workshop, "bootstrapServers"> 
 
 export interface Suite {
   readonly name: string;
+  /** Runs only if `--client` names it. */
+  readonly onRequest?: boolean;
   /** Installs the software and returns the checks. If it rejects, the suite is reported as not run. */
   install(context: SuiteContext): Promise<() => Promise<void>>;
 }

@@ -1,0 +1,24 @@
+import { Body, Controller, Inject, type OnApplicationBootstrap, Post } from "@nestjs/common";
+import type { ClientKafkaProxy } from "@nestjs/microservices";
+import { firstValueFrom, timeout } from "rxjs";
+import type { Order } from "./billing.controller";
+
+/** The HTTP side. It asks billing for a price, and then announces the order. */
+@Controller("orders")
+export class ShopController implements OnApplicationBootstrap {
+  constructor(@Inject("KAFKA") private readonly kafka: ClientKafkaProxy) {}
+
+  async onApplicationBootstrap(): Promise<void> {
+    this.kafka.subscribeToResponseOf("orders.price");
+    await this.kafka.connect();
+  }
+
+  @Post()
+  async place(@Body() order: Order): Promise<Order & { totalCents: number }> {
+    const reply = this.kafka.send<{ totalCents: number }>("orders.price", order);
+    const { totalCents } = await firstValueFrom(reply.pipe(timeout(30_000)));
+    // The key keeps one customer's events in order.
+    await firstValueFrom(this.kafka.emit("orders.placed", { key: order.customer, value: order }));
+    return { ...order, totalCents };
+  }
+}

@@ -6,7 +6,7 @@ import { afterAll, expect, it } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import { eventually } from "../../tools/support/eventually.ts";
-import { compose, docker, IMAGE, PREFIX, run } from "./docker.ts";
+import { compose, docker, healthy, IMAGE, PREFIX, run } from "./docker.ts";
 
 const project = `${PREFIX}-restore`;
 const volume = `${project}-store`;
@@ -30,7 +30,6 @@ async function configure(): Promise<string[]> {
       OTTLA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: "1",
     },
     volumes: [`store:${STORE}`],
-    healthcheck: { disable: true },
   };
   const services = Object.fromEntries(IDS.map((id) => [`broker-${id}`, service]));
   const volumes = { store: { external: true, name: volume } };
@@ -41,15 +40,7 @@ async function configure(): Promise<string[]> {
 
 async function up(): Promise<void> {
   await composed("up", "-d", "--no-build");
-  for (const id of IDS) {
-    const url = `http://127.0.0.1:${environment[`OTTLA_HTTP_PORT_${id}`]}/health/ready`;
-    const isReady = () =>
-      fetch(url).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    await eventually(`broker ${id} is ready`, isReady, 180_000);
-  }
+  for (const id of IDS) await healthy(await composed("ps", "-q", `broker-${id}`));
 }
 
 /** Writes 0, 1, 2, ... to every partition, in transactions that also commit a group's offset. */

@@ -1,7 +1,9 @@
 /** What the scenarios do to the cluster that `kube` has started, through kubectl and Helm. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
+import { type ConnectionOptions, connect } from "node:tls";
 import { promisify } from "node:util";
 import { RELEASES } from "../../test/release/builds.ts";
 import { until } from "../chaos/waiting.ts";
@@ -36,6 +38,25 @@ export function helm(values: object, flags = "--reuse-values"): Promise<string> 
 
 export async function eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
   assert(await until(condition, { timeoutMs: WAIT_MS, periodMs: 1_000 }), `never true: ${what}`);
+}
+
+export function apply(object: object): Promise<string> {
+  return run("kubectl apply -f -", JSON.stringify(object));
+}
+
+/** `query` is a kind, with an optional selector. */
+export async function objects<Item>(query: string): Promise<readonly Item[]> {
+  return JSON.parse(await run(`kubectl get ${query} -o json`)).items;
+}
+
+/** Waits until a TLS listener has a certificate for this name. */
+export function serves(servername: string, listener: ConnectionOptions): Promise<void> {
+  return eventually(`${listener.host}:${listener.port} serves ${servername}`, async () => {
+    const socket = connect({ ...listener, servername });
+    const signal = AbortSignal.timeout(10_000);
+    await once(socket, "secureConnect", { signal }).finally(() => socket.destroy());
+    return true;
+  });
 }
 
 export function rolledOut(): Promise<string> {

@@ -1,19 +1,17 @@
 /** TLS, logins and ACLs, with the chart's own certificates and with those of `ottla security init`. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "node:tls";
 import kafkajs from "kafkajs";
 import {
   applyReleased,
-  eventually,
   helm,
   incarnations,
   rolledOut,
   run,
   type Scene,
   secret,
+  serves,
 } from "../cluster.ts";
 import { underWrites } from "../writes.ts";
 
@@ -82,11 +80,7 @@ export async function secure(scene: Scene): Promise<void> {
 
     await step("every broker serves its renewed certificate, and none has restarted", async () => {
       for (const port of [KAFKA_PORT, KAFKA_PORT + 1, KAFKA_PORT + 2]) {
-        await eventually(`port ${port} has the new name`, async () => {
-          const socket = connect({ host: NODE, port, ca, servername: "renewed.test" });
-          await once(socket, "secureConnect").finally(() => socket.destroy());
-          return true;
-        });
+        await serves("renewed.test", { host: NODE, port, ca });
       }
       assert.deepEqual((await incarnations()).slice(0, 3), before);
       await settled();

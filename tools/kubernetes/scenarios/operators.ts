@@ -1,11 +1,11 @@
 /**
- * The values that rely on another program: cert-manager, a cloud's load balancers, the Prometheus
- * Operator, or the user's own authority. The scenario does that program's part.
+ * The values that rely on another program: cert-manager, a cloud's load balancers, an ingress
+ * controller, the Prometheus Operator, or the user's own authority. The scenario does that program's part.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { get } from "node:https";
+import { get, type RequestOptions } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { Producer } from "../../../src/client/index.ts";
@@ -98,21 +98,44 @@ export async function operators({ directory, step }: Scene): Promise<void> {
       security: { enabled: true, tls: { source: "certManager", issuerRef: { name: "ca" } } },
       external: { type: "LoadBalancer", host: `${BALANCER}{ordinal}` },
       serviceMonitor: { enabled: true },
+      ingress: { enabled: true, host: "console.test" },
     });
     await Promise.all([installed, certManager(), assignAddresses()]);
   });
   await step("a client writes through load balancers with given names", writeThroughBalancers);
   await step("a scrape as the ServiceMonitor describes it reaches each broker", scrape);
+  await step("the Ingress's backend accepts its host name, and needs a login", async () => {
+    const { host, http } = JSON.parse(await run("kubectl get ingress ottla -o json")).spec.rules[0];
+    const { name, port } = http.paths[0].backend.service;
+    const backend = { host: name, port: port.number, ca: authority.cert, servername: "ottla" };
+    const request = { ...backend, path: "/api/v1/topics", headers: { host } };
+    const auth = `admin:${await secret("ottla-admin", "password")}`;
+    assert.match(await answerTo({ ...request, auth }), /^200 .*orders/s);
+    assert.match(await answerTo(request), /^401 /);
+  });
 
   await reset();
   // TLS libraries refuse a wildcard in a name of two labels.
   const pods = ORDINALS.flatMap((n) => [`ottla-${n}.ottla-brokers`, `${BALANCER}${n}`]);
   const hosts = [...pods, "*.ottla-brokers.default.svc", "ottla"];
   await issue("all", { subject: "ottla", hosts });
+  // The pods of one node can share such a volume.
+  await apply({
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { name: "backups" },
+    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+  });
   await step("the brokers start with one shared Secret, once they have addresses", async () => {
     const tls = { source: "secrets", sharedSecret: "all", principal: "User:CN=ottla" };
-    const external = { type: "LoadBalancer" };
-    const installed = helm({ ...VALUES, security: { enabled: true, tls }, external });
+    const installed = helm({
+      ...VALUES,
+      security: { enabled: true, tls },
+      external: { type: "LoadBalancer" },
+      backup: { url: "file:///backups", intervalMs: 10_000 },
+      extraVolumes: [{ name: "backups", persistentVolumeClaim: { claimName: "backups" } }],
+      extraVolumeMounts: [{ name: "backups", mountPath: "/backups" }],
+    });
     await Promise.all([installed, assignAddresses()]);
   });
   await step("a client writes through the assigned addresses", writeThroughBalancers);
@@ -125,6 +148,13 @@ export async function operators({ directory, step }: Scene): Promise<void> {
       await serves("renewed.test", { host: `${BALANCER}${n}`, port: 9092, ca: authority.cert });
     }
     assert.deepEqual(await incarnations(), before);
+  });
+  await step("the schedule makes a backup that verifies", async () => {
+    const backup = "kubectl exec ottla-0 -- ottla backup";
+    await eventually("a point is complete", async () =>
+      /\bcomplete\b/.test(await run(`${backup} list`)),
+    );
+    await run(`${backup} verify`);
   });
 }
 
@@ -175,9 +205,14 @@ async function scrape(): Promise<void> {
   });
   assert.equal(targets.length, ORDINALS.length);
   for (const target of targets) {
-    const signal = AbortSignal.timeout(30_000);
-    const request = get({ ...target, ...login, path: "/metrics", signal });
-    const [response] = await once(request, "response");
-    assert.match(await text(response), /^ottla_tls_certificate_expiry_timestamp_seconds/m);
+    const metrics = await answerTo({ ...target, ...login, path: "/metrics" });
+    assert.match(metrics, /^ottla_tls_certificate_expiry_timestamp_seconds/m);
   }
+}
+
+/** The status and the body. */
+async function answerTo(options: RequestOptions): Promise<string> {
+  const request = get({ ...options, signal: AbortSignal.timeout(30_000) });
+  const [response] = await once(request, "response");
+  return `${response.statusCode} ${await text(response)}`;
 }

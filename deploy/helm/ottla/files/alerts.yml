@@ -249,14 +249,23 @@ groups:
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
       - alert: OttlaShareRecordsFailing
-        expr: increase(ottla_share_records_total{event="exhausted"}[10m]) > 0
+        expr: increase(ottla_share_queue_exhausted_total[10m]) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Share groups on {{ $labels.instance }} gave up on records"
+          summary: "Queue {{ $labels.group }} gave up on records"
           description: The records reached the delivery count limit and will not be delivered again.
           runbook: docs/runbook.md#ottlasharerecordsfailing
+      - alert: OttlaQueueNearRetention
+        expr: ottla_consumergroup_retention_used_ratio > 0.75
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Retention will delete unprocessed jobs of queue {{ $labels.consumergroup }} in {{ $labels.topic }}"
+          description: The oldest unfinished job has used three quarters of the topic's retention.ms.
+          runbook: docs/runbook.md#ottlaqueuenearretention
 
   - name: ottla-transactions
     rules:
@@ -370,3 +379,22 @@ groups:
           summary: "The monitor at {{ $labels.instance }} is not working"
           description: It cannot be scraped, or cannot read or maintain its probe topic.
           runbook: docs/runbook.md#ottlamonitordown
+  - name: ottla-schedules
+    rules:
+      - alert: OttlaSchedulesOverdue
+        expr: max by (cluster, topic) (ottla_scheduled_overdue_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled records for {{ $labels.topic }} are overdue"
+          description: The oldest has been due for more than a minute.
+          runbook: docs/runbook.md#ottlaschedulesoverdue
+      - alert: OttlaSchedulesDropped
+        expr: sum by (cluster, reason) (increase(ottla_scheduled_dropped_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled records were dropped: {{ $labels.reason }}"
+          description: Their topic was deleted, or its settings no longer allow them.
+          runbook: docs/runbook.md#ottlaschedulesdropped

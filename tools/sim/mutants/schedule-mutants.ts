@@ -76,4 +76,28 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     scenario: "schedule-stale-replica",
     seeds: "cluster",
   },
+  {
+    name: "schedule-index-trusts-its-values",
+    file: "src/server/broker/schedule/index-store.ts",
+    find: " && this.#crc32c(body) >>> 0 === readUint32(value, 0)",
+    replace: "",
+    scenario: "schedule-damaged-index",
+    seeds: "cluster",
+  },
+  {
+    name: "lane-keeps-a-refused-sequence",
+    file: lane,
+    find: "      await this.#reclaim(claim);\n",
+    replace: "",
+    scenario: "schedule-target-loses-data",
+    seeds: "cluster",
+  },
+  {
+    name: "restored-claim-keeps-its-producer",
+    file: lane,
+    find: "producerId: producerId + RETIRED_PRODUCER_IDS",
+    replace: "producerId",
+    scenario: "restored-schedules",
+    seeds: "cluster",
+  },
 ];

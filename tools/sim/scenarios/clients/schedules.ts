@@ -1,5 +1,6 @@
 /** Scheduled records through failovers, clock jumps, transactions and deleted topics. */
 import { Admin, Producer, type ProducerRecord } from "../../../../src/client/index.ts";
+import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { SimTransport } from "../../clients/transport/sim-transport.ts";
 import { bootstrapServers } from "../../cluster/cluster-config.ts";
@@ -298,6 +299,62 @@ const staleReplica = scheduleScenario(
   { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
 );
 
+/** The index that a broker keeps for `__scheduled`. */
+function indexOf(script: Script, id: number) {
+  for (const [path, node] of script.broker(id).node.disk.all()) {
+    if (node.type === "store" && path.includes("/schedules/")) return { path, state: node.state };
+  }
+  throw new Error(`broker ${id} has no index`);
+}
+
+const damagedIndex = scheduleScenario(
+  "schedule-damaged-index",
+  "a record rots in the scheduler's index, and its successor's index does not open; both are rebuilt",
+  async (script, stage) => {
+    await stage.schedule("delivered", 0);
+    await stage.schedule("rotten", 3_000);
+    await stage.schedule("for the successor", 30_000);
+    await script.wait(2_000);
+    const { state } = indexOf(script, SCHEDULER);
+    const [first] = state.snapshot({ gte: utf8("d"), lt: utf8("e") });
+    // The last byte of the record's value, which precedes the number of headers.
+    state.rot(first!.key, first!.value.with(-2, 0));
+    await script.stop(SUCCESSOR);
+    script.broker(SUCCESSOR).node.disk.damageStore(indexOf(script, SUCCESSOR).path);
+    script.start(SUCCESSOR);
+    await script.untilAtRest();
+    await script.until("the rotten one arrives", () => stage.ledger.delivered().includes("rotten"));
+    await script.stop(SCHEDULER);
+    await stage.untilDelivered();
+    const failed = script.said(/index of scheduled records failed/).map(({ node }) => node);
+    script.expectEqual("each damage is logged", new Set(failed).size, 2);
+  },
+);
+
+const targetLosesData = scheduleScenario(
+  "schedule-target-loses-data",
+  "an unclean election takes a delivered record from the target, which then refuses the next sequence",
+  async (script, stage) => {
+    const configs = { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" };
+    await stage.createTopic("lossy", [TARGET_LEADER, SUCCESSOR], configs);
+    const lossy = new ScheduleLedger(script.cluster, "lossy", true);
+    const deliver = async (value: string): Promise<void> => {
+      await stage.done(stage.producer.send({ topic: "lossy", value, delayMs: 0 }));
+      await script.until(`${value} is delivered`, () => lossy.delivered().includes(value), 30_000);
+      await script.wait(500);
+    };
+    await deliver("kept");
+    await script.stop(SUCCESSOR);
+    await deliver("lost");
+    script.kill(TARGET_LEADER);
+    script.start(SUCCESSOR);
+    await deliver("next");
+    script.start(TARGET_LEADER);
+    await script.untilAtRest();
+    script.expectEqual("the target", lossy.delivered(), ["kept", "next"]);
+  },
+);
+
 export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   failover,
   claimedOnly,
@@ -308,4 +365,6 @@ export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   targets,
   outage,
   staleReplica,
+  damagedIndex,
+  targetLosesData,
 ];

@@ -3,6 +3,7 @@ import { grpcTarget } from "../../../../src/cli/cluster/restore/grpc-target.ts";
 import { ClusterClient } from "../../../../src/client/cluster/cluster-client.ts";
 import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
 import { text } from "../../../../src/core/base/bytes.ts";
+import { backupsOf } from "../../../../src/core/metadata/backups.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
 import {
@@ -15,11 +16,13 @@ import { Cluster } from "../../cluster/cluster.ts";
 import { bootstrapServers } from "../../cluster/cluster-config.ts";
 import { startProductionBroker } from "../../cluster/production-broker.ts";
 import { allInvariants } from "../../invariants/all.ts";
+import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
 import { logStart } from "../../observers/run-context.ts";
 import { SimNode } from "../../world/sim-node.ts";
 import { createIncarnation } from "../../world/sim-ports.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
+import { batchesIn } from "../script/scripted-backups.ts";
 import {
   ScriptedTransactor,
   settle,
@@ -253,4 +256,51 @@ const tieredTopic = scenario(
   },
 );
 
-export const RESTORE_SCENARIOS = [lostCluster, deletedTopic, tieredTopic];
+const scheduledRecords = scenario(
+  "restored-schedules",
+  "a backup cuts through deliveries and a claim that its target refuses; each record is restored once",
+  SHAPE,
+  async (script) => {
+    const { options, ports } = processOn(script.cluster, "operator");
+    const [admin, producer] = [new Admin(options), new Producer(options)];
+    const topics = [
+      { name: "flowing", assignment: [[3, 2]] },
+      { name: "blocked", assignment: [[3, 4]], configs: { "min.insync.replicas": "2" } },
+    ];
+    await settle(script, "the targets exist", admin.createTopics(topics));
+    const later = producer.send({ topic: "blocked", value: "later", delayMs: 20_000 });
+    await settle(script, "a record is pending", later);
+    await script.stop(4);
+    const claimed = producer.send({ topic: "blocked", value: "claimed", delayMs: 0 });
+    await settle(script, "a record is due", claimed);
+    const firstMs = ports.clock.wallMs() + 500;
+    const values = Array.from({ length: 400 }, (_, index) => `s${index}`);
+    const records = values.map((value, at) => ({ key: "k", value, deliverAt: firstMs + 5 * at }));
+    await settle(script, "the records are pending", producer.sendBatch("flowing", records));
+    const source = new ScheduleLedger(script.cluster, "flowing", true);
+    await script.until("deliveries are running", () => source.delivered().length >= 20);
+    await settle(script, "the backup is made", admin.createBackup());
+    const inPoint = async (topic: string) => {
+      const batches = await batchesIn(script, backupsOf(script.image).last!.point, topic);
+      return batches.reduce((sum, { header }) => sum + header.recordsCount, 0);
+    };
+    const count = await inPoint("flowing");
+    script.expect("the point is amid the deliveries", count > 0 && count < 400, `${count}`);
+    script.expectEqual("the point lacks the claimed record", await inPoint("blocked"), 0);
+    script.kill(1, 2, 3);
+
+    const target = await newCluster(script);
+    const [flowing, blocked] = topics.map(({ name }) => new ScheduleLedger(target, name, true));
+    await settle(script, "the restore ends", startRestore(target, "command", {}));
+    await script.until(
+      "the last one arrives",
+      () => blocked!.delivered().includes("later"),
+      30_000,
+    );
+    script.expectEqual("the blocked topic", blocked!.delivered(), ["claimed", "later"]);
+    script.expectEqual("each record once, in order", flowing!.delivered(), values);
+    for (const broker of target.brokers) target.kill(broker, "crash");
+  },
+);
+
+export const RESTORE_SCENARIOS = [lostCluster, deletedTopic, tieredTopic, scheduledRecords];

@@ -68,6 +68,8 @@ const common = {
   // Tests of real brokers mostly wait for timeouts, so a small machine runs two workers per core.
   // The cap limits the memory that their clusters take.
   maxWorkers: Math.min(2 * availableParallelism(), 8),
+  // With this variable, each Node process that a test starts would first parse all root certificates.
+  env: { NODE_EXTRA_CA_CERTS: "" },
   setupFiles: ["test/support/fixed-seed.ts", OWN_ENVIRONMENT],
   ...timeouts(600_000, 120_000),
 };

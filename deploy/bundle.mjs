@@ -1,8 +1,9 @@
-/** Bundles the compiler's output. Dependencies are not bundled. */
-import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+/** Bundles the compiler's output. Only the command's bundle holds dependencies. */
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { rolldown } from "rolldown";
 
+const PARTS = "dist/cli/parts";
 const COMMONJS_TYPES = "dist/cjs/types";
 
 export const MANIFEST = JSON.parse(readFileSync("package.json", "utf8"));
@@ -10,12 +11,116 @@ export const MANIFEST = JSON.parse(readFileSync("package.json", "utf8"));
 export const ENTRY_POINTS = Object.values(MANIFEST.exports).filter((entry) => entry.import);
 export const BUNDLE_OPTIONS = { platform: "node", external: /^[^./]/ };
 
-/** Finding and opening hundreds of modules would take a quarter of a broker's startup time. */
+/** What most starts load, and the packages that have no CommonJS form. Their imports come along. */
+const IN_COMMAND = new Set([
+  ...["@grpc/grpc-js", "cli-progress", "commander", "level", "lossless-json", "pino"],
+  ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
+]);
+/** Imports of those packages that stay installed files: the way to each, from this package. */
+const LEFT_INSTALLED = [
+  { importer: /classic-level.[\w-]+\.js$/, name: "./binding", way: ["level", "classic-level"] },
+  { importer: /grpc-js/, name: "@grpc/proto-loader", way: ["@grpc/grpc-js"] },
+];
+const INSTALLED = "\0installed:";
+
+/**
+ * Finding, opening and compiling hundreds of modules would take half of a start. The parts are
+ * CommonJS, so that src/cli/load-parts.ts can cache their compiled code.
+ */
 export async function bundleCommand() {
-  const bundle = await rolldown({ ...BUNDLE_OPTIONS, input: "dist/cli/main.js" });
-  // The bundle replaces the compiler's output, so the command keeps its path.
-  // Comments are about a third of the text that a starting broker would have to scan.
-  await bundle.write({ dir: "dist/cli", chunkFileNames: "parts/[name].js", comments: false });
+  const bundle = await rolldown({
+    platform: "node",
+    input: ["dist/cli/ottla.cjs", "dist/cli/main.js"],
+    plugins: [
+      { name: "dependencies", resolveId: resolveDependency, load: loadInstalled },
+      { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
+    ],
+  });
+  const { output } = await bundle.generate({
+    format: "cjs",
+    strict: true,
+    entryFileNames: "[name].cjs",
+    chunkFileNames: "[name].cjs",
+    dynamicImportInCjs: false,
+    // Comments are about a third of the text that a starting broker would have to scan.
+    comments: false,
+  });
+  mkdirSync(PARTS, { recursive: true });
+  for (const { fileName, code } of output) {
+    writeFileSync(join(PARTS, fileName), withPlainExports(code).replace(/^#!.*\n/, ""));
+  }
+  writeFileSync(join(PARTS, "LICENSES.txt"), licenses(output.flatMap((part) => part.moduleIds)));
+  const loader = await rolldown({ ...BUNDLE_OPTIONS, input: "dist/cli/load-parts.js" });
+  await loader.write({ file: "dist/cli/load-parts.cjs", format: "cjs", strict: true });
+  // These replace the compiler's output, so the command keeps its paths.
+  writeFileSync(
+    "dist/cli/ottla.cjs",
+    `#!/usr/bin/env node
+const root = require("node:path").join(__dirname, "../..");
+require("./load-parts.cjs").loadParts(root, "${PARTS}/ottla.cjs");
+`,
+  );
+  writeFileSync(
+    "dist/cli/main.js",
+    `#!/usr/bin/env node
+import { fileURLToPath } from "node:url";
+import { loadParts } from "./load-parts.js";
+loadParts(fileURLToPath(new URL("../..", import.meta.url)), "${PARTS}/main.cjs");
+`,
+  );
+}
+
+function resolveDependency(name, importer) {
+  if (importer === undefined) return null;
+  const index = LEFT_INSTALLED.findIndex((one) => one.name === name && one.importer.test(importer));
+  if (index >= 0) return `${INSTALLED}${index}`;
+  if (/^[./\0]/.test(name) || packageDirectoryOf(importer) !== undefined) return null;
+  return IN_COMMAND.has(/^(@[^/]+\/)?[^/]+/.exec(name)[0]) ? null : { id: name, external: true };
+}
+
+/** A package manager may show a package only to the one that depends on it. */
+function loadInstalled(id) {
+  if (!id.startsWith(INSTALLED)) return null;
+  const { name, way } = LEFT_INSTALLED[id.slice(INSTALLED.length)];
+  return `const { createRequire } = require("node:module");
+    const step = (from, name) => createRequire(from.resolve(name));
+    module.exports = ${JSON.stringify(way)}.reduce(step, createRequire(__filename))("${name}");`;
+}
+
+/** grpc-js finds the .proto files of its load balancers from its own directory. */
+function withGrpcDirectory(code) {
+  const main = 'require("node:module").createRequire(__filename).resolve("@grpc/grpc-js")';
+  if (!code.includes("__dirname")) return null;
+  return code.replaceAll("__dirname", `require("node:path").dirname(${main})`);
+}
+
+/** Rolldown exports through getters, which would slow every call into another part. */
+function withPlainExports(code) {
+  const declarations = /^(?:const|(?:async )?function\*?|var(?= \S+ = class\b)) ([\w$]+)/gm;
+  const constants = new Set([...code.matchAll(declarations)].map(([, name]) => name));
+  const getters =
+    /^Object\.defineProperty\(exports, "([\w$]+)", \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);/gm;
+  return code.replace(getters, (getter, name, local) =>
+    constants.has(local) ? `exports.${name} = ${local};` : getter,
+  );
+}
+
+function packageDirectoryOf(file) {
+  return /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/.exec(file)?.[0];
+}
+
+/** The licences and notices of the packages that these files belong to. */
+function licenses(files) {
+  const directories = new Set(files.flatMap((file) => packageDirectoryOf(file) ?? []));
+  const texts = [...directories].map((directory) => {
+    const read = (name) => readFileSync(join(directory, name), "utf8");
+    const { name, version, license } = JSON.parse(read("package.json"));
+    const notices = readdirSync(directory).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    return [`===== ${name} ${version} (${license}) =====`, ...notices.sort().map(read)].join(
+      "\n\n",
+    );
+  });
+  return `${texts.sort().join("\n\n")}\n`;
 }
 
 /**

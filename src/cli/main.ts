@@ -13,10 +13,19 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 // Losing output on standard error does not stop the command.
 process.stderr.on("error", () => undefined);
 
-const words = process.argv.slice(2);
-// A broker starts sooner without the code of the other subcommands.
-const program =
-  words[0] === "broker"
-    ? rootCommand([(await import("./broker/broker.ts")).registerBroker])
-    : (await import("./program.ts")).makeProgram();
-process.exit(await runProgram(program, words));
+// A command that waits for something that can no longer happen has not succeeded.
+process.on("beforeExit", () => {
+  process.exitCode ??= EXIT.BROKEN;
+});
+
+/** The command is bundled as CommonJS, which has no top-level `await`. */
+async function run(words: string[]): Promise<void> {
+  // A broker starts sooner without the code of the other subcommands.
+  const program =
+    words[0] === "broker"
+      ? rootCommand([(await import("./broker/broker.ts")).registerBroker])
+      : (await import("./program.ts")).makeProgram();
+  process.exit(await runProgram(program, words));
+}
+
+void run(process.argv.slice(2));

@@ -27,7 +27,7 @@ import { THREAD_POOL_SIZE } from "./thread-pool.ts";
 let nodeFlags: readonly string[] | undefined;
 
 /** Brokers always run the built code: Node 20 cannot run the sources. */
-const COMMAND_FILE = join(PACKAGE_ROOT, "dist", "cli", "main.js");
+const COMMAND_FILE = join(PACKAGE_ROOT, "dist", "cli", "ottla.cjs");
 const LOG_FILE_BYTES = 16 * 1024 * 1024;
 
 /** Messages from a broker to its parent process. */

@@ -22,17 +22,18 @@ test("a broker loads no API before its first request, and then only that one", a
   const directory = mkdtempSync(join(tmpdir(), "ottla-lazy-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const list = join(directory, "loaded.txt");
-  const hooks = join(directory, "hooks.mjs");
-  writeFileSync(
-    hooks,
-    `import { appendFileSync } from "node:fs";
-     export function load(url, context, next) {
-       if (url.startsWith("file:")) appendFileSync(${JSON.stringify(list)}, url + "\\n");
-       return next(url, context);
-     }`,
-  );
   const register = join(directory, "register.mjs");
-  writeFileSync(register, `(await import("node:module")).register("${pathToFileURL(hooks)}");`);
+  writeFileSync(
+    register,
+    `import { appendFileSync } from "node:fs";
+     import { Session } from "node:inspector";
+     globalThis.session = new Session();
+     session.connect();
+     session.on("Debugger.scriptParsed", ({ params: { url } }) => {
+       if (url.startsWith("file:")) appendFileSync(${JSON.stringify(list)}, url + "\\n");
+     });
+     session.post("Debugger.enable");`,
+  );
   const loaded = (): string[] => {
     const urls = readFileSync(list, "utf8").trim().split("\n");
     const code = urls.map((url) => readFileSync(new URL(url), "utf8")).join();

@@ -22,8 +22,7 @@ export function buildNextRelease(directory: string): string {
     symlinkSync(join(PACKAGE_ROOT, name), join(directory, name));
   }
   const parts = join(directory, "dist/cli/parts");
-  const files = [join(directory, "dist/cli/main.js")];
-  for (const name of readdirSync(parts)) files.push(join(parts, name));
+  const files = readdirSync(parts).map((name) => join(parts, name));
   for (const pattern of PATCHES) {
     const found = files.filter((file) => pattern.test(readFileSync(file, "utf8")));
     if (found.length === 0) throw new Error(`the built command has no ${pattern}`);

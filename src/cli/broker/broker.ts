@@ -40,6 +40,8 @@ Examples:
     )
     .action(async (options: Options) => {
       try {
+        // Code that is loaded before a V8 flag changes cannot be cached.
+        limitHeapGrowth();
         const given = await brokerConfig(options);
         const { placeData } = await import("../../main/data-location.ts");
         const { resolveOverrides } = await import("../../main/resolve-overrides.ts");
@@ -49,7 +51,6 @@ Examples:
         const resolved = await resolveOverrides(placed.config);
         const warnings = [...given.warnings, ...placed.warnings, ...resolved.warnings];
         lowerV8ThreadPriority();
-        limitHeapGrowth();
         const { runBroker } = await import("../../main/run-broker.ts");
         const { exitWithParent } = options;
         process.exitCode = await runBroker(await withInternalPort(resolved.config), {

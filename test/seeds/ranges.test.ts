@@ -1,5 +1,6 @@
 /** Fixed ranges of seeds for each kind of simulation. `npm test` runs the first few of each. */
 import { expect, test } from "vitest";
+import { FIRST_SCHEDULE_SEED } from "../../tools/sim/clients/programs/schedule-workload.ts";
 import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
 import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
@@ -12,6 +13,13 @@ test("40 cluster seeds pass", async () => {
   // A run with little load or few faults proves little.
   expect(result.acknowledgedCount).toBeGreaterThan(10_000);
   expect(result.faultsCount).toBeGreaterThan(300);
+});
+
+test("2 light seeds with scheduled records pass", async () => {
+  const { failures } = await runSeeds(2, (seed) =>
+    runSimulation({ seed: FIRST_SCHEDULE_SEED + 2 + seed, startBroker }),
+  );
+  expect(failures).toEqual([]);
 });
 
 test("100 quorum seeds pass", async () => {

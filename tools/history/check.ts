@@ -12,6 +12,7 @@ import type { AllowedCounts, KeyCheck } from "./anomalies/key-check.ts";
 import { checkLosses } from "./anomalies/losses.ts";
 import { checkMetadata } from "./anomalies/metadata.ts";
 import { checkPolls } from "./anomalies/polls.ts";
+import { checkQueues } from "./anomalies/queues.ts";
 import { checkSends } from "./anomalies/sends.ts";
 import { checkTransactions, checkVisibility } from "./anomalies/transactions.ts";
 import { checkTransforms } from "./anomalies/transforms.ts";
@@ -32,6 +33,8 @@ export interface CheckOptions {
    * start are then counted, not anomalies. Default false.
    */
   readonly staleLeaders?: boolean;
+  /** A broker's clock was wrong at some time, so a retry's delay may have ended early. Default false. */
+  readonly skewedClocks?: boolean;
   /** Unknown if fewer of a hundred operations are ok. Default 50. */
   readonly minOkPercent?: number;
   /** Bound of the search for an order of metadata calls, per topic. Default 5,000. */
@@ -109,6 +112,7 @@ export function checkHistory(lines: Iterable<HistoryLine>, options: CheckOptions
   checkGroups({ tables, findings, keys: checks });
   checkTransactions({ tables, findings, allowed, keys: checks });
   checkTransforms({ tables, findings, allowed, keys: checks });
+  checkQueues({ tables, findings, skewedClocks: options.skewedClocks === true });
   const { configurationsMax = CONFIGURATIONS_MAX } = options;
   for (const topic of checkMetadata(tables.admin, { findings, configurationsMax })) {
     doubts.push(`the calls on topic ${topic} have too many possible orders (${configurationsMax})`);
@@ -157,6 +161,7 @@ function doubtsOf(
   const { final, rules, minOkPercent = MIN_OK_PERCENT } = context;
   const doubts: string[] = [];
   const { send, poll } = tables.counts;
+  const { drains, jobs } = tables.queues;
   const all = Object.values(tables.counts);
   const okCount = sum(all.map(({ ok }) => ok));
   const count = sum(all.map(({ ok, fail, info }) => ok + fail + info));
@@ -168,9 +173,16 @@ function doubtsOf(
   }
   if (send.ok + send.fail + send.info > 0) {
     if (send.ok === 0) doubts.push("no send was ok");
-    if (poll.ok === 0) doubts.push("no poll was ok");
-    doubts.push(...finalDoubts(tables, final, rules));
+    // A drained share group stands in for the final read of its keys.
+    const drained = new Set(drains.flatMap(({ keys }) => keys));
+    if ([...tables.keys.keys()].some((key) => !drained.has(key))) {
+      if (poll.ok === 0) doubts.push("no poll was ok");
+      doubts.push(...finalDoubts(tables, final, rules));
+    }
   }
+  const undrained = new Set([...jobs.values()].map(({ group }) => group));
+  for (const { group } of drains) undrained.delete(group);
+  for (const group of undrained) doubts.push(`share group ${group} was not drained`);
   return doubts;
 }
 

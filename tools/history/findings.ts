@@ -33,7 +33,18 @@ export const TRANSACTION_ANOMALIES = [
   "never-transformed",
 ] as const;
 
-export const ANOMALIES = [...LOG_ANOMALIES, ...TRANSACTION_ANOMALIES] as const;
+export const QUEUE_ANOMALIES = [
+  "wrong-job",
+  "finished-twice",
+  "repeated-attempt",
+  "early-retry",
+  "over-limit",
+  "accepted-and-dead",
+  "early-dead-letter",
+  "lost-job",
+] as const;
+
+export const ANOMALIES = [...LOG_ANOMALIES, ...TRANSACTION_ANOMALIES, ...QUEUE_ANOMALIES] as const;
 
 export type AnomalyName = (typeof ANOMALIES)[number];
 

@@ -33,6 +33,7 @@
  *     drain          group, keys                       -
  *     txn            txn, excused?                     -
  *     fetchOffsets   group, keys                       offsets
+ *     settle         delivery, outcome, delayMs?       -
  *
  * and, of type `info` only, with neither invoke nor completion:
  *
@@ -43,6 +44,9 @@
  *     disown         group, keys                       p has them no more
  *     deliver        group, recs                       p, a member of the group, was given records
  *     committing     txn, group?, offsets?             p is about to ask for the commit
+ *     acquire        group, key, offset, value, count  p, a member of a share group, was given a record
+ *     deadLetter     group, key, offset, count         p read the dead letter of that record
+ *     drained        group, keys, limit                the share group has finished every record
  *
  * - A key is one partition's log, `topic-partition`. A topic that is deleted and
  *   created again is another topic: its keys need another name, `topic@id-partition`.
@@ -105,6 +109,11 @@
  *   groups that commit only in transactions, move only forward and began at the log's start. Those
  *   invoked after the `final` invoke must be at rest.
  *
+ * - In a share group, `count` is the delivery count and `limit` its maximum. `settle` names the `i` of
+ *   its `acquire` in `delivery`, and its `outcome` is "accept", "release" or "reject". Every acceptance
+ *   and rejection must be written, and every dead letter. The group must have a dead-letter topic and
+ *   start at the beginning. Its offsets must not be reset, and its records not removed.
+ *
  * Lines that are empty or begin with `#` are comments.
  */
 
@@ -113,7 +122,7 @@ export type Seek = "none" | "beginning" | "end" | Readonly<Record<string, number
 
 export type Isolation = "read_committed" | "read_uncommitted";
 
-/** The input record of a consume-transform-produce program. */
+/** A record that a group reads, such as the input of a consume-transform-produce program. */
 export interface Source {
   readonly group: string;
   readonly key: string;
@@ -187,6 +196,10 @@ interface Operations {
     invoke: { group: string; keys: readonly string[] };
     ok: { offsets: Readonly<Record<string, number>> };
   };
+  settle: {
+    invoke: { delivery: number; outcome: "accept" | "release" | "reject"; delayMs?: number };
+    ok: object;
+  };
 }
 
 export type OperationName = keyof Operations;
@@ -232,6 +245,14 @@ export type EventLine = Common & { readonly type: "info" } & (
         readonly txn: string;
         readonly group?: string;
         readonly offsets?: Readonly<Record<string, number>>;
+      }
+    | ({ readonly f: "acquire"; readonly value: string; readonly count: number } & Source)
+    | ({ readonly f: "deadLetter"; readonly count: number } & Source)
+    | {
+        readonly f: "drained";
+        readonly group: string;
+        readonly keys: readonly string[];
+        readonly limit: number;
       }
     | { readonly f: "disown"; readonly group: string; readonly keys: readonly string[] }
     | {

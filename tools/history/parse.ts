@@ -170,6 +170,10 @@ const OPERATIONS: Readonly<Record<string, readonly [invoke: object, ok: object]>
   drain: [{ group, keys }, {}],
   txn: [{ txn: value, excused: optional(flag) }, {}],
   fetchOffsets: [{ group, keys }, { offsets: offsetByKey }],
+  settle: [
+    { delivery: index, outcome: oneOf("accept", "release", "reject"), delayMs: optional(index) },
+    {},
+  ],
 };
 
 const EVENTS: Readonly<Record<string, object>> = {
@@ -187,6 +191,9 @@ const EVENTS: Readonly<Record<string, object>> = {
   disown: { group, keys },
   deliver: { group, recs: records },
   committing: { txn: value, group: optional(group), offsets: optional(offsetByKey) },
+  acquire: { group, key, offset: index, value, count: index },
+  deadLetter: { group, key, offset: index, count: index },
+  drained: { group, keys, limit: index },
 };
 
 /** By `type f`. */

@@ -19,6 +19,7 @@ import type {
 import { type Commit, type Drain, GroupTables } from "./group-tables.ts";
 import { FAIL, INFO, NEVER_SENT, OK, OPEN, type Outcome } from "./outcome.ts";
 import { HistoryError } from "./parse.ts";
+import { QueueTables, type Settlement } from "./queue-tables.ts";
 import type { FetchedOffset, Transaction } from "./transaction-tables.ts";
 
 export { FAIL, INFO, NEVER_SENT, OK, OPEN, type Outcome };
@@ -214,10 +215,12 @@ export class HistoryTables {
     drain: noOutcomes(),
     txn: noOutcomes(),
     fetchOffsets: noOutcomes(),
+    settle: noOutcomes(),
   };
   readonly transactions = new Map<string, Transaction>();
   readonly fetchedOffsets: FetchedOffset[] = [];
   readonly groups = new GroupTables();
+  readonly queues = new QueueTables();
   linesCount = 0;
   readsCount = 0;
   crashesCount = 0;
@@ -260,6 +263,8 @@ export class HistoryTables {
       for (const name in line.recs) this.#given(process, line, name);
     } else if (line.f === "committing") {
       this.#committing(line);
+    } else if (line.f === "acquire" || line.f === "deadLetter" || line.f === "drained") {
+      this.queues.take(line);
     } else if (line.type === "invoke") {
       this.#open.set(i, { process, line, taken: this.#invoke(process, line) });
     } else {
@@ -362,6 +367,11 @@ export class HistoryTables {
         return this.#begin(line);
       case "fetchOffsets":
         return undefined;
+      case "settle":
+        return (
+          this.queues.settle(line) ??
+          wrong(line, "delivery", line.delivery, `the i of an acquire by ${line.p}`)
+        );
     }
   }
 
@@ -517,8 +527,9 @@ export class HistoryTables {
         }
         break;
       }
+      case "settle":
       case "drain":
-        endWithout(taken as Drain, OK, line.i);
+        endWithout(taken as Drain | Settlement, OK, line.i);
     }
   }
 
@@ -549,8 +560,9 @@ export class HistoryTables {
       case "deleteRecords":
       case "final":
       case "drain":
+      case "settle":
       case "txn":
-        endWithout(taken as Deletion | FinalRead | Drain | Transaction, outcome, at);
+        endWithout(taken as Deletion | FinalRead | Drain | Settlement | Transaction, outcome, at);
         break;
       case "commit":
         for (const commit of taken as readonly Commit[]) endWithout(commit, outcome, at);

@@ -6,6 +6,7 @@
 import { Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { checkHistory } from "../../../history/check.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { bootstrapServers } from "../../cluster/cluster-config.ts";
@@ -13,7 +14,7 @@ import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { leaderLogs, ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState, storedStates } from "../../invariants/groups/q-share-state.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
-import { errorCode } from "../client-shared.ts";
+import { errorCode, historyKey } from "../client-shared.ts";
 import { FIRST_GROUP_SEED } from "../consumer-group-plan.ts";
 
 export const QUEUE = { groupId: "workers", topic: "jobs", deadLetterTopic: "jobs.dead" } as const;
@@ -33,6 +34,7 @@ export function seedHasQueue(seed: number): boolean {
 const POISON = "poison";
 /** Reading the coordinator's log after each event would take longer than the run. */
 const DRAIN_CHECK_MS = 250;
+const CLOCK_GRAIN_MS = 0.01;
 
 export class QueueWorkload {
   readonly #cluster: Cluster;
@@ -42,6 +44,10 @@ export class QueueWorkload {
   readonly #settings: { readonly lockDurationMs: number; readonly deliveryCountLimit: number };
   readonly #producer: ClientMachine;
   readonly #workers: readonly ClientMachine[];
+  readonly #history: HistoryWriter;
+  /** The sends are spread over the partitions by hand, because the history names a send's partition. */
+  #partitionsCount = 1;
+  #areClocksSkewed = false;
   #isHealed = false;
   #acceptedCount = 0;
 
@@ -55,6 +61,14 @@ export class QueueWorkload {
     cluster.watch([this.#invariants, shareState(cluster, QUEUE.groupId, deliveryCountLimit)]);
     const { network, world } = cluster;
     const history = new HistoryWriter({ nowMs: () => world.nowMs });
+    this.#history = history;
+    const afterEvent = (): void => {
+      this.#areClocksSkewed ||= cluster.brokers.some(
+        ({ node: { clock } }) =>
+          clock.wallOffsetMs !== 0 || Math.abs(clock.monotonicMs - world.nowMs) > CLOCK_GRAIN_MS,
+      );
+    };
+    cluster.watch([{ afterEvent }]);
     const machine = (name: string, live: (instance: ClientInstance) => Promise<void>) =>
       new ClientMachine({ world, network, history, prng: prng.fork(name), name, live });
     this.#producer = machine("job-producer", (instance) => this.#produce(instance));
@@ -74,6 +88,7 @@ export class QueueWorkload {
       assignment: [],
       configs: { "min.insync.replicas": "2" },
     }));
+    this.#partitionsCount = topics[0]?.partitionsCount ?? 1;
     node.incarnation?.later(0, "network", "create the queue's topics", () => {
       void running?.api.controller("create-topics", { topics, validateOnly: false }, 10_000);
     });
@@ -108,6 +123,27 @@ export class QueueWorkload {
     await waitUntil("the queue's workers end", () =>
       this.#workers.every(({ running }) => !running),
     );
+    this.#checkHistory();
+  }
+
+  #checkHistory(): void {
+    const history = this.#history;
+    const common = { p: "job-auditor", type: "info", group: QUEUE.groupId } as const;
+    const keys = Array.from({ length: this.#partitionsCount }, (_, partition) => {
+      const key = historyKey(QUEUE.topic, partition);
+      for (const letter of this.#invariants.letters(partition)) {
+        history.write({ ...common, f: "deadLetter", key, ...letter });
+      }
+      return key;
+    });
+    history.write({ ...common, f: "drained", keys, limit: this.#settings.deliveryCountLimit });
+    const [anomaly] = checkHistory(history.lines, {
+      skewedClocks: this.#areClocksSkewed,
+    }).anomalies;
+    if (anomaly === undefined) return;
+    const lines = anomaly.lines.map((i) => JSON.stringify(history.lines[i]));
+    const detail = [`${anomaly.name} in ${anomaly.key}: ${anomaly.text}`, ...lines].join("\n");
+    this.#cluster.fail("the queue's history is valid", detail);
   }
 
   #isDrained(): boolean {
@@ -138,12 +174,24 @@ export class QueueWorkload {
       requestTimeoutMs: 3_000,
       deliveryTimeoutMs: 10_000,
     });
+    const history = this.#history;
+    const common = { p: instance.process, f: "send" } as const;
+    let sentCount = 0;
+    const send = async (partition: number): Promise<void> => {
+      const value = `${prng.chance(1, 30) ? POISON : "job"}/${instance.process}/${++sentCount}`;
+      const key = historyKey(QUEUE.topic, partition);
+      const invoke = { key, value, acks: "all", idempotent: true } as const;
+      const of = history.write({ ...common, type: "invoke", ...invoke });
+      await producer.send({ topic: QUEUE.topic, partition, value }).then(
+        ({ offset }) =>
+          history.write({ ...common, type: "ok", of, ...(offset >= 0 && { offset }) }),
+        (thrown: unknown) =>
+          history.write({ ...common, type: "info", of, error: errorCode(thrown) }),
+      );
+    };
     while (!instance.ending) {
-      const jobs = Array.from({ length: prng.between(1, 6) }, () => ({
-        value: prng.chance(1, 30) ? POISON : "job",
-      }));
-      // The invariants go by the log, so the outcome of a send does not matter.
-      await producer.sendBatch(QUEUE.topic, jobs).catch(() => undefined);
+      const partition = prng.below(this.#partitionsCount);
+      await Promise.all(Array.from({ length: prng.between(1, 6) }, () => send(partition)));
       await instance.sleep(prng.between(20, 300));
     }
     await producer.close();
@@ -178,21 +226,39 @@ export class QueueWorkload {
     await run;
   }
 
-  async #handle({ prng, sleep }: ClientInstance, message: QueueMessage): Promise<void> {
+  async #handle({ prng, process: p, sleep }: ClientInstance, message: QueueMessage): Promise<void> {
     const { lockDurationMs } = this.#settings;
+    const { deliveryCount: count, offset, partition, topic } = message;
+    const history = this.#history;
+    const value = String(message.value);
+    const job = { group: QUEUE.groupId, key: historyKey(topic, partition), offset, value, count };
+    const delivery = history.write({ p, type: "info", f: "acquire", ...job });
+    const settle = (outcome: "accept" | "release" | "reject", call: Promise<void>, delayMs = 0) => {
+      const of = history.write({ p, type: "invoke", f: "settle", delivery, outcome, delayMs });
+      // An outcome that was not confirmed may be stored all the same.
+      void call.then(
+        () => history.write({ p, type: "ok", f: "settle", of }),
+        (thrown: unknown) =>
+          history.write({ p, type: "info", f: "settle", of, error: errorCode(thrown) }),
+      );
+    };
     await sleep(prng.chance(1, 40) ? 1.5 * lockDurationMs : prng.between(0, 40));
-    if (String(message.value) === POISON || prng.chance(1, 10)) throw new Error("the job failed");
+    if (value.startsWith(POISON) || prng.chance(1, 20)) throw new Error("the job failed");
+    if (prng.chance(1, 10)) {
+      const delayMs = prng.between(0, 3_000);
+      settle("release", message.release({ delayMs }), delayMs);
+      return;
+    }
     if (prng.chance(1, 20)) {
-      void message.reject("no address").catch(() => undefined);
+      settle("reject", message.reject("no address"));
       return;
     }
     const confirmed = (): void => {
       this.#acceptedCount++;
-      const { offset, partition, topic } = message;
       const key = partitionKey(this.#cluster.newestImage().topicIds.get(topic) ?? "", partition);
       if (this.#invariants.isAccepted(key, offset)) return;
       this.#cluster.fail("Q7 ack() resolves only after the broker confirms it", `${key}:${offset}`);
     };
-    void message.ack().then(confirmed, () => undefined);
+    settle("accept", message.ack().then(confirmed));
   }
 }

@@ -137,6 +137,11 @@ export class ShareRecordInvariants implements Invariant {
 
   /** The offsets in the partition that have a dead letter, in the order of the letters. */
   deadLetters(partition: number): readonly Offset[] {
+    return this.letters(partition).map(({ offset }) => offset);
+  }
+
+  /** The same, with each record's delivery count. */
+  letters(partition: number): readonly { readonly offset: Offset; readonly count: number }[] {
     return leaderLogs(this.#context, this.#names.deadLetterTopic)
       .flatMap(({ batches }) => batches.flatMap(({ bytes }) => recordsOfBatch(bytes)))
       .flatMap(({ headers }) => {
@@ -144,7 +149,9 @@ export class ShareRecordInvariants implements Invariant {
           const value = headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value;
           return value ? Number(text(value)) : NONE;
         };
-        return number("partition") === partition ? [number("offset")] : [];
+        return number("partition") === partition
+          ? [{ offset: number("offset"), count: number("delivery.count") }]
+          : [];
       });
   }
 

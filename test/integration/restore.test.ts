@@ -60,6 +60,17 @@ async function work({ clientOptions }: Cluster): Promise<number | undefined> {
   return offset;
 }
 
+/** Postpones the next message of a second group by an hour. */
+async function postpone({ clientOptions }: Cluster): Promise<number | undefined> {
+  const group = { groupId: "retriers", topics: ["jobs"], autoOffsetReset: "earliest" } as const;
+  await using queue = new QueueConsumer({ ...clientOptions, ...group });
+  for await (const { offset, release } of queue) {
+    await release({ delayMs: 3_600_000 });
+    return offset;
+  }
+  return undefined;
+}
+
 async function register({ httpUrl }: Cluster, subject: string, schema: string): Promise<unknown> {
   const headers = { "content-type": "application/json" };
   const request = { method: "POST", headers, body: JSON.stringify({ schema }) };
@@ -88,6 +99,7 @@ beforeAll(async () => {
   await producer.send({ topic: "jobs", value: "done" });
   expect(await work(source)).toBe(0);
   await producer.send({ topic: "jobs", value: "waiting" });
+  expect(await postpone(source)).toBe(0);
   expect(await register(source, "sizes", SCHEMA)).toMatchObject({ id: 1 });
   await old.createUser("alice", "a long enough password");
   await old.alterClientQuotas([QUOTA]);
@@ -149,6 +161,8 @@ test("records, settings, positions, schemas, users, ACLs and quotas are back", a
   expect(JSON.stringify(configs)).toContain("123456789");
   expect(await admin.listGroupOffsets("billing")).toMatchObject([{ partition: 0, offset: 3 }]);
   expect(await work(target)).toBe(1);
+  expect(await postpone(target)).toBe(1);
+  expect(await admin.listShareGroupOffsets("retriers")).toMatchObject([{ delayedCount: 2 }]);
   const subjects = async () => (await fetch(`${target.httpUrl}/subjects`)).text();
   await eventually("the registry has loaded", async () => (await subjects()) === '["sizes"]');
   expect(await register(target, "names", '"string"')).toMatchObject({ id: 2 });

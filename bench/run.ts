@@ -16,6 +16,7 @@ import { failover } from "./workloads/failover.ts";
 import { idleMemory, memorySlope, startup } from "./workloads/footprint.ts";
 import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
+import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { reassignment } from "./workloads/reassignment.ts";
@@ -38,7 +39,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -100,6 +101,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   groups: () => groups(runs),
+  bullmq: () => jobs(runs, Number(options.scale)),
+  keys: () => orderPerKey(runs, Number(options.scale)),
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),
   cleaner: () => cleaner(runs, Number(options.records)),

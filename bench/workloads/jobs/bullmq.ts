@@ -1,0 +1,117 @@
+/** BullMQ on a Redis that fsyncs every write. Both are installed into the peers' directory. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { eventually } from "../../../tools/support/eventually.ts";
+import { peersHome } from "../../peers/toolchain.ts";
+import { BATCH_JOBS, type OpenQueue, PAYLOAD } from "./load.ts";
+
+const BULLMQ_VERSION = "5.81.6";
+const HOST = "127.0.0.1";
+const INSTALL = { stdio: "ignore", timeout: 300_000 } as const;
+
+interface BullMq {
+  readonly Queue: new (
+    name: string,
+    options: object,
+  ) => { addBulk(jobs: readonly object[]): Promise<unknown>; close(): Promise<void> };
+  readonly Worker: new (
+    name: string,
+    handler: () => Promise<void>,
+    options: object,
+  ) => { on(event: "completed", listener: () => void): void; close(): Promise<void> };
+}
+
+export interface BullMqPeer extends AsyncDisposable {
+  readonly versions: string;
+  readonly open: OpenQueue;
+}
+
+export async function startBullMq(): Promise<BullMqPeer> {
+  const { Queue, Worker } = installBullMq();
+  const program = redisProgram();
+  const port = await freePort();
+  const directory = mkdtempSync(join(tmpdir(), "ottla-bench-redis-"));
+  const settings = {
+    bind: HOST,
+    port: `${port}`,
+    dir: directory,
+    appendonly: "yes",
+    appendfsync: "always",
+    // Snapshots and rewrites would only cost Redis time.
+    save: "",
+    "auto-aof-rewrite-percentage": "0",
+  };
+  const flags = Object.entries(settings).flatMap(([key, value]) => [`--${key}`, value]);
+  const redis = spawn(program, flags, { stdio: ["ignore", "pipe", "inherit"] });
+  const exited = once(redis, "exit");
+  const kill = (): boolean => redis.kill("SIGKILL");
+  process.once("exit", kill);
+  let log = "";
+  redis.stdout.on("data", (chunk: Buffer) => {
+    log += chunk.toString();
+  });
+  await eventually("Redis accepts connections", () => log.includes("Ready to accept"));
+  const connection = { host: HOST, port, enableAutoPipelining: true };
+  let queuesCount = 0;
+  return {
+    versions: `BullMQ ${BULLMQ_VERSION}, Redis ${/version=([\d.]+)/.exec(log)?.[1]}`,
+    open: async (concurrency, onDone) => {
+      const name = `jobs-${++queuesCount}`;
+      const queue = new Queue(name, { connection });
+      const worker = new Worker(name, async () => undefined, { connection, concurrency });
+      worker.on("completed", onDone);
+      const job = { name: "job", data: PAYLOAD, opts: { removeOnComplete: true } };
+      return {
+        addBatch: () => queue.addBulk(Array.from({ length: BATCH_JOBS }, () => job)),
+        [Symbol.asyncDispose]: async () => {
+          await Promise.all([worker.close(), queue.close()]);
+        },
+      };
+    },
+    [Symbol.asyncDispose]: async () => {
+      process.off("exit", kill);
+      kill();
+      await exited;
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+}
+
+function installBullMq(): BullMq {
+  const cwd = join(peersHome(), `bullmq-${BULLMQ_VERSION}`);
+  if (!existsSync(join(cwd, "done"))) {
+    mkdirSync(cwd, { recursive: true });
+    writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true }));
+    execFileSync("npm", ["install", "--no-audit", `bullmq@${BULLMQ_VERSION}`], { cwd, ...INSTALL });
+    writeFileSync(join(cwd, "done"), "");
+  }
+  return createRequire(join(cwd, "package.json"))("bullmq") as BullMq;
+}
+
+function redisProgram(): string {
+  const prefix = join(peersHome(), "redis");
+  const program = process.env["REDIS_SERVER"] || join(prefix, "bin", "redis-server");
+  if (existsSync(program)) return program;
+  try {
+    const create = ["create", "-y", "-p", prefix, "-c", "conda-forge", "redis-server"];
+    execFileSync("micromamba", create, INSTALL);
+  } catch (cause) {
+    throw new Error("set REDIS_SERVER to the path of redis-server, or install micromamba", {
+      cause,
+    });
+  }
+  return join(prefix, "bin", "redis-server");
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, HOST);
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return port;
+}

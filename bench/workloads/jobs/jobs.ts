@@ -1,0 +1,134 @@
+/** Jobs per second against BullMQ, and what `orderBy: "key"` gains on one partition. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { Admin, Consumer, Producer, QueueConsumer } from "../../../src/client/index.ts";
+import { type Cluster, startCluster } from "../../../src/testing/index.ts";
+import type { Figure } from "../../report.ts";
+import { startBullMq } from "./bullmq.ts";
+import { BATCH_JOBS, jobsPerSecond, type OpenQueue, PAYLOAD } from "./load.ts";
+
+/** Each queue is measured at both, and its better rate counts. */
+const CONCURRENCIES = [100, 1_000];
+const BATCHES = 50;
+const KEYS = 1_000;
+const HANDLER_MS = 10;
+const KEY_CONCURRENCY = 64;
+/** About five seconds of work for one handler. */
+const RECORDS_PER_HANDLER = 500;
+
+export async function jobs(runs: number, scale: number): Promise<Figure[]> {
+  const best = async (open: OpenQueue): Promise<number> => {
+    const rates: number[] = [];
+    for (const each of CONCURRENCIES) {
+      rates.push(await jobsPerSecond(open, each, Math.ceil(BATCHES * scale)));
+    }
+    return Math.max(...rates);
+  };
+  const ottla = async (brokers: number): Promise<number> => {
+    await using cluster = await startCluster({ brokers });
+    return await best(ottlaQueue(cluster, brokers));
+  };
+  const theirs: number[] = [];
+  const one: number[] = [];
+  const three: number[] = [];
+  let note = "";
+  for (let run = 0; run < runs; run++) {
+    one.push(await ottla(1));
+    three.push(await ottla(3));
+    await using peer = await startBullMq();
+    theirs.push(await best(peer.open));
+    note = peer.versions;
+  }
+  const unit = "jobs/s";
+  return [
+    { name: "BullMQ, one Redis with appendfsync always", unit, values: theirs, note },
+    { name: "QueueConsumer, one broker", unit, values: one },
+    { name: "QueueConsumer, three brokers and replicas", unit, values: three },
+    { name: "one broker / BullMQ", unit: "x", values: ratios(one, theirs) },
+    { name: "three brokers / BullMQ", unit: "x", values: ratios(three, theirs) },
+  ];
+}
+
+function ottlaQueue({ bootstrapServers }: Cluster, replicationFactor: number): OpenQueue {
+  return async (concurrency, onDone) => {
+    const topic = `jobs-${concurrency}`;
+    await using admin = new Admin({ bootstrapServers });
+    await admin.createTopics([{ name: topic, partitions: 1, replicationFactor }]);
+    const producer = new Producer({ bootstrapServers });
+    const worker = new QueueConsumer({
+      bootstrapServers,
+      groupId: topic,
+      topics: [topic],
+      autoOffsetReset: "earliest",
+    });
+    const run = worker.run({
+      concurrency,
+      // As in BullMQ, the payload is parsed, and a job keeps its place until its completion is durable.
+      eachMessage: async (message) => {
+        JSON.parse(String(message.value));
+        await message.ack();
+        onDone();
+      },
+    });
+    const job = () => ({ value: JSON.stringify(PAYLOAD) });
+    return {
+      addBatch: () => producer.sendBatch(topic, Array.from({ length: BATCH_JOBS }, job)),
+      [Symbol.asyncDispose]: async () => {
+        await Promise.all([worker.close(), run, producer.close()]);
+      },
+    };
+  };
+}
+
+export async function orderPerKey(runs: number, scale: number): Promise<Figure[]> {
+  await using cluster = await startCluster({ brokers: 3 });
+  const { bootstrapServers } = cluster;
+  const topic = "keyed";
+  const perHandler = Math.ceil(RECORDS_PER_HANDLER * scale);
+  await using admin = new Admin({ bootstrapServers });
+  await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3 }]);
+  await using producer = new Producer({ bootstrapServers });
+  const record = () => ({ key: `key-${Math.floor(Math.random() * KEYS)}`, value: PAYLOAD.text });
+  await producer.sendBatch(topic, Array.from({ length: perHandler * KEY_CONCURRENCY }, record));
+
+  const rate = async (groupId: string, concurrency: number): Promise<number> => {
+    await using consumer = new Consumer({ bootstrapServers, groupId, autoOffsetReset: "earliest" });
+    await consumer.subscribe({ topics: [topic] });
+    const count = perHandler * concurrency;
+    const lastOffsets = new Map<string, number>();
+    let [startMs, endMs, doneCount, isOrdered] = [0, 0, 0, true];
+    await consumer.run({
+      concurrency,
+      orderBy: "key",
+      onError: ({ error }) => {
+        throw error;
+      },
+      eachMessage: async ({ key, offset }) => {
+        startMs ||= performance.now();
+        await sleep(HANDLER_MS);
+        isOrdered &&= offset > (lastOffsets.get(String(key)) ?? -1);
+        lastOffsets.set(String(key), offset);
+        if (++doneCount !== count) return;
+        endMs = performance.now();
+        void consumer.close();
+      },
+    });
+    if (!isOrdered) throw new Error("the records of a key finished out of order");
+    return (count * 1_000) / (endMs - startMs);
+  };
+  const one: number[] = [];
+  const many: number[] = [];
+  for (let run = 0; run < runs; run++) {
+    one.push(await rate(`one-${run}`, 1));
+    many.push(await rate(`many-${run}`, KEY_CONCURRENCY));
+  }
+  const note = `one partition, ${KEYS} random keys, a handler that waits ${HANDLER_MS} ms`;
+  return [
+    { name: "order per key, concurrency 1", unit: "records/s", values: one, note },
+    { name: `order per key, concurrency ${KEY_CONCURRENCY}`, unit: "records/s", values: many },
+    { name: `concurrency ${KEY_CONCURRENCY} / 1`, unit: "x", values: ratios(many, one) },
+  ];
+}
+
+function ratios(above: readonly number[], below: readonly number[]): number[] {
+  return above.map((value, run) => value / (below[run] as number));
+}

@@ -153,7 +153,7 @@ export function within(
 ): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const message = `no acknowledgement within ${timeoutMs} ms; the record may still be scheduled`;
-    const timer = cluster.environment.timers.after(timeoutMs, () =>
+    const timer = cluster.environment.timers.after(Math.max(0, timeoutMs), () =>
       reject(new OttlaError("REQUEST_TIMED_OUT", message)),
     );
     sent.finally(() => timer.cancel()).then(resolve, reject);

@@ -36,7 +36,7 @@ const SILENT_MS = 60_000;
 export async function runCampaign(options: CampaignOptions): Promise<readonly MutantRow[]> {
   const { root, mutants, atOnce } = options;
   const build = buildMutants(root, mutants);
-  await checkScenarios(build);
+  await checkScenarios(build, mutants);
   const rows: MutantRow[] = [];
   let next = 0;
   const worker = async (): Promise<void> => {
@@ -51,8 +51,9 @@ export async function runCampaign(options: CampaignOptions): Promise<readonly Mu
 }
 
 /** A scenario that fails anyway would catch every mutant. */
-async function checkScenarios(build: Build): Promise<void> {
-  for (const line of await play(build, ["-", "-", "*"])) {
+async function checkScenarios(build: Build, mutants: readonly Mutant[]): Promise<void> {
+  const names = mutants.map(({ scenario }) => scenario).join();
+  for (const line of await play(build, ["-", "-", names])) {
     if (line.type !== "scenario" || line.failure === undefined) continue;
     throw new Error(`without any mutant ${line.name} fails: ${line.failure}`);
   }

@@ -1,6 +1,6 @@
 /**
  * The child process in which one mutant lives: `play.js ORIGINAL MUTATED SCENARIO KIND FROM SEEDS`.
- * Puts the mutant in (none if ORIGINAL is "-"), plays the scenario ("*": every one, "-": none), then
+ * Puts the mutant in (none if ORIGINAL is "-"), plays the scenarios (a list with commas, or "-"), then
  * so many seeds until one fails, and prints a line of JSON for each step.
  */
 import { existsSync } from "node:fs";
@@ -60,7 +60,7 @@ if (original !== "-") {
 }
 // Imported only now, or the product would have been loaded before the hooks were there.
 const { SCENARIOS } = await import("../scenarios/all.ts");
-const scenarios = SCENARIOS.filter(({ name }) => scenarioName === "*" || name === scenarioName);
+const scenarios = SCENARIOS.filter(({ name }) => scenarioName.split(",").includes(name));
 if (scenarios.length === 0 && scenarioName !== "-")
   throw new Error(`there is no scenario ${scenarioName}`);
 for (const scenario of scenarios) {

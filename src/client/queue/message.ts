@@ -27,6 +27,11 @@ export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
   reject(reason?: string | Error): Promise<void>;
 }
 
+/** Tracing settles nothing, so a stand-in for a message need not take `ReleaseOptions`. */
+export interface TracedMessage<Key, Value> extends Omit<QueueMessage<Key, Value>, "release"> {
+  release(reason?: string | Error): Promise<void>;
+}
+
 export interface ReleaseOptions {
   /** How long no worker gets the record, in ms. Default: the group's `share.retry.backoff.ms`. */
   readonly delayMs?: number | undefined;

@@ -11,7 +11,7 @@ import { traceMessage } from "../observability/instrument.ts";
 import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
 import type { HeldRecord } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
-import { doubledDelayMs, type QueueMessage, reasonOf } from "./message.ts";
+import { doubledDelayMs, type QueueMessage, reasonOf, type TracedMessage } from "./message.ts";
 import {
   addGroupConfigs,
   checkQueueCall,
@@ -164,7 +164,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
   trace<Result>(
-    message: QueueMessage<Key, Value>,
+    message: TracedMessage<Key, Value>,
     handler: () => Result,
   ): Promise<Awaited<Result>> {
     return traceMessage(this.#cluster.observer.tracing, message, handler);

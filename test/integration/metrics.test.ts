@@ -1,6 +1,6 @@
 /** What a cluster that works shows: all of the catalogue, and nothing beside it. */
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Admin, Producer } from "../../src/client/index.ts";
+import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { LoneMember } from "../support/group-member.ts";
@@ -15,7 +15,6 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_delivered_total: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_dropped_total: "only with scheduled records; see schedules.test.ts",
-  ottla_scheduled_lateness_seconds: "only with scheduled records; see schedules.test.ts",
   ottla_tls_certificate_expiry_timestamp_seconds: "only with TLS; see tls.test.ts",
   ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failing: "only with TLS; see tls.test.ts",
@@ -28,6 +27,7 @@ const NEEDS_STORE = /^(kafka_server_brokertopicmetrics_remote|ottla_remote_|ottl
 let cluster: Cluster;
 let admin: Admin;
 let member: LoneMember;
+let queue: QueueConsumer;
 let endTransaction: () => Promise<void>;
 
 beforeAll(async () => {
@@ -58,6 +58,20 @@ beforeAll(async () => {
   await cluster.stopBroker(3);
   await cluster.startBroker(3);
   await expect(admin.createTopics([{ name: TOPIC }])).rejects.toThrow();
+  // A worker that holds a job.
+  queue = new QueueConsumer({ bootstrapServers, groupId: "jobs", topics: [TOPIC] });
+  let job: unknown;
+  const taking = queue
+    .messages()
+    .next()
+    .then(({ value }) => {
+      job = value;
+    });
+  await eventually("the worker has a job", async () => {
+    await producer.send({ topic: TOPIC, value: "job" });
+    return job !== undefined;
+  });
+  await taking;
   endTransaction = await abortOneTransactionAndOpenAnother();
   await fetch(`${cluster.httpUrl}/subjects/${TOPIC}-value/versions`, {
     method: "POST",
@@ -93,6 +107,7 @@ async function abortOneTransactionAndOpenAnother(): Promise<() => Promise<void>>
 afterAll(async () => {
   await endTransaction();
   member.close();
+  await queue.close({ timeoutMs: 0 });
   await admin.close();
   await cluster.stop();
 });

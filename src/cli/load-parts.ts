@@ -21,7 +21,7 @@ interface Part {
   /** Stands for V8's version, its flags and the CPU's features when the part was compiled. */
   readonly tag: number;
   readonly cacheFile: string;
-  /** V8 checks only the length of the source, and crashes on damaged code. */
+  /** Of the source and Node's binary. V8 checks only the source's length, and crashes on wrong code. */
   readonly sourceChecksum: number;
   isCached: boolean;
 }
@@ -29,7 +29,8 @@ interface Part {
 /** Runs a CommonJS file of the package at `root`, and the files beside it that it requires. */
 export function loadParts(root: string, entry: string): void {
   const cacheDirectory = join(root, "node_modules", ".cache", "ottla");
-  const usesCache = !process.env["NODE_DISABLE_COMPILE_CACHE"];
+  const binaryChecksum = checksumOfBinary();
+  const usesCache = !process.env["NODE_DISABLE_COMPILE_CACHE"] && binaryChecksum !== undefined;
   const entryFile = join(root, entry);
   const directory = dirname(entryFile);
   const requirePackage = createRequire(entryFile);
@@ -43,9 +44,9 @@ export function loadParts(root: string, entry: string): void {
     if (known !== undefined) return known.module.exports;
     const filename = join(directory, name);
     const source = fs.readFileSync(filename);
-    const sourceChecksum = crc32(source);
+    const sourceChecksum = crc32(source, binaryChecksum);
     const tag = cachedDataVersionTag();
-    const cacheFile = join(cacheDirectory, String(tag), basename(name));
+    const cacheFile = join(cacheDirectory, `${process.version}-${tag}`, basename(name));
     const cachedData = usesCache ? readCode(cacheFile, sourceChecksum) : undefined;
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source}\n})`;
     const script = new Script(wrapped, { filename, ...(cachedData && { cachedData }) });
@@ -67,6 +68,19 @@ export function loadParts(root: string, entry: string): void {
 
   if (usesCache) process.once("exit", save);
   requirePart(`./${basename(entry)}`);
+}
+
+/**
+ * Compiled code points into the snapshot of the binary that made it. Two releases or builds of Node
+ * can have the same V8 and different snapshots. Returns undefined if the binary cannot be found.
+ */
+function checksumOfBinary(): number | undefined {
+  try {
+    const { size, mtimeMs } = fs.statSync(process.execPath);
+    return crc32([process.version, process.arch, process.execPath, size, mtimeMs].join());
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns undefined if the file is missing, outdated or damaged, or another user could write it. */

@@ -23,11 +23,11 @@ function setWord(word: string): void {
 }
 
 /** V8 would reuse code within one process. */
-function start(flags: readonly string[] = [], disable = ""): string {
+function start(flags: readonly string[] = [], disable = "", node = process.execPath): string {
   const script = `import("${LOADER}").then((it) => it.loadParts(process.argv[1], "main.cjs"))`;
   const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: disable };
   const words = [...flags, "--eval", script, root];
-  return execFileSync(process.execPath, words, { env, encoding: "utf8" }).trim();
+  return execFileSync(node, words, { env, encoding: "utf8" }).trim();
 }
 
 function cachedFiles(): string[] {
@@ -47,6 +47,15 @@ it("keeps compiled code for each set of V8 flags", () => {
   const [file] = cachedFiles();
   expect(start(["--max-lazy"])).toBe("one");
   expect(cachedFiles()).toHaveLength(2);
+  expect(isUsedByStart(file!)).toBe(true);
+});
+
+it("does not run code that another binary with the same V8 compiled", () => {
+  const other = join(root, "node");
+  fs.copyFileSync(process.execPath, other, fs.constants.COPYFILE_FICLONE);
+  expect(start([], "", other)).toBe("one");
+  const [file] = cachedFiles();
+  expect(isUsedByStart(file!)).toBe(false);
   expect(isUsedByStart(file!)).toBe(true);
 });
 

@@ -85,7 +85,7 @@ interface Taken {
 const BATCH_COUNT = 1_000;
 const BATCH_BYTES = 512 * 1024;
 /** The least time between two claims that are not full. It bounds the fixed cost of small batches. */
-const PACE_MS = 10;
+const PACE_MS = 25;
 /** A timer counts monotonic time, so the wall clock is read again this often. */
 const LONGEST_SLEEP_MS = 1_000;
 const RETRY_MS = 20;

@@ -120,7 +120,7 @@ function licenses(files) {
       "\n\n",
     );
   });
-  return `${texts.sort().join("\n\n")}\n`;
+  return `${texts.sort((left, right) => (left < right ? -1 : 1)).join("\n\n")}\n`;
 }
 
 /**

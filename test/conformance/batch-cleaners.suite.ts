@@ -5,7 +5,7 @@ import type { CleanedBatch, OpenBatch } from "../../src/core/record/batch-cleane
 import { batchOf } from "../../src/core/record/batch-compaction.ts";
 import { OFFSET_MAP_ENTRY_BYTES } from "../../src/core/record/offset-map.ts";
 import type { BatchCleaners } from "../../src/ports/batch-cleaners.ts";
-import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 import { keyedBatch, recordsOf } from "../support/compaction.ts";
 
 const OPTIONS = {

@@ -7,8 +7,8 @@ import { afterAll, describe, expect, it } from "vitest";
 import { DirectoryStore } from "../../src/adapters/object-store/directory-store.ts";
 import { openObjectStore } from "../../src/adapters/object-store/open-object-store.ts";
 import type { ObjectStore } from "../../src/ports/object-store.ts";
-import type { SimBucket } from "../../tools/sim/world/objects/sim-bucket.ts";
-import { LATE_MS } from "../../tools/sim/world/objects/sim-object-store.ts";
+import type { SimBucket } from "../../src/simulation/world/objects/sim-bucket.ts";
+import { LATE_MS } from "../../src/simulation/world/objects/sim-object-store.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { objectStoreSuite } from "./object-store.suite.ts";
 

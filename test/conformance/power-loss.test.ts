@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { Prng } from "../../src/core/base/prng.ts";
 import type { KeyValueStore, WriteOperation } from "../../src/ports/key-value-store.ts";
-import { BLOCK_BYTES, layOut, operationBytes } from "../../tools/sim/world/disk/power-loss.ts";
+import { BLOCK_BYTES, layOut, operationBytes } from "../../src/simulation/world/disk/power-loss.ts";
 import { copyOf, cutWal, emptyWal, removeWal, walBytes, walNames, zeroWal } from "./level-files.ts";
 
 // What the simulator says that a loss of power leaves of a store, done to real files: the log is

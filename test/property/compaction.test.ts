@@ -12,7 +12,7 @@ import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
 import { ProducerStates } from "../../src/core/replica/producer-states.ts";
 import type { PartitionLog } from "../../src/server/storage/log-api.ts";
 import { verifyDirectory } from "../../src/server/storage/verify/verify.ts";
-import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { BACKOFF_MS, CompactedReplica, differenceOf } from "../support/compacted-replica.ts";
 import {

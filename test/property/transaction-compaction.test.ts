@@ -19,7 +19,7 @@ import { buildMarker, readMarker } from "../../src/core/record/markers.ts";
 import { FollowersCleaned } from "../../src/core/replica/cleaned-offsets.ts";
 import { ProducerStates } from "../../src/core/replica/producer-states.ts";
 import type { PartitionLog } from "../../src/server/storage/log-api.ts";
-import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts } from "../../tools/support/memory-ports.ts";
 import { BACKOFF_MS, CompactedReplica, differenceOf } from "../support/compacted-replica.ts";
 import {

@@ -1,7 +1,7 @@
 /** Fixed ranges of seeds for each kind of simulation. `npm test` runs the first few of each. */
 import { expect, test } from "vitest";
+import { startProductionBroker as startBroker } from "../../src/simulation/cluster/production-broker.ts";
 import { FIRST_SCHEDULE_SEED } from "../../tools/sim/clients/programs/schedule-workload.ts";
-import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
 import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
 import { runQuorumSimulation } from "../../tools/sim/simulations/quorum-simulation.ts";

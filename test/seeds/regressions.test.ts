@@ -3,7 +3,7 @@
  * changes, so a bug also needs a unit test, a golden script or a scenario.
  */
 import { expect, test } from "vitest";
-import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
+import { startProductionBroker as startBroker } from "../../src/simulation/cluster/production-broker.ts";
 import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../../tools/sim/simulations/log-simulation.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { startProductionBroker as startBroker } from "../../tools/sim/cluster/production-broker.ts";
+import { startProductionBroker as startBroker } from "../../src/simulation/cluster/production-broker.ts";
 import {
   acknowledgeBeforeDurable,
   type PlantedBug,

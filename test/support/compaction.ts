@@ -10,7 +10,7 @@ import {
 } from "../../src/core/record/batch.ts";
 import { BatchBuilder, visitRecords } from "../../src/core/record/records.ts";
 import type { PartitionLog } from "../../src/server/storage/log-api.ts";
-import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 
 export interface KeyedRecord {
   /** Null: a record without key. */

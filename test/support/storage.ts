@@ -6,7 +6,7 @@ import { type Batch, placeBatch, splitBatches } from "../../src/core/record/batc
 import { BatchBuilder } from "../../src/core/record/records.ts";
 import type { Crc32c } from "../../src/ports/codecs.ts";
 import type { PartitionLog } from "../../src/server/storage/log-api.ts";
-import { crc32c as softwareCrc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c as softwareCrc32c } from "../../src/simulation/world/sim-codecs.ts";
 
 export const TOPIC_CONFIG: TopicConfig = {
   cleanupPolicy: ["delete"],

@@ -6,7 +6,7 @@ import {
   writeBatchHeader,
 } from "../../src/core/record/batch.ts";
 import { buildMarker } from "../../src/core/record/markers.ts";
-import { crc32c } from "../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 import { type BatchPlan, makeBatch } from "./storage.ts";
 
 const TRANSACTIONAL = 0x10;

@@ -65,6 +65,10 @@ const LAYERS = {
     "@grpc/grpc-js",
   ),
   "client/schema": layer(`${COMMON} client schema`, "node:"),
+  streams: layer(
+    `${COMMON} ${core("record kafka-wire group")} ports adapters client client/schema`,
+    "node:",
+  ),
   "api/kafka": layer(`${API} server/scheduling core/kafka-wire`),
   "api/services/inspect": layer(`${COMMON} client`),
   "api/services/gateway": layer(
@@ -82,6 +86,10 @@ const LAYERS = {
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client main`, "node:"),
+  simulation: layer(
+    `${BROKER} adapters adapters/grpc gen client api/grpc testing`,
+    "node: @grpc/grpc-js",
+  ),
   cli: layer(
     `${PROCESS} client schema client/schema api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",

@@ -21,7 +21,7 @@ import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { BatchBuilder } from "../../src/core/record/records.ts";
 import type { ByteStream, ByteStreams } from "../../src/ports/byte-streams.ts";
 import { Broker } from "../../src/server/broker/broker.ts";
-import { crc32c } from "../sim/world/sim-codecs.ts";
+import { crc32c } from "../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../support/memory-ports.ts";
 import { damage, makeSamples } from "./kafka-wire.ts";
 

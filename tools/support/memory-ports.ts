@@ -8,12 +8,12 @@
 
 import { Prng } from "../../src/core/base/prng.ts";
 import type { Ports } from "../../src/ports/ports.ts";
-import { SimNetwork } from "../sim/world/network/sim-network.ts";
-import { SimBucket } from "../sim/world/objects/sim-bucket.ts";
-import type { SimMeter } from "../sim/world/sim-meter.ts";
-import { type LogLine, SimNode } from "../sim/world/sim-node.ts";
-import { createIncarnation, type SimProcess } from "../sim/world/sim-ports.ts";
-import { World } from "../sim/world/world.ts";
+import { SimNetwork } from "../../src/simulation/world/network/sim-network.ts";
+import { SimBucket } from "../../src/simulation/world/objects/sim-bucket.ts";
+import type { SimMeter } from "../../src/simulation/world/sim-meter.ts";
+import { type LogLine, SimNode } from "../../src/simulation/world/sim-node.ts";
+import { createIncarnation, type SimProcess } from "../../src/simulation/world/sim-ports.ts";
+import { World } from "../../src/simulation/world/world.ts";
 
 export interface MemoryPortsOptions {
   /** Default 1. */

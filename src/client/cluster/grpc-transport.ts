@@ -8,6 +8,7 @@ import { abortedError, isDenied } from "../errors.ts";
 import { clientSecurity, type SecurityOptions } from "../security.ts";
 import { ChannelSecurity, type SharedSecurity } from "./channel-security.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
+import { RECONNECT_BACKOFF } from "./core/retry-delay.ts";
 import type {
   Calls,
   FetchRequest,
@@ -35,12 +36,6 @@ import { deserializer, methodPath, serializer } from "./wire.ts";
 const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 const LOGIN_CHECK_MS = 2_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
-
-/**
- * Backoff between connection attempts. gRPC's default of one second would leave a restarted broker
- * unused that long.
- */
-export const RECONNECT_BACKOFF = { minMs: 50, maxMs: 500 } as const;
 
 const CHANNEL_OPTIONS = {
   "grpc.max_receive_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,

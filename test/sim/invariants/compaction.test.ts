@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { type Batch, readBatchHeader, recordsSection } from "../../../src/core/record/batch.ts";
 import { BatchCompaction, batchOf } from "../../../src/core/record/batch-compaction.ts";
 import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../src/simulation/world/sim-timers.ts";
 import {
   bytesOf,
   type Fixture,
@@ -13,8 +15,6 @@ import {
 } from "../../../tools/sim/invariants/fixture.ts";
 import { cleanedIsCommitted } from "../../../tools/sim/invariants/partitions/p19-cleaned-committed.ts";
 import { compaction } from "../../../tools/sim/invariants/partitions/p20-compaction.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../../tools/sim/world/sim-timers.ts";
 
 // Each statement about the log cleaner is broken once on purpose, and once almost.
 

@@ -3,6 +3,7 @@ import { encodeKey, encodeValue } from "../../../src/core/group/consumer/records
 import { encodeGroupKey, encodeGroupValue } from "../../../src/core/group/offsets-topic/records.ts";
 import { OFFSETS_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   type Fixture,
   type Make,
@@ -16,7 +17,6 @@ import {
   consumerGroupLog,
   whatIsUnassigned,
 } from "../../../tools/sim/invariants/groups/g14-consumer-group-log.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about consumer groups is broken once on purpose, and once almost.
 

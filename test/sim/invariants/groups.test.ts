@@ -7,6 +7,7 @@ import {
 } from "../../../src/core/group/offsets-topic/records.ts";
 import { OFFSETS_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { GroupLedger } from "../../../tools/sim/clients/group-ledger.ts";
 import {
   type Fixture,
@@ -23,7 +24,6 @@ import { offsets } from "../../../tools/sim/invariants/groups/o1-offsets.ts";
 import { offsetsStay } from "../../../tools/sim/invariants/groups/o4-offsets-stay.ts";
 import type { CallOf, GroupAnswered } from "../../../tools/sim/observers/requests/group-calls.ts";
 import type { Invariant } from "../../../tools/sim/observers/run-context.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about groups is broken once on purpose, and once almost.
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { type Batch, readBatchHeader } from "../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
   type Fixture,
@@ -9,7 +10,6 @@ import {
   TOPIC,
 } from "../../../tools/sim/invariants/fixture.ts";
 import { producerState } from "../../../tools/sim/invariants/producers/i5-producer-state.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 const of = (id: number, epoch: number, base: number, sequence: number): MadeBatch => ({
   base,

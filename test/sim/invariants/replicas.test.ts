@@ -4,6 +4,7 @@ import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import type { FetchRefusal } from "../../../src/core/replica/messages.ts";
 import type { StreamedPartition } from "../../../src/server/broker/fetch/fetch-api.ts";
 import type { ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
   type Fixture,
@@ -38,7 +39,6 @@ import { recovery } from "../../../tools/sim/invariants/storage/s1-recovery.ts";
 import { durableReports } from "../../../tools/sim/invariants/storage/s2-durable-reports.ts";
 import { lostTail } from "../../../tools/sim/invariants/storage/s3-lost-tail.ts";
 import type { Fetching, ListCall, ProduceCall } from "../../../tools/sim/observers/run-context.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 // Each statement about replicas, producers and storage is broken once on purpose, and once almost.
 

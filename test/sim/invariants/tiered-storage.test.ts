@@ -4,6 +4,8 @@ import { splitBatches } from "../../../src/core/record/batch.ts";
 import { encodeDocument } from "../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../src/core/tier/log-object.ts";
+import { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { STORE_URL } from "../../../tools/sim/clients/tiered-plan.ts";
 import {
   bytesOf,
@@ -14,8 +16,6 @@ import {
 } from "../../../tools/sim/invariants/fixture.ts";
 import { tieredStorage } from "../../../tools/sim/invariants/storage/u-tiered-storage.ts";
 import type { RunContext } from "../../../tools/sim/observers/run-context.ts";
-import { SimBucket } from "../../../tools/sim/world/objects/sim-bucket.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 const AT = { topicId: TOPIC_ID, partition: 0 };
 const FOLDER = partitionFolder("cluster", AT);

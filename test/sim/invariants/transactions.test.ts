@@ -12,6 +12,7 @@ import { buildMarker } from "../../../src/core/record/markers.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { encodeKey, encodeValue } from "../../../src/core/transaction/records.ts";
 import type { StoredState } from "../../../src/core/transaction/transaction.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
   type Fixture,
@@ -24,7 +25,6 @@ import {
 import { coordinatorLog } from "../../../tools/sim/invariants/transactions/t2-coordinator-log.ts";
 import { markers } from "../../../tools/sim/invariants/transactions/t4-markers.ts";
 import { stableOffset } from "../../../tools/sim/invariants/transactions/t8-stable-offset.ts";
-import { crc32c } from "../../../tools/sim/world/sim-codecs.ts";
 
 const producerId = 7;
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
+import { DEFAULT_BUDGET, type World } from "../../../src/simulation/world/world.ts";
 import { cpuTimeMs, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
 import { timelineOf } from "../../../tools/sim/runner/timeline.ts";
 import { runWorld } from "../../../tools/sim/simulations/run-world.ts";
-import { DEFAULT_BUDGET, type World } from "../../../tools/sim/world/world.ts";
 
 test("the timeline has a column per broker that shows its state", () => {
   const lines = [

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { text, utf8 } from "../../../src/core/base/bytes.ts";
 import type { KeyValueStore } from "../../../src/ports/key-value-store.ts";
-import type { PowerLossShape } from "../../../tools/sim/world/disk/power-loss.ts";
+import type { PowerLossShape } from "../../../src/simulation/world/disk/power-loss.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 // Each fault of the disk does what its name says, and what is promised of stores holds under it.

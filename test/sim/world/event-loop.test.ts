@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { microtasks } from "../../../tools/sim/world/microtasks.ts";
+import { microtasks } from "../../../src/simulation/world/microtasks.ts";
 import {
   BudgetExhausted,
   DEFAULT_BUDGET,
   SimulationFailure,
   World,
-} from "../../../tools/sim/world/world.ts";
+} from "../../../src/simulation/world/world.ts";
 
 // The loop itself: order, microtasks between events, and that no run can go on for ever.
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { EventQueue } from "../../../tools/sim/world/event-queue.ts";
+import { EventQueue } from "../../../src/simulation/world/event-queue.ts";
 
 /** A delay in microseconds to push with, few so that they tie; or the first event is taken. */
 const steps = fc.array(fc.oneof(fc.nat(4), fc.nat(4), fc.constant("take" as const)), {

@@ -1,8 +1,12 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../src/core/base/prng.ts";
-import { bridge, isolate, majoritiesRing } from "../../../tools/sim/world/network/partitions.ts";
-import { drawDelayMs } from "../../../tools/sim/world/network/sim-links.ts";
-import { numbered, twoMachines } from "../../../tools/sim/world/network/two-machines.ts";
+import {
+  bridge,
+  isolate,
+  majoritiesRing,
+} from "../../../src/simulation/world/network/partitions.ts";
+import { drawDelayMs } from "../../../src/simulation/world/network/sim-links.ts";
+import { numbered, twoMachines } from "../../../tools/support/two-machines.ts";
 
 // Each fault of the network does what its name says, and nothing that a real stream cannot suffer.
 

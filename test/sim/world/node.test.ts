@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { numbered, twoMachines } from "../../../tools/sim/world/network/two-machines.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
+import { numbered, twoMachines } from "../../../tools/support/two-machines.ts";
 
 // Faults of processes and of their clocks.
 

@@ -3,7 +3,7 @@ import type { BrokerRegistration } from "../../../src/core/metadata/image.ts";
 import type { ClusterId } from "../../../src/core/model/ids.ts";
 import type { ObjectStore } from "../../../src/ports/object-store.ts";
 import { StoreGate } from "../../../src/server/tiering/store-gate.ts";
-import type { SimBucket } from "../../../tools/sim/world/objects/sim-bucket.ts";
+import type { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 const BYTES = [Uint8Array.of(1)];

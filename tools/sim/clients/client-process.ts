@@ -8,13 +8,13 @@ import type { ClientEnvironment } from "../../../src/client/environment.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
 import type { ByteStream } from "../../../src/ports/byte-streams.ts";
 import type { PeerAddress } from "../../../src/ports/peer-network.ts";
+import { simEnvironment } from "../../../src/simulation/transport/sim-environment.ts";
+import type { SimNetwork } from "../../../src/simulation/world/network/sim-network.ts";
+import { SimNode } from "../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../src/simulation/world/sim-ports.ts";
+import { describe, type World } from "../../../src/simulation/world/world.ts";
 import type { HistoryWriter } from "../../history/format.ts";
-import type { SimNetwork } from "../world/network/sim-network.ts";
-import { SimNode } from "../world/sim-node.ts";
-import { createIncarnation } from "../world/sim-ports.ts";
-import { describe, type World } from "../world/world.ts";
 import { SimByteStreams } from "./transport/sim-byte-streams.ts";
-import { SimTransport } from "./transport/sim-transport.ts";
 
 /** One life of a client. */
 export interface ClientInstance {
@@ -64,17 +64,15 @@ export class ClientMachine {
     if (this.#ending || this.running) return;
     const { live, name, network, prng, world } = this.#options;
     const { incarnation, ports } = createIncarnation(this.node, network);
-    const { clock, codecs, random, timers } = ports;
-    const transport = new SimTransport({ clock, network: ports.network, timers });
     this.#process = `${name}.${incarnation.boot}`;
     const streams = new SimByteStreams(ports.network);
     const machine = this;
     const instance: ClientInstance = {
       process: this.#process,
-      environment: { clock, timers, random, codecs, transport },
+      environment: simEnvironment(ports),
       connect: (to) => streams.connect(to),
       prng: prng.fork(this.#process),
-      sleep: (ms) => timers.sleep(ms),
+      sleep: (ms) => ports.timers.sleep(ms),
       get ending() {
         return machine.#ending;
       },

@@ -15,6 +15,7 @@ import type {
   StreamedPartition,
 } from "../../../src/server/broker/fetch/fetch-api.ts";
 import type { ProduceOne, ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observers/observation.ts";
 import type { PositionMap } from "../observers/position-map.ts";
 import { observedFetch } from "../observers/requests/observed-fetch.ts";
@@ -27,7 +28,6 @@ import {
   type RunContext,
 } from "../observers/run-context.ts";
 import { WatermarksByProcess } from "../observers/watermarks-by-process.ts";
-import type { Incarnation } from "../world/sim-node.ts";
 
 export interface Tap {
   readonly cluster: RunContext & Pick<InvariantHooks, "emit">;

@@ -4,12 +4,15 @@ import type { BrokerConfig, Listener } from "../../../src/config/broker-config.t
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
+import {
+  brokerName,
+  GRPC_PORT,
+  INTERNAL_PORT,
+  LOG_DIR,
+} from "../../../src/simulation/cluster/broker-settings.ts";
 
-export const INTERNAL_PORT = 9_392;
-const GRPC_PORT = 9_192;
 export const KAFKA_PORT = 9_092;
 export const SESSION_TIMEOUT_MS = 2_000;
-export const LOG_DIR = "/data";
 
 /** What a seed draws for `log.journal.max.bytes`. Small journals fill up and change files often. */
 export const JOURNAL_SIZES: readonly number[] = [0, 16_000, 200_000, 2 ** 26, 2 ** 26];
@@ -34,23 +37,11 @@ export interface ClusterShape {
   readonly kafkaListener?: boolean;
 }
 
-export function brokerName(id: number): string {
-  return `broker-${id}`;
-}
-
 export function brokerRack(id: number): string {
   return `rack-${id}`;
 }
 
-/** What clients begin with. */
-export function bootstrapServers(shape: ClusterShape): readonly string[] {
-  return Array.from(
-    { length: shape.brokersCount },
-    (_, index) => `${brokerName(index + 1)}:${GRPC_PORT}`,
-  );
-}
-
-/** The same for clients of Kafka's protocol. */
+/** The bootstrap servers for clients of Kafka's protocol. */
 export function kafkaServers(shape: ClusterShape): readonly string[] {
   return Array.from(
     { length: shape.brokersCount },

@@ -1,18 +1,22 @@
-/**
- * Production brokers on simulated machines. Whoever kills one may start it again; a process that
- * ends itself is started again by a supervisor, as an operator's would.
- */
+/** The simulated cluster, with the observers that feed the invariants. */
 
 import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import { AssertionError } from "../../../src/core/base/assert.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
-import type { Ports } from "../../../src/ports/ports.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
 import { parseDirectoryName } from "../../../src/server/storage/directory/replica-names.ts";
+import { brokerName, LOG_DIR } from "../../../src/simulation/cluster/broker-settings.ts";
+import type { RunningBroker, StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
+import { type SimBroker, SimCluster } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { SimListener } from "../../../src/simulation/transport/sim-grpc-listener.ts";
+import type { SimDisk } from "../../../src/simulation/world/disk/sim-disk.ts";
+import { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
+import type { Incarnation, LogLine } from "../../../src/simulation/world/sim-node.ts";
+import type { SimProcess } from "../../../src/simulation/world/sim-ports.ts";
+import type { World } from "../../../src/simulation/world/world.ts";
 import { ExposedWatermarks, tappedBroker } from "../clients/tapped-broker.ts";
-import type { SimListener } from "../clients/transport/sim-grpc-listener.ts";
 import { openSimListeners } from "../clients/transport/sim-listeners.ts";
 import { ObservedLogs } from "../observers/logs/observed-logs.ts";
 import { ObservedQuorum } from "../observers/logs/observed-quorum.ts";
@@ -27,23 +31,7 @@ import {
   partitionsOf,
   type RunContext,
 } from "../observers/run-context.ts";
-import type { SimDisk } from "../world/disk/sim-disk.ts";
-import { SimNetwork } from "../world/network/sim-network.ts";
-import { SimBucket } from "../world/objects/sim-bucket.ts";
-import { type Incarnation, type LogLine, SimNode } from "../world/sim-node.ts";
-import { createIncarnation } from "../world/sim-ports.ts";
-import { describe, type World } from "../world/world.ts";
-import {
-  brokerConfig,
-  brokerName,
-  type ClusterShape,
-  LOG_DIR,
-  SESSION_TIMEOUT_MS,
-} from "./cluster-config.ts";
-import type { RunningBroker } from "./running-broker.ts";
-
-/** Starts the production broker; a test of the checker may put a planted bug in between. */
-export type StartBroker = (ports: Ports, config: BrokerConfig) => Promise<RunningBroker>;
+import { brokerConfig, type ClusterShape, SESSION_TIMEOUT_MS } from "./cluster-config.ts";
 
 export interface ClusterOptions {
   readonly world: World;
@@ -51,30 +39,13 @@ export interface ClusterOptions {
   readonly startBroker: StartBroker;
 }
 
-export interface SimBroker {
-  readonly id: number;
-  readonly node: SimNode;
-  /** Undefined while it is down or starts. */
-  running: RunningBroker | undefined;
-  /** Where clients come in; undefined until it listens. */
-  listeners: SimListener | undefined;
-  /** The newest metadata that this incarnation has applied. */
-  image: MetadataImage | undefined;
-  /** Whether it is meant to be up. */
-  wanted: boolean;
-}
-
-const RESTART_MS = [200, 2_000] as const;
 const KEEPS_UNKNOWN = "keeping a replica that the metadata does not know";
 
-export class Cluster implements RunContext {
-  readonly world: World;
-  readonly network: SimNetwork;
+export class Cluster extends SimCluster implements RunContext {
   readonly logs = new ObservedLogs();
   readonly quorum = new ObservedQuorum();
   readonly states = new ObservedStates();
   readonly transactions = new ObservedTransactions();
-  readonly brokers: readonly SimBroker[];
   readonly shape: ClusterShape;
   readonly invariants: Invariant[] = [];
   readonly #shown = new ExposedWatermarks();
@@ -83,7 +54,6 @@ export class Cluster implements RunContext {
   /** Lines at level `error` that no fault explains end the run. */
   onLog: (line: LogLine) => void = () => {};
   readonly #startBroker: StartBroker;
-  readonly #prng;
   readonly #wiped = new Set<string>();
   /** Replicas whose deletion a snapshot hid from a restarted broker. It keeps them, and warns. */
   readonly #keptUnknown = new Set<string>();
@@ -93,14 +63,12 @@ export class Cluster implements RunContext {
 
   constructor(options: ClusterOptions) {
     const { world, shape } = options;
-    this.world = world;
+    super(world, (id) => brokerConfig(id, shape));
     this.shape = shape;
     this.#startBroker = options.startBroker;
-    this.#prng = world.prng.fork("cluster");
-    this.network = new SimNetwork(world, world.prng.fork("network"));
     this.#observation = new Observation(this, (text) => world.note(text));
     this.logs.isCompacted = (topicId) => isCompacted(this.newestImage(), topicId);
-    this.brokers = Array.from({ length: shape.brokersCount }, (_, index) => this.#make(index + 1));
+    while (this.brokers.length < shape.brokersCount) this.addBroker();
     world.observers.push(() => this.#observe());
     this.watch([this.#shown]);
   }
@@ -122,51 +90,8 @@ export class Cluster implements RunContext {
     this.#observation.hooks.emit(hook, ...args);
   }
 
-  broker(id: number): SimBroker {
-    const broker = this.brokers[id - 1];
-    if (broker === undefined) throw new Error(`there is no broker ${id}`);
-    return broker;
-  }
-
-  start(broker: SimBroker): void {
-    broker.wanted = true;
-    if (broker.node.incarnation !== undefined) return;
-    const config = brokerConfig(broker.id, this.shape);
-    const bucket = config.remote && SimBucket.at(this.world, config.remote.location.url);
-    const { incarnation, ports } = createIncarnation(broker.node, this.network, bucket);
-    this.world.note(`broker ${broker.id} starts, life ${incarnation.boot}`);
-    const { hooks } = this.#observation;
-    hooks.emit("onProcessStart", incarnation);
-    this.#startBroker(ports, config).then(
-      (started) => {
-        if (!incarnation.alive) return;
-        const running = { ...started, api: observedApi(started.api, incarnation, hooks) };
-        broker.running = running;
-        this.world.note(`broker ${broker.id} has started`);
-        this.#openListeners(broker, running, incarnation, ports);
-      },
-      (thrown: unknown) => {
-        if (!incarnation.alive) return;
-        this.world.note(`broker ${broker.id} could not start: ${describe(thrown)}`);
-        broker.node.crash();
-        this.#restartLater(broker);
-      },
-    );
-  }
-
-  /** Ends the process without a word. */
-  kill(broker: SimBroker, how: "crash" | "power loss"): void {
-    broker.wanted = false;
-    if (broker.node.incarnation === undefined) return;
-    this.world.note(`broker ${broker.id}: ${how}`);
-    if (how === "crash") broker.node.crash();
-    else broker.node.losePower();
-  }
-
-  /** A new, empty disk for a machine that is down. */
-  wipe(broker: SimBroker): void {
-    this.world.note(`broker ${broker.id}: disk wiped`);
-    broker.node.disk.wipe();
+  override wipe(broker: SimBroker): void {
+    super.wipe(broker);
     this.#wiped.add(broker.node.name);
   }
 
@@ -183,49 +108,6 @@ export class Cluster implements RunContext {
 
   get anyWiped(): boolean {
     return this.#wiped.size > 0;
-  }
-
-  /** Asks the process to stop; it exits once it has, and is cut off after `maxMs`. */
-  stop(broker: SimBroker, maxMs: number): void {
-    broker.wanted = false;
-    const { incarnation } = broker.node;
-    if (incarnation === undefined) return;
-    const { running } = broker;
-    if (running === undefined) {
-      this.kill(broker, "crash");
-      return;
-    }
-    this.world.note(`broker ${broker.id} is asked to stop`);
-    const end = (how: string): void => {
-      if (!incarnation.alive) return;
-      this.world.note(`broker ${broker.id} ${how}`);
-      broker.node.exit();
-      if (broker.wanted) this.start(broker);
-    };
-    // Leaders move while the listener still answers.
-    const stopped = running.stop().then(() => broker.listeners?.close());
-    stopped.then(
-      () => end("has stopped"),
-      (thrown: unknown) => {
-        if (!incarnation.alive) return;
-        // A disk that fails while its logs are closed makes an unclean stop; nothing else may.
-        if (broker.node.disk.faultsCount === 0) this.fail("a stop succeeds", describe(thrown));
-        end(`could not stop in order: ${String(thrown)}`);
-      },
-    );
-    this.world.schedule(maxMs, "stop deadline", () => end("was cut off while it stopped"));
-  }
-
-  pause(broker: SimBroker): void {
-    this.world.note(`broker ${broker.id} is paused`);
-    broker.node.pause();
-    this.network.nodePaused(broker.node);
-  }
-
-  resume(broker: SimBroker): void {
-    if (!broker.node.paused) return;
-    this.world.note(`broker ${broker.id} goes on`);
-    broker.node.resume();
   }
 
   newestImage(): MetadataImage {
@@ -279,7 +161,7 @@ export class Cluster implements RunContext {
     return this.brokers.find((broker) => broker.node.name === node);
   }
 
-  fail(invariant: string, detail: string): void {
+  override fail(invariant: string, detail: string): void {
     if (!this.excuse(invariant, detail)) this.world.fail(invariant, detail);
   }
 
@@ -356,44 +238,38 @@ export class Cluster implements RunContext {
     return lines.join("; ");
   }
 
-  #make(id: number): SimBroker {
-    const name = brokerName(id);
-    const node = new SimNode({ world: this.world, name, prng: this.world.prng.fork(name) });
-    const broker: SimBroker = {
-      id,
-      node,
-      running: undefined,
-      listeners: undefined,
-      image: undefined,
-      wanted: false,
-    };
-    this.network.attach(node);
+  protected override attach(broker: SimBroker): void {
+    super.attach(broker);
+    const { id, node } = broker;
     this.#observation.attach(node);
-    node.onEnd.push(() => {
-      broker.running = undefined;
-      broker.listeners = undefined;
-      broker.image = undefined;
-    });
     node.onLog = (line) => {
       const { topicId, partition } = line.fields;
       if (line.message === KEEPS_UNKNOWN) this.#keptUnknown.add(`${id} ${topicId}-${partition}`);
       this.onLog(line);
     };
-    node.onKilled = (reason) => {
-      this.world.note(`broker ${id} was killed: ${reason}`);
-      this.#restartLater(broker);
-    };
-    node.onFatal = (reason, cause) => {
-      const why = cause === undefined ? "" : ` (${describe(cause)})`;
-      this.world.note(`broker ${id} ended itself: ${reason}${why}`);
-      // A disk that fails may end it, and excuses no state that the program held to be impossible.
-      const isExcused = node.disk.faultsCount > 0 || this.#isRejectedAsDuplicate(cause);
-      if (!isExcused || isAssertion(cause)) {
-        this.fail("a broker does not end itself", reason + why);
-      }
-      this.#restartLater(broker);
-    };
-    return broker;
+  }
+
+  protected override launch(process: SimProcess, config: BrokerConfig): Promise<RunningBroker> {
+    this.emit("onProcessStart", process.incarnation);
+    return this.#startBroker(process.ports, config);
+  }
+
+  protected override wrap(started: RunningBroker, incarnation: Incarnation): RunningBroker {
+    return { ...started, api: observedApi(started.api, incarnation, this.#observation.hooks) };
+  }
+
+  protected override listen(
+    { api }: RunningBroker,
+    { incarnation, ports }: SimProcess,
+    config: BrokerConfig,
+  ): Promise<SimListener> {
+    const tap = { cluster: this, incarnation, placed: this.#placed, shown: this.#shown };
+    return openSimListeners({ broker: tappedBroker(api, tap), ports, config });
+  }
+
+  /** A disk that fails may end it, and excuses no state that the program held to be impossible. */
+  protected override mayEndItself({ node }: SimBroker, cause: unknown): boolean {
+    return (node.disk.faultsCount > 0 || this.#isRejectedAsDuplicate(cause)) && !isAssertion(cause);
   }
 
   /** A controller whose clock stands still cannot see the session of a former life run out. */
@@ -404,29 +280,6 @@ export class Cluster implements RunContext {
         this.quorumOf(node.name)?.role === "leader" &&
         node.clock.stoodStillWithin(SESSION_TIMEOUT_MS),
     );
-  }
-
-  #openListeners(
-    broker: SimBroker,
-    { api }: RunningBroker,
-    incarnation: Incarnation,
-    ports: Ports,
-  ): void {
-    const tap = { cluster: this, incarnation, placed: this.#placed, shown: this.#shown };
-    const config = brokerConfig(broker.id, this.shape);
-    openSimListeners({ broker: tappedBroker(api, tap), ports, config }).then(
-      (listeners) => {
-        if (incarnation.alive) broker.listeners = listeners;
-      },
-      (thrown: unknown) => this.fail("a listener opens", describe(thrown)),
-    );
-  }
-
-  #restartLater(broker: SimBroker): void {
-    const delay = this.#prng.between(...RESTART_MS);
-    this.world.schedule(delay, "supervisor", () => {
-      if (broker.wanted) this.start(broker);
-    });
   }
 
   /** Only those that ran in the event can have changed. */

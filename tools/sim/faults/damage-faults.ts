@@ -4,7 +4,7 @@
  * the promise covers it.
  */
 import { z } from "zod";
-import type { SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import { flipSomeBatch, flipSomeMetadata, flipSomeSnapshot, loseSomeMetadata } from "./damage.ts";
 import { defineFault, type FaultKind } from "./fault-kind.ts";
 import type { Stage } from "./stage.ts";

@@ -14,9 +14,9 @@ import {
   keyOffset,
   segmentBase,
 } from "../../../src/server/storage/segments/keys.ts";
-import type { SimBroker } from "../cluster/cluster.ts";
-import type { StoreState } from "../world/disk/store-state.ts";
-import { crc32c } from "../world/sim-codecs.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { StoreState } from "../../../src/simulation/world/disk/store-state.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 
 const LOGS = "/data/logs";
 const METADATA_LOG = "/data/raft";

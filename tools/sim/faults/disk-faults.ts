@@ -1,6 +1,6 @@
 /** Faults of disks and of the store on them; which shapes they take is the world's matter. */
 import { z } from "zod";
-import type { DiskFault } from "../world/disk/sim-disk.ts";
+import type { DiskFault } from "../../../src/simulation/world/disk/sim-disk.ts";
 import { defineFault, type FaultKind, ms } from "./fault-kind.ts";
 import { target } from "./target.ts";
 

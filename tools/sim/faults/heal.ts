@@ -4,7 +4,7 @@
  * cut off, or without a disk that takes what it is given, and the core must do without it.
  */
 import { Prng } from "../../../src/core/base/prng.ts";
-import type { SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import { partitionsOf } from "../observers/run-context.ts";
 import type { RestOfCluster } from "./plan.ts";
 import { linksBetween, type Stage } from "./stage.ts";

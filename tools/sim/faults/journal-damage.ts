@@ -1,10 +1,10 @@
 /** Damage to the journal of a machine that is down. */
 import type { Offset } from "../../../src/core/model/ids.ts";
 import { decodeFrames, encodeFrame } from "../../../src/server/storage/journal/frames.ts";
+import type { PlainFileNode } from "../../../src/simulation/world/disk/disk-tree.ts";
+import type { SimDisk } from "../../../src/simulation/world/disk/sim-disk.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { JOURNAL_PATH } from "../observers/logs/observed-journal.ts";
-import type { PlainFileNode } from "../world/disk/disk-tree.ts";
-import type { SimDisk } from "../world/disk/sim-disk.ts";
-import { crc32c } from "../world/sim-codecs.ts";
 
 function filesOf(disk: SimDisk): readonly PlainFileNode[] {
   return [...disk.below(JOURNAL_PATH)].flatMap(([, node]) => (node.type === "file" ? [node] : []));

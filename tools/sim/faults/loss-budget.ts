@@ -13,9 +13,10 @@
  * said so.
  */
 import { type PartitionIndex, partitionKey } from "../../../src/core/model/ids.ts";
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { LogLine } from "../../../src/simulation/world/sim-node.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { partitionByKey, partitionsOf } from "../observers/run-context.ts";
-import type { LogLine } from "../world/sim-node.ts";
 
 export interface LossBudgetOptions {
   readonly cluster: Cluster;

@@ -1,5 +1,7 @@
 /** Plays a plan of faults on a cluster, by the world's schedule, and ends them all when it heals. */
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { faultKind } from "./catalogue.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { chooseCore, healCore, healWhole } from "./heal.ts";

@@ -1,8 +1,8 @@
 /** Faults of the network between machines. Shapes of partitions after Jepsen's nemeses. */
 import { z } from "zod";
 import type { PeerChannel } from "../../../src/ports/peer-network.ts";
-import type { MessageAction } from "../world/network/message-faults.ts";
-import { bridge, majoritiesRing } from "../world/network/partitions.ts";
+import type { MessageAction } from "../../../src/simulation/world/network/message-faults.ts";
+import { bridge, majoritiesRing } from "../../../src/simulation/world/network/partitions.ts";
 import { defineFault, type FaultKind, ms } from "./fault-kind.ts";
 import type { Release, Stage } from "./stage.ts";
 import { target } from "./target.ts";

@@ -1,7 +1,7 @@
 /** Faults of processes and of machines' power. Parameters after reliability models of VOPR and Jepsen. */
 import { z } from "zod";
-import type { SimBroker } from "../cluster/cluster.ts";
-import type { PointKind } from "../world/crash-points.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { PointKind } from "../../../src/simulation/world/crash-points.ts";
 import { defineFault, type FaultDraw, type FaultKind, ms } from "./fault-kind.ts";
 import type { Stage } from "./stage.ts";
 import { target } from "./target.ts";

@@ -3,7 +3,7 @@
  * group's join and its sync, and a disk that is replaced while another one fails.
  */
 import { z } from "zod";
-import type { CrashAt } from "../world/crash-points.ts";
+import type { CrashAt } from "../../../src/simulation/world/crash-points.ts";
 import { defineFault, type FaultDraw, type FaultKind, ms } from "./fault-kind.ts";
 import { target } from "./target.ts";
 

@@ -2,15 +2,17 @@
  * The machines and links that faults act on. Faults may overlap, such as two cuts of one link, so
  * each acquires and releases its target. The target recovers at the last release.
  */
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
-import { type DiskLatency, QUIET_LATENCY } from "../world/disk/sim-disk.ts";
+
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import { type DiskLatency, QUIET_LATENCY } from "../../../src/simulation/world/disk/sim-disk.ts";
 import {
   type LinkName,
   type LinkQuality,
   type NetworkDelays,
   QUIET_DELAYS,
-} from "../world/network/sim-network.ts";
-import type { Incarnation } from "../world/sim-node.ts";
+} from "../../../src/simulation/world/network/sim-network.ts";
+import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import type { LossBudget } from "./loss-budget.ts";
 import type { Roles, Target } from "./target.ts";
 

@@ -6,7 +6,8 @@
  */
 import { z } from "zod";
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { partitionsOf } from "../observers/run-context.ts";
 
 export type Target =

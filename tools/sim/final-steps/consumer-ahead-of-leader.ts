@@ -8,7 +8,8 @@
 import type { ItemError } from "../../../src/core/metadata/commands.ts";
 import { NONE } from "../../../src/core/model/ids.ts";
 import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 
 const MAX_BYTES = 1_024;
 

@@ -5,10 +5,10 @@
 import type { Prng } from "../../../src/core/base/prng.ts";
 import type { ControllerRequestName } from "../../../src/core/metadata/commands.ts";
 import type { ControllerDown } from "../../../src/core/metadata/session-messages.ts";
+import { INTERNAL_PORT } from "../../../src/simulation/cluster/broker-settings.ts";
+import { SimNode } from "../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../src/simulation/world/sim-ports.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
-import { SimNode } from "../world/sim-node.ts";
-import { createIncarnation } from "../world/sim-ports.ts";
 
 const ANSWER_MS = 5_000;
 

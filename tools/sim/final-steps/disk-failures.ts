@@ -6,11 +6,11 @@
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import { encodeChecked } from "../../../src/server/storage/directory/checked-value.ts";
 import { batchKey } from "../../../src/server/storage/segments/keys.ts";
-import type { SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { loseJournaled } from "../faults/journal-damage.ts";
 import { isInJournalOnly, STATES_PATH } from "../observers/logs/observed-journal.ts";
 import { logEnd, partitionByKey } from "../observers/run-context.ts";
-import { crc32c } from "../world/sim-codecs.ts";
 import { askController } from "./controller-request.ts";
 import { type FinalStep, FirstPartition } from "./final-step.ts";
 

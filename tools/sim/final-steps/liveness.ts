@@ -9,7 +9,8 @@
  *   election timeout. A leader outside the core whose process ends is replaced at once, as designed.
  */
 
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { brokerConfig } from "../cluster/cluster-config.ts";
 import type { FaultPlan, RestOfCluster } from "../faults/plan.ts";
 import type { Stage } from "../faults/stage.ts";

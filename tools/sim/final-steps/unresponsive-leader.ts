@@ -2,7 +2,9 @@
  * L12: a leader stops responding while its process is alive and the rest of the cluster is healthy.
  * It freezes, its disk hangs or refuses writes, or it can reach only clients.
  */
-import type { Cluster, SimBroker } from "../cluster/cluster.ts";
+
+import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { linksBetween } from "../faults/stage.ts";
 import { partitionsOf, topicOfKey } from "../observers/run-context.ts";
 

@@ -2,9 +2,9 @@
 import { text } from "../../../src/core/base/bytes.ts";
 import { readBatchHeader, recordsSection } from "../../../src/core/record/batch.ts";
 import { decodeRecords } from "../../../src/core/record/records.ts";
+import { WALL_EPOCH_MS } from "../../../src/simulation/world/machine-clock.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ObservedBatch } from "../observers/logs/observed-batch.ts";
-import { WALL_EPOCH_MS } from "../world/machine-clock.ts";
 import { leaderLogs } from "./groups/q-share-records.ts";
 
 /** `open`: the client does not know whether the record is pending. */

@@ -30,14 +30,14 @@ import {
 } from "../../../src/server/storage/raft/codec.ts";
 import { encodeMark, type RaftMark } from "../../../src/server/storage/raft/mark.ts";
 import { batchKey, segmentName } from "../../../src/server/storage/segments/keys.ts";
+import type { StoreState } from "../../../src/simulation/world/disk/store-state.ts";
+import { microtasks } from "../../../src/simulation/world/microtasks.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
+import { World } from "../../../src/simulation/world/world.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import type { ObservedBatch } from "../observers/logs/observed-batch.ts";
 import type { Invariant, RunContext } from "../observers/run-context.ts";
-import type { StoreState } from "../world/disk/store-state.ts";
-import { microtasks } from "../world/microtasks.ts";
-import { crc32c } from "../world/sim-codecs.ts";
-import type { Incarnation } from "../world/sim-node.ts";
-import { World } from "../world/world.ts";
 
 export const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAA";
 export const KEY = `${TOPIC_ID}-0`;

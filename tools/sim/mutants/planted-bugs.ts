@@ -7,7 +7,7 @@ import type { ReplicationUp } from "../../../src/core/replica/messages.ts";
 import type { SlotFile } from "../../../src/ports/files.ts";
 import type { KeyValueStore, KeyValueStores } from "../../../src/ports/key-value-store.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import type { StartBroker } from "../cluster/cluster.ts";
+import type { StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
 
 export type PlantedBug = (ports: Ports) => Ports;
 

@@ -39,7 +39,7 @@ async function runSeed(seed: number): Promise<SimulationResult> {
       return (await import("../simulations/log-simulation.ts")).runLogSimulation({ seed });
     default: {
       const { startProductionBroker: startBroker } = await import(
-        "../cluster/production-broker.ts"
+        "../../../src/simulation/cluster/production-broker.ts"
       );
       return (await import("../simulations/cluster-simulation.ts")).runSimulation({
         seed,

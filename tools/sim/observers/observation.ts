@@ -10,9 +10,12 @@ import {
 } from "../../../src/core/metadata/image.ts";
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
-import type { RunningBroker } from "../cluster/running-broker.ts";
-import type { DeliveredMessage, SentMessage } from "../world/network/network-events.ts";
-import type { SimNode } from "../world/sim-node.ts";
+import type { RunningBroker } from "../../../src/simulation/cluster/running-broker.ts";
+import type {
+  DeliveredMessage,
+  SentMessage,
+} from "../../../src/simulation/world/network/network-events.ts";
+import type { SimNode } from "../../../src/simulation/world/sim-node.ts";
 import { ObservedMetadata } from "./logs/observed-metadata.ts";
 import { ControllerTap } from "./requests/controller-tap.ts";
 import type { Invariant, RunContext } from "./run-context.ts";

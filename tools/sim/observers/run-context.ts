@@ -36,12 +36,15 @@ import type {
   ShareResult,
 } from "../../../src/server/broker/share/share-api.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
-import type { SimDisk } from "../world/disk/sim-disk.ts";
-import type { SentMessage, StreamOfProcess } from "../world/network/network-events.ts";
-import type { SimNetwork } from "../world/network/sim-network.ts";
-import type { SimBucket } from "../world/objects/sim-bucket.ts";
-import type { Incarnation } from "../world/sim-node.ts";
-import type { World } from "../world/world.ts";
+import type { SimDisk } from "../../../src/simulation/world/disk/sim-disk.ts";
+import type {
+  SentMessage,
+  StreamOfProcess,
+} from "../../../src/simulation/world/network/network-events.ts";
+import type { SimNetwork } from "../../../src/simulation/world/network/sim-network.ts";
+import type { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
+import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
+import type { World } from "../../../src/simulation/world/world.ts";
 import type { ObservedBatch } from "./logs/observed-batch.ts";
 import type { LogObserver, ObservedLogs } from "./logs/observed-logs.ts";
 import type { CommittedEntry, ObservedQuorum, QuorumObserver } from "./logs/observed-quorum.ts";

@@ -2,7 +2,7 @@
 import { text } from "../../../src/core/base/bytes.ts";
 import { deleteHorizonOf, readBatchHeader } from "../../../src/core/record/batch.ts";
 import { CLEANED_SUFFIX } from "../../../src/server/storage/segments/swap.ts";
-import { LOG_DIR } from "../cluster/cluster-config.ts";
+import { LOG_DIR } from "../../../src/simulation/cluster/broker-settings.ts";
 import type { Invariant, RunContext } from "../observers/run-context.ts";
 import type { Hit } from "./probe-hit.ts";
 

@@ -1,4 +1,6 @@
 /** One run as plain data, so that it can be handed to another process; and how it is played. */
+
+import type { TimelineLine } from "../../../src/simulation/world/world.ts";
 import type { FaultPlan } from "../faults/plan.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation } from "../simulations/cluster-simulation.ts";
@@ -6,7 +8,6 @@ import { runLogSimulation } from "../simulations/log-simulation.ts";
 import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
-import type { TimelineLine } from "../world/world.ts";
 
 export const KINDS = ["cluster", "quorum", "raft", "log"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -60,7 +61,9 @@ export async function playJob(job: Job, options: PlayOptions): Promise<Simulatio
   if (kind === "log") {
     return runLogSimulation({ seed, ...(onNote === undefined ? {} : { onNote }) });
   }
-  const { startProductionBroker: startBroker } = await import("../cluster/production-broker.ts");
+  const { startProductionBroker: startBroker } = await import(
+    "../../../src/simulation/cluster/production-broker.ts"
+  );
   return runSimulation({ ...common, startBroker, verbose });
 }
 

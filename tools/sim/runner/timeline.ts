@@ -2,7 +2,7 @@
  * The last events of a run for people: one column per broker with what it is doing (up, starting,
  * down, paused), marked where the line is about it, and the line itself beside them.
  */
-import type { TimelineLine } from "../world/world.ts";
+import type { TimelineLine } from "../../../src/simulation/world/world.ts";
 
 type State = "down" | "starts" | "up" | "paused";
 

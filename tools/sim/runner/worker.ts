@@ -2,8 +2,9 @@
  * A child process that plays runs one after another. Runs are played in children so that one that
  * never comes back, or eats all memory, is a result like any other and not the end of a campaign.
  */
+
+import type { TimelineLine } from "../../../src/simulation/world/world.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
-import type { TimelineLine } from "../world/world.ts";
 import { type Job, type PlayOptions, playJob } from "./job.ts";
 import { noteLine } from "./timeline.ts";
 

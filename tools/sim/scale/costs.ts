@@ -1,5 +1,5 @@
 /** Adds up the real CPU time of two simulated machines, and the traffic of all of them. */
-import type { SentMessage } from "../world/network/network-events.ts";
+import type { SentMessage } from "../../../src/simulation/world/network/network-events.ts";
 
 export type Payer = "controller" | "broker";
 

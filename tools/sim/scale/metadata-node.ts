@@ -29,7 +29,7 @@ import type {
   MetadataStateMachine,
 } from "../../../src/server/quorum/metadata-log.ts";
 import { RaftDriver } from "../../../src/server/quorum/raft-driver.ts";
-import { INTERNAL_PORT } from "../cluster/cluster-config.ts";
+import { INTERNAL_PORT } from "../../../src/simulation/cluster/broker-settings.ts";
 import type { Census } from "./census.ts";
 import { CREATE_TIMEOUT_MS, type ScaleNode } from "./scale-node.ts";
 

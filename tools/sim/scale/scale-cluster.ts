@@ -4,11 +4,15 @@ import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { EMPTY_IMAGE } from "../../../src/core/metadata/image.ts";
 import { type BrokerEpoch, NONE } from "../../../src/core/model/ids.ts";
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
-import { brokerName, INTERNAL_PORT, LOG_DIR } from "../cluster/cluster-config.ts";
-import { SimNetwork } from "../world/network/sim-network.ts";
-import { SimNode } from "../world/sim-node.ts";
-import { createIncarnation } from "../world/sim-ports.ts";
-import { describe, type SimEvent, type World } from "../world/world.ts";
+import {
+  brokerName,
+  INTERNAL_PORT,
+  LOG_DIR,
+} from "../../../src/simulation/cluster/broker-settings.ts";
+import { SimNetwork } from "../../../src/simulation/world/network/sim-network.ts";
+import { SimNode } from "../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../src/simulation/world/sim-ports.ts";
+import { describe, type SimEvent, type World } from "../../../src/simulation/world/world.ts";
 import { Census } from "./census.ts";
 import { Costs } from "./costs.ts";
 import { dropPayloads, startMetadataNode } from "./metadata-node.ts";

@@ -1,6 +1,6 @@
 /** One large cluster goes through the failures that an operator expects, one after another. */
 import type { NewTopic } from "../../../src/core/metadata/commands.ts";
-import { World } from "../world/world.ts";
+import { World } from "../../../src/simulation/world/world.ts";
 import type { Spent } from "./costs.ts";
 import { type Machine, RACKS_COUNT, ScaleCluster, type ScaleShape } from "./scale-cluster.ts";
 import type { ScaleNode } from "./scale-node.ts";

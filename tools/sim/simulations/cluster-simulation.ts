@@ -5,6 +5,8 @@
  */
 
 import { Prng } from "../../../src/core/base/prng.ts";
+import type { StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
+import type { TimelineLine, World } from "../../../src/simulation/world/world.ts";
 import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
 import { ACL_PROPERTIES } from "../clients/programs/acl-users.ts";
 import { AclWorkload, seedHasAcls } from "../clients/programs/acl-workload.ts";
@@ -26,7 +28,7 @@ import {
   withConsumerProtocol,
   withTransactions,
 } from "../clients/workload-plan.ts";
-import { Cluster, type StartBroker } from "../cluster/cluster.ts";
+import { Cluster } from "../cluster/cluster.ts";
 import { type ClusterShape, drawProperties, JOURNAL_SIZES } from "../cluster/cluster-config.ts";
 import { FAULTS } from "../faults/catalogue.ts";
 import { ExcessLoss } from "../faults/excess-loss.ts";
@@ -53,7 +55,6 @@ import { highWatermarkTap } from "../observers/requests/high-watermark-tap.ts";
 import { partitionsOf } from "../observers/run-context.ts";
 import { watchProbes } from "../probes/probe-taps.ts";
 import type { ProbeCounts } from "../probes/probes.ts";
-import type { TimelineLine, World } from "../world/world.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
 
 export type { SimulationResult } from "./run-world.ts";

@@ -25,12 +25,12 @@ import type { ReplicaHead } from "../../../src/server/storage/directory/replica-
 import type { PartitionLog } from "../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../src/server/storage/manager/level-logs.ts";
 import { isBatchKey, keyOffset } from "../../../src/server/storage/segments/keys.ts";
-import { SimNetwork } from "../world/network/sim-network.ts";
-import { crc32c } from "../world/sim-codecs.ts";
-import { SimNode } from "../world/sim-node.ts";
-import { createIncarnation } from "../world/sim-ports.ts";
-import { WALL_EPOCH_MS } from "../world/sim-timers.ts";
-import { describe, type TimelineLine, type World } from "../world/world.ts";
+import { SimNetwork } from "../../../src/simulation/world/network/sim-network.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import { SimNode } from "../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../src/simulation/world/sim-ports.ts";
+import { WALL_EPOCH_MS } from "../../../src/simulation/world/sim-timers.ts";
+import { describe, type TimelineLine, type World } from "../../../src/simulation/world/world.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
 
 export interface LogSimulationOptions {

@@ -16,8 +16,10 @@ import type {
   MetadataStateMachine,
 } from "../../../src/server/quorum/metadata-log.ts";
 import { RaftDriver } from "../../../src/server/quorum/raft-driver.ts";
+import type { RunningBroker } from "../../../src/simulation/cluster/running-broker.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import type { TimelineLine, World } from "../../../src/simulation/world/world.ts";
 import { Cluster } from "../cluster/cluster.ts";
-import type { RunningBroker } from "../cluster/running-broker.ts";
 import { FAULTS } from "../faults/catalogue.ts";
 import { Nemesis } from "../faults/nemesis.ts";
 import { drawPlan, type FaultPlan } from "../faults/plan.ts";
@@ -26,8 +28,6 @@ import { quorumInvariants } from "../invariants/quorum.ts";
 import { type PlantedBug, withBug } from "../mutants/planted-bugs.ts";
 import { watchQuorumProbes } from "../probes/probe-taps.ts";
 import type { ProbeCounts } from "../probes/probes.ts";
-import { crc32c } from "../world/sim-codecs.ts";
-import type { TimelineLine, World } from "../world/world.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
 
 export interface QuorumSimulationOptions {

@@ -5,9 +5,9 @@
 import { AssertionError } from "../../../src/core/base/assert.ts";
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import { Prng } from "../../../src/core/base/prng.ts";
+import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import { describe, type TimelineLine } from "../../../src/simulation/world/world.ts";
 import { RaftWorld, type WorldFaults } from "../../support/raft-world.ts";
-import { crc32c } from "../world/sim-codecs.ts";
-import { describe, type TimelineLine } from "../world/world.ts";
 import type { SimulationResult } from "./run-world.ts";
 
 export interface RaftSimulationOptions {

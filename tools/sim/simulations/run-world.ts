@@ -3,9 +3,15 @@
  * result. A run that holds, one that breaks an invariant, and one that spent its budget before
  * either could be said are three different things.
  */
+
+import {
+  BudgetExhausted,
+  describe,
+  type TimelineLine,
+  World,
+} from "../../../src/simulation/world/world.ts";
 import type { HistoryLine } from "../../history/format.ts";
 import type { FaultPlan } from "../faults/plan.ts";
-import { BudgetExhausted, describe, type TimelineLine, World } from "../world/world.ts";
 
 export interface SimulationResult {
   readonly seed: number;

@@ -13,3 +13,9 @@ export interface RetryLimits {
 export function retryDelayMs(failingForMs: number, limits: RetryLimits): number {
   return Math.min(limits.maxMs, Math.max(limits.minMs, failingForMs / 8));
 }
+
+/**
+ * Backoff between connection attempts. gRPC's default of one second would leave a restarted broker
+ * unused that long.
+ */
+export const RECONNECT_BACKOFF = { minMs: 50, maxMs: 500 } as const;

@@ -9,7 +9,7 @@ import type {
   ProduceOne,
   ProduceResult,
 } from "../../../../src/server/broker/produce/produce-api.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { partition, sealedBatch } from "../../server/replication/cluster-image.ts";
 import { clientOf } from "./kafka-ask.ts";
 import { ID, IMAGE } from "./kafka-image.ts";

@@ -14,7 +14,7 @@ import {
 import { BatchCompaction, batchOf } from "../../../../src/core/record/batch-compaction.ts";
 import { DenseBatches, restOfBatch } from "../../../../src/core/record/dense-batches.ts";
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap } from "../../../../src/core/record/offset-map.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { type KeyedRecord, keyedBatch, recordsOf } from "../../../support/compaction.ts";
 
 const hex = (words: Uint32Array): string => Buffer.from(words.buffer).toString("hex");

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type Batch, hasValidCrc, recordsSection } from "../../../../src/core/record/batch.ts";
 import { visitRecords } from "../../../../src/core/record/records.ts";
 import { sliceBatch } from "../../../../src/core/record/slice-batch.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { makeBatch } from "../../../support/storage.ts";
 
 const batchOfFive = (): Batch => makeBatch({ baseOffset: 10, recordsCount: 5 });

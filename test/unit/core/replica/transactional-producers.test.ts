@@ -15,7 +15,7 @@ import {
   MAX_OPEN_TRANSACTIONS,
   ProducerStates,
 } from "../../../../src/core/replica/producer-states.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import {
   batchesOf,

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import { MetadataBarrier } from "../../../../src/server/broker/metadata-barrier.ts";
-import type { World } from "../../../../tools/sim/world/world.ts";
+import type { World } from "../../../../src/simulation/world/world.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 let world: World;

@@ -6,7 +6,7 @@ import type { Ports } from "../../../../src/ports/ports.ts";
 import { showPartitions } from "../../../../src/server/broker/metrics/partition-metrics.ts";
 import { Traffic } from "../../../../src/server/broker/metrics/traffic.ts";
 import { TimeSlices } from "../../../../src/server/scheduling/time-slices.ts";
-import { SimMeter } from "../../../../tools/sim/world/sim-meter.ts";
+import { SimMeter } from "../../../../src/simulation/world/sim-meter.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { image, partition, TOPIC_CONFIG } from "../replication/cluster-image.ts";
 import { MemoryLogs } from "../replication/memory-logs.ts";

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
-import { compressed as simCompressed } from "../../../../tools/sim/world/sim-codecs.ts";
+import { compressed as simCompressed } from "../../../../src/simulation/world/sim-codecs.ts";
 import { image, partition, TOPIC_CONFIG } from "../replication/cluster-image.ts";
 import { BrokerFixture } from "./broker-fixture.ts";
 

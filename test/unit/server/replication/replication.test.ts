@@ -6,7 +6,7 @@ import type { Batch } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../../src/core/replica/messages.ts";
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { image, partition } from "./cluster-image.ts";
 import { ReplicaCluster } from "./replica-cluster.ts";
 

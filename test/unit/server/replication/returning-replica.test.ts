@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { type Batch, isTransactional } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { batchesOf } from "../../../support/transaction-batches.ts";
 import { image, partition } from "./cluster-image.ts";
 import { ReplicaCluster } from "./replica-cluster.ts";

@@ -8,7 +8,7 @@ import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journa
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { compareReplicas, verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import {
   appendRecords,

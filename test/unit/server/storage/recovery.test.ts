@@ -11,7 +11,7 @@ import type {
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { batchKey, segmentName } from "../../../../src/server/storage/segments/keys.ts";
 import { compareReplicas, verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
-import { crc32c } from "../../../../tools/sim/world/sim-codecs.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import {
   appendRecords,

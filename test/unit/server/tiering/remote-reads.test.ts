@@ -10,7 +10,7 @@ import type { ChunkPlace } from "../../../../src/server/tiering/read/chunk.ts";
 import { ChunkCache, type Chunks } from "../../../../src/server/tiering/read/chunk-cache.ts";
 import { RemotePartition } from "../../../../src/server/tiering/read/remote-partition.ts";
 import { StoreReads } from "../../../../src/server/tiering/read/store-reads.ts";
-import type { SimBucket } from "../../../../tools/sim/world/objects/sim-bucket.ts";
+import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { baseOffsets, makeBatch } from "../../../support/storage.ts";
 

@@ -14,11 +14,12 @@ import { anonymousCaller } from "../../../../src/server/broker/caller.ts";
 import type { CallerApi } from "../../../../src/server/broker/caller-api.ts";
 import type { FetchStreamControl } from "../../../../src/server/broker/fetch/fetch-api.ts";
 import type { ProduceOne } from "../../../../src/server/broker/produce/produce-api.ts";
-import type { Cluster, SimBroker } from "../../cluster/cluster.ts";
+import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import { type Access, AclInvariants, type Applied, DENIED } from "../../invariants/a-acls.ts";
 import { keyByName, type ProduceCall } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 
 export const ADMIN = "User:admin";
 export const ACL_PROPERTIES: Readonly<Record<string, string>> = {

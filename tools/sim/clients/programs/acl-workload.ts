@@ -2,7 +2,8 @@
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import type { AclBinding } from "../../../../src/core/security/acl/binding.ts";
-import type { Cluster, SimBroker } from "../../cluster/cluster.ts";
+import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { AclUsers, ADMIN, type Outcome, topicAcl } from "./acl-users.ts";
 

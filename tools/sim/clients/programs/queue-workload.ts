@@ -6,10 +6,10 @@
 import { Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { checkHistory } from "../../../history/check.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { bootstrapServers } from "../../cluster/cluster-config.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { leaderLogs, ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState, storedStates } from "../../invariants/groups/q-share-state.ts";

@@ -1,9 +1,9 @@
 /** Clients that schedule and cancel records, also in transactions, on a topic of their own. */
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
+import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { bootstrapServers } from "../../cluster/cluster-config.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";

@@ -2,12 +2,12 @@
 
 import { KafkaServer } from "../../../../src/api/kafka/server.ts";
 import { type BrokerAccess, CallerApi } from "../../../../src/server/broker/caller-api.ts";
-import { SimByteStreams } from "./sim-byte-streams.ts";
 import {
   openSimGrpcListener,
   type SimListener,
   type SimListenerOptions,
-} from "./sim-grpc-listener.ts";
+} from "../../../../src/simulation/transport/sim-grpc-listener.ts";
+import { SimByteStreams } from "./sim-byte-streams.ts";
 
 export async function openSimListeners(
   options: SimListenerOptions & {

@@ -38,6 +38,8 @@ import {
   segmentName,
 } from "../../../../src/server/storage/segments/keys.ts";
 import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts";
+import { crc32c, decompressed } from "../../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { CompactedBatch, ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { saysItsProducer, swapOf } from "../../observers/logs/observed-compaction.ts";
 import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
@@ -52,8 +54,6 @@ import {
   type RunContext,
   topicOfKey,
 } from "../../observers/run-context.ts";
-import { crc32c, decompressed } from "../../world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 
 const STATEMENT = "P20 compaction";
 const CRC_FROM = 21;

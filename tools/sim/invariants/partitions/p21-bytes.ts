@@ -8,6 +8,7 @@
 
 import { isInternalTopic } from "../../../../src/core/model/internal-topics.ts";
 import { DELIVERY_HEADERS } from "../../../../src/core/model/schedules.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { kindOf } from "../../observers/logs/observed-outcomes.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
@@ -18,7 +19,6 @@ import {
   type RunContext,
   topicOfKey,
 } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
 
 const CRC_FROM = 21;
 const ATTRIBUTES_AT = 22;

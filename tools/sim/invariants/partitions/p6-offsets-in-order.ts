@@ -14,7 +14,7 @@ import {
   parseQuarantinedName,
 } from "../../../../src/server/storage/directory/replica-names.ts";
 import type { ReplicaName } from "../../../../src/server/storage/log-api.ts";
-import { LOG_DIR } from "../../cluster/cluster-config.ts";
+import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
 import {
   type Invariant,
   partitionByKey,

@@ -11,10 +11,10 @@ import { readInt64 } from "../../../../src/core/base/bytes.ts";
 import type { ErrorCode } from "../../../../src/core/model/errors.ts";
 import { NONE, type Offset } from "../../../../src/core/model/ids.ts";
 import { type BatchHeader, isTransactional } from "../../../../src/core/record/batch.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { saysItsProducer } from "../../observers/logs/observed-compaction.ts";
 import { type Invariant, logStart, type RunContext } from "../../observers/run-context.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 
 const REMEMBERED = 5;
 const MAX_TIMESTAMP_AT = 35;

@@ -9,11 +9,11 @@
 
 import { readInt64 } from "../../../../src/core/base/bytes.ts";
 import type { ProducerState } from "../../../../src/core/replica/producer-states.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { saysItsProducer } from "../../observers/logs/observed-compaction.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 
 const STATEMENT = "I5 producer state is the fold of the log";
 /** A log with more forgets those that were idle longest. */

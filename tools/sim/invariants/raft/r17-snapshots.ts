@@ -10,9 +10,9 @@
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import type { LogIndex } from "../../../../src/core/model/ids.ts";
 import type { SnapshotRequest } from "../../../../src/core/raft/messages.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedRaftLog, StoredSnapshot } from "../../observers/logs/observed-quorum.ts";
 import type { Invariant, MetadataStep, RunContext } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
 import { imageFingerprint } from "../controller/image-fingerprint.ts";
 
 export interface SnapshotsOptions {

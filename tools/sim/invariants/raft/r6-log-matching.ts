@@ -7,8 +7,8 @@
  */
 import type { LogIndex, Term } from "../../../../src/core/model/ids.ts";
 import type { EntryKind } from "../../../../src/core/raft/messages.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
 
 interface Known {
   readonly content: string;

@@ -5,9 +5,9 @@
  * KAFKA-3919 (offsets out of order).
  */
 import type { Offset } from "../../../../src/core/model/ids.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { type Invariant, partitionByKey, type RunContext } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
 
 const CRC_FROM = 21;
 

@@ -12,10 +12,10 @@ import { splitBatches } from "../../../../src/core/record/batch.ts";
 import { type DocumentKind, decodeDocument } from "../../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../../src/core/tier/keys.ts";
 import type { Manifest, ObjectEntry, Page } from "../../../../src/core/tier/manifest.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { parsePartitionKey } from "../../observers/partition-keys.ts";
 import { PositionMap } from "../../observers/position-map.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
 
 const KEPT = "U1 a record is local or in a committed object";
 const EQUAL = "U2 objects equal the committed log";

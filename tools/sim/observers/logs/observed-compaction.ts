@@ -10,9 +10,9 @@ import { decodeChecked } from "../../../../src/server/storage/directory/checked-
 import type { SegmentSwap } from "../../../../src/server/storage/directory/replica-states.ts";
 import { segmentName } from "../../../../src/server/storage/segments/keys.ts";
 import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts";
-import { LOG_DIR } from "../../cluster/cluster-config.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import type { SimNode } from "../../world/sim-node.ts";
+import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import type { CompactedBatch, ObservedBatch } from "./observed-batch.ts";
 
 /** Of one partition, on whichever machine. */

@@ -6,9 +6,9 @@ import { decodeChecked } from "../../../../src/server/storage/directory/checked-
 import { parseDirectoryName } from "../../../../src/server/storage/directory/replica-names.ts";
 import type { ReplicaHead } from "../../../../src/server/storage/directory/replica-states.ts";
 import { decodeFrames } from "../../../../src/server/storage/journal/frames.ts";
-import { LOG_DIR } from "../../cluster/cluster-config.ts";
-import type { SimDisk } from "../../world/disk/sim-disk.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
+import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
+import type { SimDisk } from "../../../../src/simulation/world/disk/sim-disk.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedBatch } from "./observed-batch.ts";
 
 export const JOURNAL_PATH = `${LOG_DIR}/journal`;

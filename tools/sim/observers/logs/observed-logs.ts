@@ -12,9 +12,9 @@ import {
   segmentBase,
 } from "../../../../src/server/storage/segments/keys.ts";
 import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts";
-import { parentOf } from "../../world/disk/disk-tree.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import type { SimNode } from "../../world/sim-node.ts";
+import { parentOf } from "../../../../src/simulation/world/disk/disk-tree.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import { cachedPartitionKey } from "../partition-keys.ts";
 import type { CompactedBatch, ObservedBatch } from "./observed-batch.ts";
 import { isSwappedOut, Originals } from "./observed-compaction.ts";

@@ -18,9 +18,9 @@ import {
   HARD_STATE_KEY,
 } from "../../../../src/server/storage/raft/codec.ts";
 import type { RaftMark } from "../../../../src/server/storage/raft/mark.ts";
-import { LOG_DIR } from "../../cluster/cluster-config.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import type { SimNode } from "../../world/sim-node.ts";
+import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 
 const RAFT_PATH = `${LOG_DIR}/raft`;
 const SNAPSHOTS_PATH = `${LOG_DIR}/snapshots`;

@@ -11,9 +11,9 @@ import {
 } from "../../../../src/server/storage/directory/durable-marks.ts";
 import type { ReplicaHead } from "../../../../src/server/storage/directory/replica-states.ts";
 import type { Checkpoint } from "../../../../src/server/storage/log/checkpoint.ts";
-import { LOG_DIR } from "../../cluster/cluster-config.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import type { SimNode } from "../../world/sim-node.ts";
+import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 
 const STATES_PATH = `${LOG_DIR}/broker`;
 const MARKS_PATH = `${LOG_DIR}/marks`;

@@ -10,7 +10,7 @@ import {
   readBatchHeader,
 } from "../../../../src/core/record/batch.ts";
 import { decodeRecords } from "../../../../src/core/record/records.ts";
-import { decompressed } from "../../world/sim-codecs.ts";
+import { decompressed } from "../../../../src/simulation/world/sim-codecs.ts";
 import { partitionsOf, type RunContext, topicOfKey } from "../run-context.ts";
 import type { ObservedLog } from "./observed-logs.ts";
 

@@ -7,7 +7,7 @@ import {
 import { decodeRecords } from "../../../../src/core/record/records.ts";
 import { decodeKey, decodeValue } from "../../../../src/core/transaction/records.ts";
 import type { Transaction } from "../../../../src/core/transaction/transaction.ts";
-import { decompressed } from "../../world/sim-codecs.ts";
+import { decompressed } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedBatch } from "./observed-batch.ts";
 
 export interface TransactionRecord {

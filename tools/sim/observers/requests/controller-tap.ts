@@ -3,7 +3,7 @@ import type {
   ControllerDown,
   ControllerUp,
 } from "../../../../src/core/metadata/session-messages.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import type { ControllerReply, ControllerRequest, RunContext, Where } from "../run-context.ts";
 
 export interface ControllerListener {

@@ -4,7 +4,7 @@
  * partitions by the handle that the follower chose when it began to fetch.
  */
 import type { ReplicationDown, ReplicationUp } from "../../../../src/core/replica/messages.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import { cachedPartitionKey } from "../partition-keys.ts";
 import type { Fetching, Invariant } from "../run-context.ts";
 

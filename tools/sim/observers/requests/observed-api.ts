@@ -21,7 +21,7 @@ import type {
   ProduceOne,
   ProduceResult,
 } from "../../../../src/server/broker/produce/produce-api.ts";
-import type { Incarnation } from "../../world/sim-node.ts";
+import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observation.ts";
 import { type FetchStarted, keyByName, type Where } from "../run-context.ts";
 import { observedFetch } from "./observed-fetch.ts";

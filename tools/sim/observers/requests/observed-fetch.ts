@@ -2,7 +2,7 @@ import type {
   PendingFetch,
   StreamedPartition,
 } from "../../../../src/server/broker/fetch/fetch-api.ts";
-import type { Incarnation } from "../../world/sim-node.ts";
+import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 
 /**
  * Tells what a fetch of Kafka's kind answers as if a stream had, so that the same invariants judge both

@@ -3,7 +3,7 @@ import type {
   DeletedGroup,
   GroupApi,
 } from "../../../../src/server/coordinator/groups/group-api.ts";
-import type { Incarnation } from "../../world/sim-node.ts";
+import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observation.ts";
 import type { CallName, Calls, GroupAnswered, GroupCalled } from "./group-calls.ts";
 

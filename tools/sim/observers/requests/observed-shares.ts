@@ -5,7 +5,7 @@ import type {
   ShareApi,
   ShareResult,
 } from "../../../../src/server/broker/share/share-api.ts";
-import type { Incarnation } from "../../world/sim-node.ts";
+import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observation.ts";
 
 export function observedShares(

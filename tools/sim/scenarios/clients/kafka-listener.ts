@@ -5,11 +5,12 @@ import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { splitBatches } from "../../../../src/core/record/batch.ts";
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
 import type { Ports } from "../../../../src/ports/ports.ts";
+import { brokerName } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { KafkaConnection } from "../../clients/kafka/kafka-connection.ts";
 import { SimByteStreams } from "../../clients/transport/sim-byte-streams.ts";
-import { brokerName, KAFKA_PORT } from "../../cluster/cluster-config.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
+import { KAFKA_PORT } from "../../cluster/cluster-config.ts";
 import { DEDICATED_CONTROLLER, scenario, TOPIC } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];

@@ -2,11 +2,11 @@
 import { Admin, Producer, type ProducerRecord } from "../../../../src/client/index.ts";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
-import { SimTransport } from "../../clients/transport/sim-transport.ts";
-import { bootstrapServers } from "../../cluster/cluster-config.ts";
+import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { SimTransport } from "../../../../src/simulation/transport/sim-transport.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { type Fate, ScheduleLedger } from "../../invariants/d-schedules.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
 

@@ -1,9 +1,9 @@
 /** The SDK's retries write each record once and in send order, across leader changes. */
 import { Producer } from "../../../../src/client/producer/producer.ts";
-import { SimTransport } from "../../clients/transport/sim-transport.ts";
-import { bootstrapServers } from "../../cluster/cluster-config.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
+import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { SimTransport } from "../../../../src/simulation/transport/sim-transport.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];

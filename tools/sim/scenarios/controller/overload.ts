@@ -1,6 +1,6 @@
 /** A slow machine makes the cluster slow. Leaders move only to brokers that are faster. */
 import type { BrokerId } from "../../../../src/core/model/ids.ts";
-import { QUIET_LATENCY } from "../../world/disk/sim-disk.ts";
+import { QUIET_LATENCY } from "../../../../src/simulation/world/disk/sim-disk.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
 import { stall } from "./stalls.ts";

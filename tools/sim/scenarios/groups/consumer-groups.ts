@@ -3,13 +3,14 @@ import { encodeNotes } from "../../../../src/client/consumer/group/core/leader-n
 import { LEAVE_EPOCH } from "../../../../src/core/group/consumer/calls.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
+import { brokerName } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { KafkaConnection } from "../../clients/kafka/kafka-connection.ts";
 import { SimByteStreams } from "../../clients/transport/sim-byte-streams.ts";
-import { brokerName, KAFKA_PORT } from "../../cluster/cluster-config.ts";
+import { KAFKA_PORT } from "../../cluster/cluster-config.ts";
 import { membershipRecords } from "../../observers/logs/membership-log.ts";
 import { coordinatorLogs } from "../../observers/logs/offsets-log.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
 import type { Scenario } from "../scenario.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import {

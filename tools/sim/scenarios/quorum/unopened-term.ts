@@ -1,7 +1,7 @@
 /** Redpanda #5090; Raft, section 8: what a new leader finds in its log may not be committed yet. */
 import type { ControllerDown } from "../../../../src/core/metadata/session-messages.ts";
 import type { RaftStreamMessage } from "../../../../src/core/raft/messages.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import { scenario } from "../script/script.ts";
 
 const REQUESTER = 4;

@@ -1,6 +1,6 @@
 /** KIP-853, and Ongaro's bug of 2015: a voter is replaced while leaders die at each step of it. */
 import type { RaftStreamMessage } from "../../../../src/core/raft/messages.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import { type Script, scenario } from "../script/script.ts";
 
 export const voterReplacement = scenario(

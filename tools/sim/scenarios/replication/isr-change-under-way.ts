@@ -1,6 +1,6 @@
 /** KIP-497, KIP-841: failures while the proposed ISR differs from the committed one. */
 import type { ControllerUp } from "../../../../src/core/metadata/session-messages.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
 
 const [CONTROLLER, A, B, C] = [1, 2, 3, 4];

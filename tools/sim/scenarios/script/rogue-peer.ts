@@ -5,8 +5,8 @@
 import type { ControllerRequestName } from "../../../../src/core/metadata/commands.ts";
 import type { ControllerDown } from "../../../../src/core/metadata/session-messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../../src/core/replica/messages.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import type { Script } from "./script.ts";
 
 const INTERNAL_PORT = 9_392;

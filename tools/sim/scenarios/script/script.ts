@@ -8,15 +8,16 @@ import type { BrokerConfig } from "../../../../src/config/broker-config.ts";
 import type { MetadataImage, PartitionImage } from "../../../../src/core/metadata/image.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../../src/core/model/ids.ts";
 import type { ReplicationUp } from "../../../../src/core/replica/messages.ts";
-import { Cluster, type SimBroker } from "../../cluster/cluster.ts";
-import { startProductionBroker } from "../../cluster/production-broker.ts";
+import { startProductionBroker } from "../../../../src/simulation/cluster/production-broker.ts";
+import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
+import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
+import type { LogLine } from "../../../../src/simulation/world/sim-node.ts";
+import { describe, World } from "../../../../src/simulation/world/world.ts";
+import { Cluster } from "../../cluster/cluster.ts";
 import { allInvariants } from "../../invariants/all.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
 import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
-import type { SentMessage } from "../../world/network/network-events.ts";
-import type { LogLine } from "../../world/sim-node.ts";
-import { describe, World } from "../../world/world.ts";
 import type { Scenario } from "../scenario.ts";
 import {
   type Read,

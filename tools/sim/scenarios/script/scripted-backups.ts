@@ -5,8 +5,8 @@ import type { Batch } from "../../../../src/core/record/batch.ts";
 import type { ObjectStore } from "../../../../src/ports/object-store.ts";
 import { verifyStep } from "../../../../src/server/tiering/backup/verify.ts";
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
-import type { SimBucket } from "../../world/objects/sim-bucket.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
+import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { Script } from "./script.ts";
 
 export const STORE = { "remote.log.storage.url": "s3://sim/backups?region=sim" } as const;

@@ -19,10 +19,10 @@ import {
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
 import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
 import type { FetchStreamControl } from "../../../../src/server/broker/fetch/fetch-api.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { partitionByKey } from "../../observers/run-context.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 
 export interface Sent {
   readonly value: string;

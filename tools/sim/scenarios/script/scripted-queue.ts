@@ -7,10 +7,10 @@ import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgemen
 import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
 import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
 import { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState } from "../../invariants/groups/q-share-state.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 import { type Script, TOPIC } from "./script.ts";
 import { DEDICATED_COORDINATOR, moveLeader } from "./scripted-transactions.ts";
 

@@ -7,6 +7,8 @@ import { topicByName } from "../../../../src/core/metadata/image.ts";
 import { toOttlaError } from "../../../../src/core/model/errors.ts";
 import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
 import type { KafkaClientOptions } from "../../clients/kafka/kafka-link.ts";
 import { KafkaReader } from "../../clients/kafka/kafka-reader.ts";
@@ -18,8 +20,6 @@ import {
 import { SimByteStreams } from "../../clients/transport/sim-byte-streams.ts";
 import { kafkaServers } from "../../cluster/cluster-config.ts";
 import { hangingIn } from "../../invariants/transactions/t8-stable-offset.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
 import { DEDICATED_CONTROLLER, type Script, TOPIC } from "./script.ts";
 
 /** Brokers 2, 3 and 4 hold the partition, and each coordinator's topic has one partition. */

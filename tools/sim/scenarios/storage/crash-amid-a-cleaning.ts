@@ -2,7 +2,7 @@
  * A broker dies at each step of a segment swap (`src/server/storage/segments/swap.ts`): the write, the sync,
  * the intent, the renames and the cleanup. P20 checks the log after the restart.
  */
-import type { CrashAt } from "../../world/crash-points.ts";
+import type { CrashAt } from "../../../../src/simulation/world/crash-points.ts";
 import { type Script, type ScriptShape, scenario } from "../script/script.ts";
 
 const COMPACTED: ScriptShape = {

@@ -2,10 +2,10 @@
 import { remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
 import type { BrokerId } from "../../../../src/core/model/ids.ts";
 import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { STORE_URL } from "../../clients/tiered-plan.ts";
 import { logStart } from "../../observers/run-context.ts";
-import type { SimBucket } from "../../world/objects/sim-bucket.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 import {

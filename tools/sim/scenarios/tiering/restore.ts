@@ -11,16 +11,16 @@ import {
   type RestoreOptions,
 } from "../../../../src/server/tiering/restore/restore.ts";
 import type { RestoreBatches } from "../../../../src/server/tiering/restore/target.ts";
-import { SimTransport } from "../../clients/transport/sim-transport.ts";
+import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { startProductionBroker } from "../../../../src/simulation/cluster/production-broker.ts";
+import { SimTransport } from "../../../../src/simulation/transport/sim-transport.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import { Cluster } from "../../cluster/cluster.ts";
-import { bootstrapServers } from "../../cluster/cluster-config.ts";
-import { startProductionBroker } from "../../cluster/production-broker.ts";
 import { allInvariants } from "../../invariants/all.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
 import { logStart } from "../../observers/run-context.ts";
-import { SimNode } from "../../world/sim-node.ts";
-import { createIncarnation } from "../../world/sim-ports.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import { batchesIn } from "../script/scripted-backups.ts";
 import {

@@ -13,8 +13,8 @@ import {
   type Footer,
 } from "../../../../src/core/tier/log-object.ts";
 import type { Manifest, ObjectEntry } from "../../../../src/core/tier/manifest.ts";
-import type { SimBucket } from "../../world/objects/sim-bucket.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
+import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { Script } from "../script/script.ts";
 import type { ScriptedProducer } from "../script/scripted-clients.ts";
 

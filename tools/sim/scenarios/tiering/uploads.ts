@@ -5,9 +5,9 @@ import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import { encodeDocument } from "../../../../src/core/tier/document.ts";
 import { pointId, pointsFolder } from "../../../../src/core/tier/keys.ts";
 import type { PointContents, PointSummary } from "../../../../src/core/tier/restore-point.ts";
-import type { SimBucket } from "../../world/objects/sim-bucket.ts";
-import { crc32c } from "../../world/sim-codecs.ts";
-import { WALL_EPOCH_MS } from "../../world/sim-timers.ts";
+import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { Scenario } from "../scenario.ts";
 import {
   DEDICATED_CONTROLLER,

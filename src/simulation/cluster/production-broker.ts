@@ -1,0 +1,14 @@
+/** The broker as it is shipped, on simulated ports. */
+import { Broker } from "../../server/broker/broker.ts";
+import type { StartBroker } from "./running-broker.ts";
+
+export const startProductionBroker: StartBroker = async (ports, config) => {
+  const api = await Broker.start(ports, config);
+  return {
+    api,
+    as: (caller) => api.as(caller),
+    quorum: () => api.quorumStatus(),
+    isReady: () => api.health().ready,
+    stop: () => api.shutdown(),
+  };
+};

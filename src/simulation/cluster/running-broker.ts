@@ -1,0 +1,20 @@
+/** What the simulator uses of a started broker. */
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { ListenerApi } from "../../server/broker/broker-api.ts";
+import type { BrokerAccess } from "../../server/broker/caller-api.ts";
+import type { MetadataLogStatus } from "../../server/quorum/metadata-log.ts";
+
+export interface RunningBroker {
+  readonly api: ListenerApi;
+  /** The operations behind the guard. `api` has no ACLs. */
+  readonly as?: BrokerAccess["as"];
+  /** How it sees the metadata quorum. */
+  readonly quorum?: () => MetadataLogStatus;
+  /** Whether it is registered in this life, and unfenced; where brokers register at all. */
+  readonly isReady?: () => boolean;
+  /** Controlled shutdown. */
+  stop(): Promise<void>;
+}
+
+export type StartBroker = (ports: Ports, config: BrokerConfig) => Promise<RunningBroker>;

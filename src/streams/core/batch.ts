@@ -1,0 +1,148 @@
+/**
+ * The events of one batch. Each operator handles the whole batch before the next one starts, but the
+ * results must not depend on where batches end. Every event therefore knows its cause, from which
+ * `interleave` restores the order that passing one record at a time, depth first, would give.
+ */
+import type { Row } from "./operator.ts";
+import type { Binary } from "./row-keys.ts";
+
+export interface Keyed {
+  readonly key: unknown;
+  /** The key's bytes, which decide whether two keys are equal. */
+  readonly id: Binary | null;
+}
+
+export interface Event extends Keyed {
+  readonly value: unknown;
+  readonly timestamp: number;
+  /** The index of the input record that caused the event, or -1. */
+  readonly input: number;
+  readonly cause: Event | undefined;
+  /** The step that emitted the event. Steps are numbered in the order of their definition. */
+  readonly step: number;
+  /** Increases with each event of the batch. */
+  readonly serial: number;
+  /** The passing of time produced it, so no input record is to blame if it fails. */
+  readonly isTimed: boolean;
+  /** For the update of a table, the row that the key had before. */
+  replaced: Row | undefined;
+}
+
+export const FAILED = Symbol("failed");
+
+export class Batch {
+  readonly dropped = { late: 0, null: 0 };
+  /** How long the task has had nothing to read. */
+  readonly idleMs: number;
+  /** Reports an error that an event caused. It throws unless the record can be dead-lettered. */
+  readonly fail: (event: Pick<Event, "input" | "isTimed">, error: unknown) => void;
+  #step = 0;
+  #serial = 0;
+  #events: Event[] = [];
+
+  constructor(idleMs: number, fail: Batch["fail"]) {
+    this.idleMs = idleMs;
+    this.fail = fail;
+  }
+
+  get step(): number {
+    return this.#step;
+  }
+
+  /** Returns the array that collects the step's events. */
+  begin(step: number): readonly Event[] {
+    this.#step = step;
+    this.#events = [];
+    return this.#events;
+  }
+
+  emitInput(input: number, keyed: Keyed, value: unknown, timestamp: number): void {
+    this.#push(undefined, input, keyed, value, timestamp, false);
+  }
+
+  emit(cause: Event, value: unknown, timestamp = cause.timestamp, keyed: Keyed = cause): Event {
+    return this.#push(cause, cause.input, keyed, value, timestamp, cause.isTimed);
+  }
+
+  /** `cause` is the event that advanced the time, if there is one. */
+  emitTimed(cause: Event | undefined, value: unknown, timestamp: number, keyed: Keyed): void {
+    this.#push(cause, cause?.input ?? -1, keyed, value, timestamp, true);
+  }
+
+  /** Calls one of the application's functions for an event. */
+  call<Result>(event: Event, action: () => Result): Result | typeof FAILED {
+    try {
+      return action();
+    } catch (error) {
+      this.fail(event, error);
+      return FAILED;
+    }
+  }
+
+  #push(
+    cause: Event | undefined,
+    input: number,
+    { key, id }: Keyed,
+    value: unknown,
+    timestamp: number,
+    isTimed: boolean,
+  ): Event {
+    const event: Event = {
+      key,
+      id,
+      value: value ?? null,
+      timestamp,
+      input,
+      cause,
+      step: this.#step,
+      serial: this.#serial++,
+      isTimed,
+      replaced: undefined,
+    };
+    this.#events.push(event);
+    return event;
+  }
+}
+
+export interface Arrival {
+  readonly event: Event;
+  readonly isLeft: boolean;
+}
+
+/** As a receiver, it stands for the moment of emission, when a table's row has already changed. */
+export const AT_EMISSION = -1;
+
+/** Orders the events of two steps by when they reach the steps that receive them. */
+export function interleave(
+  [left = [], right = []]: readonly (readonly Event[])[],
+  receiver: number,
+  rightReceiver = receiver,
+): Arrival[] {
+  const arrivals: Arrival[] = [];
+  let next = 0;
+  for (const event of left) {
+    while (next < right.length && compareEvents(right[next]!, event, rightReceiver, receiver) < 0) {
+      arrivals.push({ event: right[next++]!, isLeft: false });
+    }
+    arrivals.push({ event, isLeft: true });
+  }
+  while (next < right.length) arrivals.push({ event: right[next++]!, isLeft: false });
+  return arrivals;
+}
+
+export function compareEvents(
+  one: Event,
+  other: Event,
+  receiver = AT_EMISSION,
+  otherReceiver = AT_EMISSION,
+): number {
+  if (one.input !== other.input) return one.input - other.input;
+  const path = [...pathOf(one), receiver];
+  const otherPath = [...pathOf(other), otherReceiver];
+  const at = path.findIndex((part, index) => part !== otherPath[index]);
+  return at < 0 ? 0 : path[at]! - otherPath[at]!;
+}
+
+function pathOf(event: Event | undefined): number[] {
+  return event === undefined ? [] : [...pathOf(event.cause), event.step, event.serial];
+}

@@ -1,0 +1,83 @@
+/**
+ * The contract of an operator. It gets a whole batch, loads the rows of the batch's keys in one read,
+ * and then works through the events in order.
+ */
+import type { Batch, Event } from "./batch.ts";
+import type { Binary } from "./row-keys.ts";
+
+/**
+ * An operator yields whatever may have to be waited for: a read, or the result of a codec. Its host
+ * resumes it with the settled value, and does so synchronously if there is nothing to wait for.
+ */
+export type Steps<Result = void> = Generator<unknown, Result, unknown>;
+
+export interface Operator {
+  /** `inputs` has the events of each step that feeds this one. Results go to `batch.emit`. */
+  run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps;
+  /** More rows were due than one batch may handle. */
+  readonly hasBacklog?: boolean;
+}
+
+/** A codec that is bound to its topic. Both results must be yielded. */
+export interface Format {
+  encode(value: unknown): unknown;
+  decode(data: Binary): unknown;
+}
+
+/**
+ * Rows hold encoded values. A function therefore gets its own copy, which it may modify, and gets the
+ * same value whether or not the row has been on disk.
+ */
+export interface Row {
+  readonly timestamp: number;
+  readonly data: Binary;
+}
+
+/** One store, including its uncommitted changes. */
+export interface Rows {
+  load(keys: readonly Binary[]): Steps;
+  /** Loads about `limit` rows from the start of a range. */
+  loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange>;
+  /** The key must have been loaded or set in this batch. */
+  get(key: Binary): Row | undefined;
+  set(key: Binary, row: Row | undefined): void;
+}
+
+export interface LoadedRange {
+  /** Includes every key below `end` that has a row, in any order. */
+  readonly keys: readonly Binary[];
+  readonly end: Binary;
+}
+
+export interface Store {
+  readonly rows: Rows;
+  readonly key: Format;
+  readonly value: Format;
+}
+
+/** The second argument of a step's function. */
+export interface RecordInfo<Key> {
+  readonly key: Key;
+  /** In ms since the Unix epoch. */
+  readonly timestamp: number;
+}
+
+export type Mapper<Result = unknown> = (value: unknown, info: RecordInfo<unknown>) => Result;
+export type Joiner = (left: unknown, right: unknown) => unknown;
+
+export interface Aggregator {
+  initial(): unknown;
+  add(aggregate: unknown, value: unknown, info: RecordInfo<unknown>): unknown;
+}
+
+/** The aggregate of one key in one window. */
+export interface Windowed<Value> {
+  readonly startMs: number;
+  /** Exclusive for a time window. For a session, the timestamp of its last record. */
+  readonly endMs: number;
+  readonly value: Value;
+}
+
+export function infoOf({ key, timestamp }: Event): RecordInfo<unknown> {
+  return { key, timestamp };
+}

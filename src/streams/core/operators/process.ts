@@ -1,0 +1,130 @@
+/**
+ * Runs the application's handlers with a state and one timer for each key. A key's row has the timer
+ * as its timestamp, and an empty timed row puts the timer in order among those of other keys.
+ */
+import { type Batch, type Event, FAILED } from "../batch.ts";
+import { DueRows } from "../due-rows.ts";
+import { EventTime } from "../event-time.ts";
+import type { Operator, RecordInfo, Steps, Store } from "../operator.ts";
+import { afterNumbers, type Binary, keyedRow, timedRow } from "../row-keys.ts";
+import { loadKeys } from "./tables.ts";
+
+export interface ProcessContext<Key, State> extends RecordInfo<Key> {
+  readonly state: State | undefined;
+  /** When the key's timer fires, if it has one. */
+  readonly timerMs: number | undefined;
+}
+
+/** A field that is left out changes nothing. */
+export interface ProcessResult<State, Output> {
+  /** Null deletes the state. */
+  readonly state?: State | null | undefined;
+  /** The event time at which `onTimer` runs. It replaces the key's timer, and null cancels that. */
+  readonly timerMs?: number | null | undefined;
+  readonly emit?: readonly Output[] | undefined;
+}
+
+type Context = ProcessContext<unknown, unknown>;
+type Result = ProcessResult<unknown, unknown>;
+
+export interface Handlers {
+  onRecord(value: unknown, context: Context): Result;
+  onTimer(context: Context): Result;
+}
+
+const NO_TIMER = -1;
+/** Precedes a state's bytes, which may be empty. */
+const HAS_STATE = "s";
+
+export class Process implements Operator {
+  readonly #store: Store;
+  readonly #handlers: Handlers;
+  readonly #time: EventTime;
+  readonly #timers: DueRows;
+
+  constructor(store: Store, handlers: Handlers) {
+    this.#store = store;
+    this.#handlers = handlers;
+    this.#time = new EventTime(store.rows);
+    this.#timers = new DueRows(store.rows);
+  }
+
+  get hasBacklog(): boolean {
+    return this.#timers.hasBacklog;
+  }
+
+  *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
+    const endTimeMs = yield* this.#time.load(events);
+    const due = yield* this.#timers.load(timedRow(endTimeMs + 1));
+    yield* this.#store.rows.load(due.map((key) => keyedRow(afterNumbers(key, 1))));
+    yield* loadKeys(this.#store, events);
+    yield* this.#fireDue(batch, undefined);
+    for (const event of events) {
+      const { id, key, timestamp } = event;
+      if (id === null) {
+        batch.dropped.null++;
+        continue;
+      }
+      this.#time.observe(timestamp);
+      yield* this.#fireDue(batch, event);
+      // The key's own timer must precede its record, even if that timer is in the backlog.
+      if ((this.#timerOf(id) ?? Infinity) <= this.#time.nowMs) yield* this.#fire(batch, event, id);
+      const context = {
+        key,
+        timestamp,
+        state: yield this.#stateOf(id),
+        timerMs: this.#timerOf(id),
+      };
+      const result = batch.call(event, () => this.#handlers.onRecord(event.value, context));
+      if (result === FAILED) continue;
+      yield* this.#save(id, result);
+      for (const value of result.emit ?? []) batch.emit(event, value);
+      yield* this.#fireDue(batch, event);
+    }
+    this.#time.save();
+  }
+
+  *#fireDue(batch: Batch, cause: Event | undefined): Steps {
+    const boundMs = this.#time.nowMs + 1;
+    for (let due = this.#timers.take(boundMs); due; due = this.#timers.take(boundMs)) {
+      yield* this.#fire(batch, cause, afterNumbers(due, 1));
+    }
+  }
+
+  *#fire(batch: Batch, cause: Event | undefined, id: Binary): Steps {
+    const timestamp = this.#timerOf(id)!;
+    const key = yield this.#store.key.decode(id);
+    const context = { key, timestamp, state: yield this.#stateOf(id), timerMs: undefined };
+    const { emit = [], state, timerMs = null } = this.#handlers.onTimer(context);
+    // A periodic timer skips the periods that a jump in time has passed, which could be billions.
+    const nextMs = timerMs === null ? null : Math.max(timerMs, this.#time.nowMs + 1);
+    yield* this.#save(id, { state, timerMs: nextMs });
+    for (const value of emit) batch.emitTimed(cause, value, timestamp, { id, key });
+  }
+
+  #timerOf(id: Binary): number | undefined {
+    const timerMs = this.#store.rows.get(keyedRow(id))?.timestamp;
+    return timerMs === NO_TIMER ? undefined : timerMs;
+  }
+
+  #stateOf(id: Binary): unknown {
+    const data = this.#store.rows.get(keyedRow(id))?.data;
+    return data ? this.#store.value.decode(data.slice(HAS_STATE.length)) : undefined;
+  }
+
+  *#save(id: Binary, { state, timerMs }: Result): Steps {
+    const { rows, value: format } = this.#store;
+    const before = rows.get(keyedRow(id)) ?? { timestamp: NO_TIMER, data: "" };
+    const timestamp = timerMs === undefined ? before.timestamp : (timerMs ?? NO_TIMER);
+    let { data } = before;
+    if (state === null) data = "";
+    else if (state !== undefined) data = HAS_STATE + ((yield format.encode(state)) as Binary);
+    if (timestamp === before.timestamp && data === before.data) return;
+    rows.set(keyedRow(id), timestamp === NO_TIMER && data === "" ? undefined : { timestamp, data });
+    if (timestamp === before.timestamp) return;
+    if (before.timestamp !== NO_TIMER) rows.set(timedRow(before.timestamp, id), undefined);
+    if (timestamp === NO_TIMER) return;
+    rows.set(timedRow(timestamp, id), { timestamp, data: "" });
+    this.#timers.add(timedRow(timestamp, id));
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Aggregates in session windows. A session's row has the key (end, start, record key), and each record
+ * key lists its sessions by ascending end. A session is deleted when it closes.
+ */
+import { type Batch, type Event, FAILED } from "../batch.ts";
+import { DueRows } from "../due-rows.ts";
+import { EventTime } from "../event-time.ts";
+import { KeyLists } from "../key-lists.ts";
+import {
+  type Aggregator,
+  infoOf,
+  type Joiner,
+  type Operator,
+  type Rows,
+  type Steps,
+  type Store,
+  type Windowed,
+} from "../operator.ts";
+import { afterNumbers, type Binary, numberOf, sortable, timedRow } from "../row-keys.ts";
+import { Final } from "./stateless.ts";
+
+export interface SessionWindows {
+  readonly gapMs: number;
+  readonly graceMs: number;
+  readonly closeAfterIdleMs: number | undefined;
+}
+
+export interface SessionAggregator extends Aggregator {
+  readonly merge: Joiner;
+}
+
+type Span = readonly [startMs: number, endMs: number];
+
+const rowOf = (id: Binary, [startMs, endMs]: Span): Binary =>
+  timedRow(endMs, sortable(startMs) + id);
+
+function overlapping(spans: readonly Span[], fromMs: number, toMs: number): Span[] {
+  return spans.filter(([startMs, endMs]) => endMs >= fromMs && startMs <= toMs);
+}
+
+export class SessionAggregate implements Operator {
+  readonly #store: Store;
+  readonly #gapMs: number;
+  /** A session stays open until the time is more than this far past its end. */
+  readonly #openForMs: number;
+  readonly #aggregator: SessionAggregator;
+  readonly #time: EventTime;
+  readonly #closing: DueRows;
+  readonly #spans: KeyLists<Span>;
+
+  constructor(store: Store, windows: SessionWindows, aggregator: SessionAggregator) {
+    this.#store = store;
+    this.#gapMs = windows.gapMs;
+    this.#openForMs = windows.gapMs + windows.graceMs;
+    this.#aggregator = aggregator;
+    const limitMs = this.#openForMs + 1;
+    this.#time = new EventTime(store.rows, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#closing = new DueRows(store.rows);
+    this.#spans = new KeyLists(store.rows);
+  }
+
+  get hasBacklog(): boolean {
+    return this.#closing.hasBacklog;
+  }
+
+  *run(batch: Batch, [all = []]: readonly (readonly Event[])[]): Steps {
+    const events = all.filter(({ id }) => id !== null);
+    batch.dropped.null += all.length - events.length;
+    const endTimeMs = yield* this.#time.load(events, batch.idleMs);
+    const due = yield* this.#closing.load(timedRow(endTimeMs - this.#openForMs));
+    yield* this.#spans.load([
+      ...events.map(({ id }) => id!),
+      ...due.map((key) => afterNumbers(key, 2)),
+    ]);
+    yield* this.#store.rows.load(
+      events.flatMap((event) => this.#touchedBy(event).map((span) => rowOf(event.id!, span))),
+    );
+    yield* this.#close(batch, undefined);
+    for (const event of events) {
+      this.#time.observe(event.timestamp);
+      yield* this.#add(batch, event, event.id!);
+      yield* this.#close(batch, event);
+    }
+    this.#spans.save();
+    this.#time.save();
+  }
+
+  #touchedBy({ id, timestamp }: Event): Span[] {
+    const fromMs = Math.max(timestamp - this.#gapMs, this.#time.nowMs - this.#openForMs);
+    return overlapping(this.#spans.of(id!), fromMs, timestamp + this.#gapMs);
+  }
+
+  *#add(batch: Batch, event: Event, id: Binary): Steps {
+    const { rows, value: format } = this.#store;
+    const { add, initial, merge } = this.#aggregator;
+    const touched = this.#touchedBy(event);
+    const startMs = Math.min(event.timestamp, ...touched.map(([start]) => start));
+    const endMs = Math.max(event.timestamp, ...touched.map(([, end]) => end));
+    if (endMs + this.#openForMs < this.#time.nowMs) {
+      batch.dropped.late++;
+      return;
+    }
+    const parts: unknown[] = [];
+    for (const span of touched) parts.push(yield format.decode(rows.get(rowOf(id, span))!.data));
+    const value = batch.call(event, () => {
+      const before = parts.length === 0 ? initial() : parts.reduce((one, two) => merge(one, two));
+      return add(before, event.value, infoOf(event));
+    });
+    if (value === FAILED) return;
+    const spans = this.#spans.of(id);
+    for (const span of touched) {
+      rows.set(rowOf(id, span), undefined);
+      spans.splice(spans.indexOf(span), 1);
+      if (startMs === endMs) continue;
+      batch.emit(event, { startMs: span[0], endMs: span[1], value: null }, span[1]);
+    }
+    spans.splice(spans.findLastIndex(([, end]) => end < endMs) + 1, 0, [startMs, endMs]);
+    const key = rowOf(id, [startMs, endMs]);
+    rows.set(key, { timestamp: endMs, data: (yield format.encode(value)) as Binary });
+    this.#closing.add(key);
+    batch.emit(event, { startMs, endMs, value }, endMs);
+  }
+
+  *#close(batch: Batch, cause: Event | undefined): Steps {
+    const store = this.#store;
+    for (;;) {
+      const due = this.#closing.take(this.#time.nowMs - this.#openForMs);
+      if (due === undefined) return;
+      const { data, timestamp: endMs } = store.rows.get(due)!;
+      const id = afterNumbers(due, 2);
+      store.rows.set(due, undefined);
+      this.#spans.of(id).shift();
+      const result = { startMs: numberOf(due, 1), endMs, value: yield store.value.decode(data) };
+      batch.emitTimed(cause, new Final(result), endMs, { id, key: yield store.key.decode(id) });
+    }
+  }
+}
+
+/**
+ * The key's open sessions that overlap the range, oldest first. Undefined if a commit replaced one of
+ * them between the two reads.
+ */
+export function* findSessions(
+  rows: Rows,
+  id: Binary,
+  { fromMs, toMs }: Readonly<Record<"fromMs" | "toMs", number>>,
+): Steps<Windowed<Binary>[] | undefined> {
+  const lists = new KeyLists<Span>(rows);
+  yield* lists.load([id]);
+  const spans = overlapping(lists.of(id), fromMs, toMs);
+  yield* rows.load(spans.map((span) => rowOf(id, span)));
+  const found = spans.map((span) => rows.get(rowOf(id, span)));
+  if (found.includes(undefined)) return undefined;
+  return spans.map(([startMs, endMs], index) => ({ startMs, endMs, value: found[index]!.data }));
+}

@@ -1,0 +1,144 @@
+/**
+ * Joins two streams within a time difference. An input's row has the key (timestamp, n, side, record
+ * key), where n tells equal timestamps apart. Each side of a record key lists its timestamps in order.
+ */
+import { type Arrival, type Batch, type Event, FAILED, interleave } from "../batch.ts";
+import { DueRows } from "../due-rows.ts";
+import { EventTime } from "../event-time.ts";
+import { KeyLists } from "../key-lists.ts";
+import type { Format, Operator, Rows, Steps } from "../operator.ts";
+import { afterNumbers, type Binary, sortable, timedRow } from "../row-keys.ts";
+import type { JoinRule } from "./tables.ts";
+
+export interface StreamJoinRule extends JoinRule {
+  readonly withinMs: number;
+  readonly graceMs: number;
+}
+
+export interface JoinStore {
+  readonly rows: Rows;
+  readonly key: Format;
+  readonly left: Format;
+  readonly right: Format;
+}
+
+/** A row's data starts with one of these. An unmatched row is joined with null when it expires. */
+const UNMATCHED = "u";
+const SETTLED = "s";
+
+const sideOf = (isLeft: boolean, id: Binary): Binary => (isLeft ? "l" : "r") + id;
+
+export class StreamJoin implements Operator {
+  readonly #store: JoinStore;
+  readonly #rule: StreamJoinRule;
+  readonly #time: EventTime;
+  readonly #expiring: DueRows;
+  readonly #timestamps: KeyLists<number>;
+
+  constructor(store: JoinStore, rule: StreamJoinRule) {
+    this.#store = store;
+    this.#rule = rule;
+    this.#time = new EventTime(store.rows);
+    this.#expiring = new DueRows(store.rows);
+    this.#timestamps = new KeyLists(store.rows);
+  }
+
+  get hasBacklog(): boolean {
+    return this.#expiring.hasBacklog;
+  }
+
+  *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
+    const { graceMs, isLeftJoin, joiner } = this.#rule;
+    const arrivals = interleave(inputs, batch.step);
+    yield* this.#load(arrivals.filter(({ event }) => event.id !== null && event.value !== null));
+    yield* this.#expire(batch, undefined);
+    for (const arrival of arrivals) {
+      const { event, isLeft } = arrival;
+      if (event.value === null || (event.id === null && !(isLeft && isLeftJoin))) {
+        batch.dropped.null++;
+      } else if (event.id === null) {
+        const value = batch.call(event, () => joiner(event.value, null));
+        if (value !== FAILED) batch.emit(event, value);
+      } else if (event.timestamp + graceMs < this.#time.nowMs) {
+        batch.dropped.late++;
+      } else {
+        this.#time.observe(event.timestamp);
+        yield* this.#expire(batch, event);
+        yield* this.#join(batch, arrival);
+      }
+    }
+    this.#timestamps.save();
+    this.#time.save();
+  }
+
+  *#load(arrivals: readonly Arrival[]): Steps {
+    const { graceMs, withinMs } = this.#rule;
+    const events = arrivals.map(({ event }) => event);
+    const endTimeMs = yield* this.#time.load(events);
+    const due = yield* this.#expiring.load(timedRow(endTimeMs - withinMs - graceMs));
+    yield* this.#timestamps.load([
+      ...events.flatMap(({ id }) => [sideOf(true, id!), sideOf(false, id!)]),
+      ...due.map((key) => afterNumbers(key, 2)),
+    ]);
+    yield* this.#store.rows.load(arrivals.flatMap((arrival) => this.#partnersOf(arrival)));
+  }
+
+  #partnersOf({ event, isLeft }: Arrival): Binary[] {
+    const side = sideOf(!isLeft, event.id!);
+    const timestamps = this.#timestamps.of(side);
+    const keys: Binary[] = [];
+    let nth = 0;
+    timestamps.forEach((timestamp, index) => {
+      if (Math.abs(timestamp - event.timestamp) > this.#rule.withinMs) return;
+      nth = timestamp === timestamps[index - 1] ? nth + 1 : 0;
+      keys.push(timedRow(timestamp, sortable(nth) + side));
+    });
+    return keys;
+  }
+
+  *#join(batch: Batch, arrival: Arrival): Steps {
+    const { event, isLeft } = arrival;
+    const { left, right, rows } = this.#store;
+    const { isLeftJoin, joiner } = this.#rule;
+    const partners = this.#partnersOf(arrival);
+    const mark = isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
+    this.#keep(arrival, mark + ((yield (isLeft ? left : right).encode(event.value)) as Binary));
+    for (const key of partners) {
+      const { data, timestamp } = rows.get(key)!;
+      if (data[0] === UNMATCHED) rows.set(key, { timestamp, data: SETTLED + data.slice(1) });
+      const partner = yield (isLeft ? right : left).decode(data.slice(1));
+      const value = batch.call(event, () =>
+        isLeft ? joiner(event.value, partner) : joiner(partner, event.value),
+      );
+      if (value !== FAILED) batch.emit(event, value, Math.max(timestamp, event.timestamp));
+    }
+  }
+
+  #keep({ event: { id, timestamp }, isLeft }: Arrival, data: Binary): void {
+    const side = sideOf(isLeft, id!);
+    const timestamps = this.#timestamps.of(side);
+    const last = timestamps.findLastIndex((each) => each <= timestamp);
+    const nth = last - timestamps.findLastIndex((each) => each < timestamp);
+    timestamps.splice(last + 1, 0, timestamp);
+    const key = timedRow(timestamp, sortable(nth) + side);
+    this.#store.rows.set(key, { timestamp, data });
+    this.#expiring.add(key);
+  }
+
+  *#expire(batch: Batch, cause: Event | undefined): Steps {
+    const store = this.#store;
+    const { graceMs, joiner, withinMs } = this.#rule;
+    for (;;) {
+      const due = this.#expiring.take(this.#time.nowMs - withinMs - graceMs);
+      if (due === undefined) return;
+      const { data, timestamp } = store.rows.get(due)!;
+      const side = afterNumbers(due, 2);
+      store.rows.set(due, undefined);
+      this.#timestamps.of(side).shift();
+      if (data[0] !== UNMATCHED) continue;
+      const id = side.slice(1);
+      const value = joiner(yield store.left.decode(data.slice(1)), null);
+      batch.emitTimed(cause, value, timestamp, { id, key: yield store.key.decode(id) });
+    }
+  }
+}

@@ -1,0 +1,188 @@
+/** The operators that write a table with one row for each key, or join with one. */
+import { AT_EMISSION, type Batch, type Event, FAILED, interleave } from "../batch.ts";
+import {
+  type Aggregator,
+  type Format,
+  infoOf,
+  type Joiner,
+  type Mapper,
+  type Operator,
+  type Row,
+  type Steps,
+  type Store,
+} from "../operator.ts";
+import { type Binary, keyedRow } from "../row-keys.ts";
+
+export interface JoinRule {
+  readonly joiner: Joiner;
+  /** A left record without a partner is joined with null. */
+  readonly isLeftJoin: boolean;
+}
+
+/** A record of a table's topic. The table stores its bytes as they are. */
+export interface TableInput {
+  readonly value: unknown;
+  readonly data: Binary;
+}
+
+/** Without a join that looks at earlier rows, the table is written without being read. */
+export function sourceTable(store: Store, isJoined: boolean): Operator {
+  return {
+    *run(batch, [events = []]): Steps {
+      if (isJoined) yield* loadKeys(store, events);
+      for (const event of events) {
+        if (event.id === null) {
+          batch.dropped.null++;
+          continue;
+        }
+        const key = keyedRow(event.id);
+        const input = event.value as TableInput | null;
+        const after = input === null ? undefined : { timestamp: event.timestamp, data: input.data };
+        const update = batch.emit(event, input?.value);
+        if (isJoined) update.replaced = store.rows.get(key);
+        store.rows.set(key, after);
+      }
+    },
+  };
+}
+
+export function aggregate(store: Store, { initial, add }: Aggregator): Operator {
+  return {
+    *run(batch, [events = []]): Steps {
+      yield* loadKeys(store, events);
+      for (const event of events) {
+        if (event.id === null || event.value === null) {
+          batch.dropped.null++;
+          continue;
+        }
+        const row = store.rows.get(keyedRow(event.id));
+        const before = row === undefined ? initial() : yield store.value.decode(row.data);
+        const value = batch.call(event, () => add(before, event.value, infoOf(event)));
+        if (value === FAILED) continue;
+        yield* write(store, batch.emit(event, value, latest(event, row)));
+      }
+    },
+  };
+}
+
+export function streamTableJoin(table: Store, { joiner, isLeftJoin }: JoinRule): Operator {
+  return {
+    *run(batch, [events = [], updates = []]): Steps {
+      const partners = yield* rowsSeenBy(batch, events, table, updates);
+      for (const event of events) {
+        if (event.value === null || (event.id === null && !isLeftJoin)) {
+          batch.dropped.null++;
+          continue;
+        }
+        const row = partners.get(event);
+        if (row === undefined && !isLeftJoin) continue;
+        const partner = row === undefined ? null : yield table.value.decode(row.data);
+        const value = batch.call(event, () => joiner(event.value, partner));
+        if (value !== FAILED) batch.emit(event, value);
+      }
+    },
+  };
+}
+
+export function tableTableJoin(
+  { left, right, result }: Readonly<Record<"left" | "right" | "result", Store>>,
+  { joiner, isLeftJoin }: JoinRule,
+): Operator {
+  return {
+    *run(batch, [lefts = [], rights = []]): Steps {
+      const rightRows = yield* rowsSeenBy(batch, lefts, right, rights);
+      const leftRows = yield* rowsSeenBy(batch, rights, left, lefts);
+      yield* loadKeys(result, [...lefts, ...rights]);
+      for (const { event, isLeft } of interleave([lefts, rights], batch.step)) {
+        const row = (isLeft ? rightRows : leftRows).get(event);
+        const isEffective = event.value !== null || event.replaced !== undefined;
+        if (row === undefined && !(isLeft && isLeftJoin && isEffective)) continue;
+        const other =
+          row === undefined ? null : yield (isLeft ? right : left).value.decode(row.data);
+        const [one, two] = isLeft ? [event.value, other] : [other, event.value];
+        const isDeleted = one === null || (two === null && !isLeftJoin);
+        const value = isDeleted ? null : batch.call(event, () => joiner(one, two));
+        if (value !== FAILED) yield* write(result, batch.emit(event, value, latest(event, row)));
+      }
+    },
+  };
+}
+
+export interface GlobalRows {
+  readonly key: Format;
+  readonly value: Format;
+  read(ids: readonly Binary[]): Steps<ReadonlyMap<Binary, Binary | undefined>>;
+}
+
+export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Operator {
+  return {
+    *run(batch, [events = []]): Steps {
+      const ids = new Map<Event, Binary | null>();
+      for (const event of events) {
+        try {
+          const key = event.value === null ? null : (keyOf(event.value, infoOf(event)) ?? null);
+          if (key !== null) ids.set(event, (yield table.key.encode(key)) as Binary);
+          else if (event.value !== null && rule.isLeftJoin) ids.set(event, null);
+          else batch.dropped.null++;
+        } catch (error) {
+          batch.fail(event, error);
+        }
+      }
+      const rows = yield* table.read([...new Set(ids.values())].filter((id) => id !== null));
+      for (const [event, id] of ids) {
+        const data = id === null ? undefined : rows.get(id);
+        if (data === undefined && !rule.isLeftJoin) continue;
+        try {
+          const partner = data === undefined ? null : yield table.value.decode(data);
+          batch.emit(event, rule.joiner(event.value, partner));
+        } catch (error) {
+          batch.fail(event, error);
+        }
+      }
+    },
+  };
+}
+
+/**
+ * Finds the table's row for each event, as it was when the event arrived. The store already has all
+ * `updates` of the batch, so this undoes them from the last to the first.
+ */
+function* rowsSeenBy(
+  batch: Batch,
+  events: readonly Event[],
+  table: Store,
+  updates: readonly Event[],
+): Steps<ReadonlyMap<Event, Row | undefined>> {
+  yield* loadKeys(table, events);
+  const undone = new Map<Binary, Row | undefined>();
+  const seen = new Map<Event, Row | undefined>();
+  for (const { event, isLeft } of interleave(
+    [events, updates],
+    batch.step,
+    AT_EMISSION,
+  ).reverse()) {
+    const { id } = event;
+    if (id === null) continue;
+    if (isLeft) seen.set(event, undone.has(id) ? undone.get(id) : table.rows.get(keyedRow(id)));
+    else undone.set(id, event.replaced);
+  }
+  return seen;
+}
+
+export function loadKeys({ rows }: Store, events: readonly Event[]): Steps {
+  return rows.load(events.filter(({ id }) => id !== null).map(({ id }) => keyedRow(id!)));
+}
+
+/** Stores an update that was just emitted. A null value deletes the row. */
+function* write(store: Store, update: Event): Steps {
+  const { id, timestamp, value } = update;
+  const key = keyedRow(id!);
+  const data = value === null ? undefined : ((yield store.value.encode(value)) as Binary);
+  const after = data === undefined ? undefined : { timestamp, data };
+  update.replaced = store.rows.get(key);
+  store.rows.set(key, after);
+}
+
+function latest(event: Event, row: Row | undefined): number {
+  return Math.max(event.timestamp, row?.timestamp ?? 0);
+}

@@ -1,0 +1,172 @@
+/**
+ * Aggregates in tumbling and hopping windows. A row's key is the window's start and then the record
+ * key, so the rows are stored in the order in which they close and need no index.
+ */
+import { OttlaError } from "../../../core/model/errors.ts";
+import { type Batch, type Event, FAILED } from "../batch.ts";
+import { DueRows } from "../due-rows.ts";
+import { EventTime } from "../event-time.ts";
+import {
+  type Aggregator,
+  infoOf,
+  type Operator,
+  type Rows,
+  type Steps,
+  type Store,
+  type Windowed,
+} from "../operator.ts";
+import { afterNumbers, type Binary, EMITTED_ROW, numberOf, timedRow } from "../row-keys.ts";
+import { Final } from "./stateless.ts";
+
+const MAX_QUERIED_WINDOWS = 100_000;
+
+export interface TimeWindows {
+  readonly sizeMs: number;
+  readonly advanceMs: number;
+  readonly graceMs: number;
+  readonly keepClosedMs: number;
+  readonly closeAfterIdleMs: number | undefined;
+}
+
+/** The start of the first window that ends after `timeMs`. */
+function firstStart({ sizeMs, advanceMs }: TimeWindows, timeMs: number): number {
+  return Math.floor(Math.max(0, timeMs - sizeMs + advanceMs) / advanceMs) * advanceMs;
+}
+
+export class TimeWindowAggregate implements Operator {
+  readonly #store: Store;
+  readonly #windows: TimeWindows;
+  readonly #aggregator: Aggregator;
+  readonly #emitsFinal: boolean;
+  readonly #time: EventTime;
+  readonly #expiring: DueRows;
+  #closing: DueRows | undefined;
+
+  constructor(store: Store, windows: TimeWindows, aggregator: Aggregator, emitsFinal: boolean) {
+    this.#store = store;
+    this.#windows = windows;
+    this.#aggregator = aggregator;
+    this.#emitsFinal = emitsFinal;
+    const limitMs = windows.sizeMs + windows.graceMs;
+    this.#time = new EventTime(store.rows, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#expiring = new DueRows(store.rows);
+  }
+
+  get hasBacklog(): boolean {
+    return this.#expiring.hasBacklog || this.#closing?.hasBacklog === true;
+  }
+
+  *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
+    const { rows, value: format } = this.#store;
+    const { advanceMs, sizeMs } = this.#windows;
+    const { add, initial } = this.#aggregator;
+    const endTimeMs = yield* this.#time.load(events, batch.idleMs);
+    if (this.#emitsFinal) yield* this.#loadClosing(endTimeMs);
+    const keys = this.#rowKeys(events);
+    yield* rows.load(keys);
+    yield* this.#close(batch, undefined);
+    let next = 0;
+    for (const event of events) {
+      if (event.id === null) {
+        batch.dropped.null++;
+        continue;
+      }
+      const wasOpenMs = this.#firstOpen();
+      this.#time.observe(event.timestamp);
+      const openMs = this.#firstOpen();
+      let startMs = firstStart(this.#windows, event.timestamp);
+      for (; startMs <= event.timestamp; startMs += advanceMs) {
+        const key = keys[next++]!;
+        if (startMs < openMs) {
+          batch.dropped.late++;
+          continue;
+        }
+        const row = rows.get(key);
+        const before = row === undefined ? initial() : yield format.decode(row.data);
+        const value = batch.call(event, () => add(before, event.value, infoOf(event)));
+        if (value === FAILED) continue;
+        const timestamp = Math.max(event.timestamp, row?.timestamp ?? 0);
+        rows.set(key, { timestamp, data: (yield format.encode(value)) as Binary });
+        if (row === undefined) this.#closing?.add(key);
+        batch.emit(event, { startMs, endMs: startMs + sizeMs, value }, timestamp);
+      }
+      if (openMs > wasOpenMs) yield* this.#close(batch, event);
+    }
+    yield* this.#expire();
+    this.#time.save();
+  }
+
+  #firstOpen(timeMs = this.#time.nowMs): number {
+    return firstStart(this.#windows, timeMs - this.#windows.graceMs);
+  }
+
+  /** One key for each window of each event, in the order in which `run` visits them. */
+  #rowKeys(events: readonly Event[]): Binary[] {
+    const keys: Binary[] = [];
+    for (const { id, timestamp } of events) {
+      if (id === null) continue;
+      let startMs = firstStart(this.#windows, timestamp);
+      for (; startMs <= timestamp; startMs += this.#windows.advanceMs)
+        keys.push(timedRow(startMs, id));
+    }
+    return keys;
+  }
+
+  *#loadClosing(endTimeMs: number): Steps {
+    const { rows } = this.#store;
+    yield* rows.load([EMITTED_ROW]);
+    this.#closing ??= new DueRows(rows, rows.get(EMITTED_ROW)?.data);
+    const from = this.#closing.end;
+    yield* this.#closing.load(timedRow(this.#firstOpen(endTimeMs)));
+    if (this.#closing.end !== from)
+      rows.set(EMITTED_ROW, { timestamp: 0, data: this.#closing.end });
+  }
+
+  *#close(batch: Batch, cause: Event | undefined): Steps {
+    const store = this.#store;
+    for (;;) {
+      const due = this.#closing?.take(this.#firstOpen());
+      if (due === undefined) return;
+      const { data, timestamp } = store.rows.get(due)!;
+      const startMs = numberOf(due, 0);
+      const id = afterNumbers(due, 1);
+      const value = yield store.value.decode(data);
+      const result = new Final({ startMs, endMs: startMs + this.#windows.sizeMs, value });
+      batch.emitTimed(cause, result, timestamp, { id, key: yield store.key.decode(id) });
+    }
+  }
+
+  /** A window is never deleted before its final result has been emitted. */
+  *#expire(): Steps {
+    const keptMs = this.#firstOpen(this.#time.nowMs - this.#windows.keepClosedMs);
+    const kept = timedRow(keptMs);
+    const emitted = this.#closing?.end ?? kept;
+    yield* this.#expiring.load(emitted < kept ? emitted : kept);
+    for (let due = this.#expiring.take(keptMs); due; due = this.#expiring.take(keptMs)) {
+      this.#store.rows.set(due, undefined);
+    }
+  }
+}
+
+/** The key's stored windows that overlap the range, oldest first. */
+export function* findTimeWindows(
+  windows: TimeWindows,
+  rows: Rows,
+  id: Binary,
+  { fromMs, toMs }: Readonly<Record<"fromMs" | "toMs", number>>,
+): Steps<Windowed<Binary>[]> {
+  const { advanceMs, graceMs, keepClosedMs, sizeMs } = windows;
+  const nowMs = yield* new EventTime(rows).load([]);
+  const firstMs = firstStart(windows, Math.max(fromMs, nowMs - graceMs - keepClosedMs));
+  const length = Math.floor((Math.min(toMs, nowMs) - firstMs) / advanceMs) + 1;
+  if (length > MAX_QUERIED_WINDOWS) {
+    const message = `fromMs and toMs span ${length} windows; expected at most ${MAX_QUERIED_WINDOWS}`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "fromMs" });
+  }
+  const starts = Array.from({ length }, (_, index) => firstMs + index * advanceMs);
+  yield* rows.load(starts.map((startMs) => timedRow(startMs, id)));
+  return starts.flatMap((startMs) => {
+    const row = rows.get(timedRow(startMs, id));
+    return row === undefined ? [] : [{ startMs, endMs: startMs + sizeMs, value: row.data }];
+  });
+}

@@ -1,0 +1,55 @@
+/**
+ * The keys of a store's rows. They are also the keys of its changelog, so they must never change.
+ *
+ * | Key | Row |
+ * |---|---|
+ * | `k` record key | A key's value or state, or the list of its timed rows |
+ * | `t` time ... record key | A window, session, join input or timer, in the order in which they end |
+ * | `m` name | A fact about the whole store |
+ */
+
+/** Bytes as a string with one character each. It is compact, keys a Map, and sorts like the bytes. */
+export type Binary = string;
+
+/** The row's timestamp is the largest that the operator has seen. */
+export const TIME_ROW: Binary = "mtime";
+/** The row describes the operator that writes the store. */
+export const LAYOUT_ROW: Binary = "mlayout";
+/** The row holds the first key whose final result has not been emitted. */
+export const EMITTED_ROW: Binary = "memitted";
+
+const NUMBER_BYTES = 8;
+const TWO_32 = 0x1_0000_0000;
+
+export function keyedRow(id: Binary): Binary {
+  return `k${id}`;
+}
+
+/** Without `rest`, this is the bound below all rows of that time. A negative time counts as 0. */
+export function timedRow(timeMs: number, rest: Binary = ""): Binary {
+  return `t${sortable(Math.max(0, timeMs))}${rest}`;
+}
+
+/** An unsigned 64-bit big-endian integer. */
+export function sortable(value: number): Binary {
+  const high = Math.floor(value / TWO_32);
+  const low = value >>> 0;
+  // biome-ignore format: one line for each half
+  return String.fromCharCode(
+    high >>> 24, (high >>> 16) & 255, (high >>> 8) & 255, high & 255,
+    low >>> 24, (low >>> 16) & 255, (low >>> 8) & 255, low & 255,
+  );
+}
+
+/** Reads one of the numbers at the start of a timed row's key. Number 0 is its time. */
+export function numberOf(row: Binary, index: number): number {
+  const start = 1 + index * NUMBER_BYTES;
+  let value = 0;
+  for (let at = start; at < start + NUMBER_BYTES; at++) value = value * 256 + row.charCodeAt(at);
+  return value;
+}
+
+/** The part of a timed row's key that follows its `count` numbers. */
+export function afterNumbers(row: Binary, count: number): Binary {
+  return row.slice(1 + count * NUMBER_BYTES);
+}

@@ -1,0 +1,149 @@
+/**
+ * One store's uncommitted changes and a cache, in front of its committed rows. A stored value is the
+ * row's timestamp as an int64, followed by its data.
+ */
+import { readInt64, writeInt64 } from "../../core/base/bytes.ts";
+import type { Entry } from "../../ports/key-value-store.ts";
+import type { LoadedRange, Row, Rows, Steps } from "../core/operator.ts";
+import type { Binary } from "../core/row-keys.ts";
+import type { StateChange, StateReader } from "../plan.ts";
+import { binaryOf, bufferOf, bytesOf } from "./formats.ts";
+
+const TIMESTAMP_BYTES = 8;
+/** The heap that a slot takes besides the bytes of its key and data. */
+const SLOT_BYTES = 160;
+
+interface Slot {
+  readonly key: Binary;
+  timestamp: number;
+  /** Undefined if the key has no row. */
+  data: Binary | undefined;
+  isChanged: boolean;
+}
+
+export class BufferedRows implements Rows {
+  readonly #store: string;
+  readonly #state: StateReader;
+  #slots = new Map<Binary, Slot>();
+  #changed: Slot[] = [];
+  /** Changes that have been taken, but that `state` may not have yet. */
+  #unstored: Slot[] = [];
+  #bytes = 0;
+  #changedBytes = 0;
+  #unstoredBytes = 0;
+
+  constructor(store: string, state: StateReader) {
+    this.#store = store;
+    this.#state = state;
+  }
+
+  get changedBytes(): number {
+    return this.#changedBytes;
+  }
+
+  /** About the memory that `dropCache` would free. */
+  get cachedBytes(): number {
+    return Math.max(0, this.#bytes - this.#changedBytes - this.#unstoredBytes);
+  }
+
+  *load(keys: readonly Binary[]): Steps {
+    const missing: Slot[] = [];
+    for (const key of keys) if (!this.#slots.has(key)) missing.push(this.#addSlot(key));
+    if (missing.length === 0) return;
+    const read = this.#state.getMany(
+      this.#store,
+      missing.map(({ key }) => bytesOf(key)),
+    );
+    const values = (yield read) as Awaited<typeof read>;
+    values.forEach((value, index) => {
+      if (value !== undefined) this.#fill(missing[index]!, value);
+    });
+  }
+
+  *loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange> {
+    // Collected before the scan, whose snapshot may lack changes that are stored meanwhile.
+    const buffered = this.#unstored.concat(this.#changed);
+    const range = { gte: bytesOf(gte), lt: bytesOf(lt), limit };
+    const entries = (yield this.#state.scan(this.#store, range)) as readonly Entry[];
+    const end = entries.length < limit ? lt : `${binaryOf(entries.at(-1)!.key)}\0`;
+    const keys = new Set<Binary>();
+    for (const entry of entries) {
+      const key = binaryOf(entry.key);
+      if (!this.#slots.has(key)) this.#fill(this.#addSlot(key), entry.value);
+      keys.add(key);
+    }
+    for (const { key, data } of buffered) {
+      if (data !== undefined && key < end && key >= gte) keys.add(key);
+    }
+    return { keys: [...keys], end };
+  }
+
+  get(key: Binary): Row | undefined {
+    const { timestamp, data } = this.#slots.get(key)!;
+    return data === undefined ? undefined : { timestamp, data };
+  }
+
+  set(key: Binary, row: Row | undefined): void {
+    const slot = this.#slots.get(key) ?? this.#addSlot(key);
+    if (!slot.isChanged) {
+      slot.isChanged = true;
+      this.#changed.push(slot);
+      this.#changedBytes += sizeOf(slot);
+    }
+    const growth = (row?.data.length ?? 0) - (slot.data?.length ?? 0);
+    this.#bytes += growth;
+    this.#changedBytes += growth;
+    slot.timestamp = row?.timestamp ?? 0;
+    slot.data = row?.data;
+  }
+
+  takeChanges(): StateChange[] {
+    const changed = this.#changed;
+    this.#unstored = this.#unstored.concat(changed);
+    this.#unstoredBytes += this.#changedBytes;
+    this.#changed = [];
+    this.#changedBytes = 0;
+    return changed.map((slot) => {
+      slot.isChanged = false;
+      return { store: this.#store, key: bytesOf(slot.key), value: storedValue(slot) };
+    });
+  }
+
+  changesStored(): void {
+    this.#unstored = [];
+    this.#unstoredBytes = 0;
+  }
+
+  /** Call it between batches. Dropping everything spares each read the upkeep of an LRU order. */
+  dropCache(): void {
+    this.#slots = new Map();
+    for (const slot of this.#unstored.concat(this.#changed)) this.#slots.set(slot.key, slot);
+    this.#bytes = 0;
+    for (const slot of this.#slots.values()) this.#bytes += sizeOf(slot);
+  }
+
+  #addSlot(key: Binary): Slot {
+    const slot: Slot = { key, timestamp: 0, data: undefined, isChanged: false };
+    this.#slots.set(key, slot);
+    this.#bytes += sizeOf(slot);
+    return slot;
+  }
+
+  #fill(slot: Slot, value: Uint8Array): void {
+    slot.timestamp = readInt64(value, 0);
+    slot.data = bufferOf(value).toString("latin1", TIMESTAMP_BYTES);
+    this.#bytes += slot.data.length;
+  }
+}
+
+function sizeOf({ key, data }: Slot): number {
+  return SLOT_BYTES + key.length + (data?.length ?? 0);
+}
+
+function storedValue({ timestamp, data }: Slot): Uint8Array | null {
+  if (data === undefined) return null;
+  const value = Buffer.allocUnsafe(TIMESTAMP_BYTES + data.length);
+  writeInt64(value, 0, timestamp);
+  value.write(data, TIMESTAMP_BYTES, "latin1");
+  return value;
+}

@@ -1,0 +1,58 @@
+/** Turns a topology into the plan that an application or a test driver runs. */
+import { invalidArgument } from "../../client/arguments.ts";
+import { checkTopicName } from "../../client/topic-name.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
+import { GRAPHS, type GraphTopic, STEPS, type Step } from "./graph.ts";
+import { Naming } from "./naming.ts";
+import { queryableStore } from "./store-query.ts";
+import { TaskProcessor } from "./task-processor.ts";
+
+/** Steps that are added to the topology afterwards are not part of the plan. */
+export function compile(topology: object, applicationId: string): Plan {
+  const graph = GRAPHS.get(topology);
+  if (graph === undefined) throw invalidArgument("topology", topology, "a Topology");
+  if (graph.steps.length === 0) {
+    const message = "the topology has no input; call its stream() or table() first";
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
+  }
+  const naming = new Naming(applicationId);
+  const queryable = new Map<unknown, QueryableStore>();
+  const subtopologies = graph.subtopologies().map((steps) => {
+    const subtopology = subtopologyOf(steps, naming);
+    for (const step of steps) {
+      if (step.store?.isQueryable !== true) continue;
+      const store = queryableStore(step, subtopology, naming);
+      queryable.set(step, store).set(store.name, store);
+    }
+    return subtopology;
+  });
+  return {
+    subtopologies,
+    globalTopics: [...new Set(graph.globals.map(({ name }) => name))],
+    storeOf(table) {
+      const store = queryable.get(STEPS.get(table as object) ?? table);
+      if (store !== undefined) return store;
+      throw invalidArgument("table", table, "a table or an aggregate of this topology");
+    },
+  };
+}
+
+function subtopologyOf(steps: readonly Step[], naming: Naming): Subtopology {
+  const planned = (topics: readonly GraphTopic[]): PlannedTopic[] =>
+    [...new Map(topics.map((each) => [naming.topic(each), each.isRepartition === true]))].map(
+      ([topic, isRepartition]) => ({ topic, isRepartition }),
+    );
+  const sources = planned(steps.flatMap((step) => step.source ?? []));
+  const stores = steps
+    .flatMap((step) => step.store ?? [])
+    .map((store) => ({ name: store.name, changelogTopic: naming.changelog(store) }));
+  for (const { topic } of sources) checkTopicName(topic);
+  for (const { changelogTopic } of stores) checkTopicName(changelogTopic);
+  return {
+    sources,
+    sinks: planned(steps.flatMap((step) => step.sink ?? [])),
+    stores,
+    createProcessor: (options) => new TaskProcessor(steps, naming, options),
+  };
+}

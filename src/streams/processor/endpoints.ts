@@ -1,0 +1,69 @@
+/** The first and last steps of a task, which decode and encode records. */
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Operator, Steps } from "../core/operator.ts";
+import type { InputRecord } from "../plan.ts";
+import { binaryOf } from "./formats.ts";
+import { type GraphTopic, isTableSource, type Step } from "./graph.ts";
+import type { Naming } from "./naming.ts";
+
+export interface BatchInput {
+  readonly records: readonly InputRecord[];
+  readonly signal: AbortSignal;
+}
+
+export function source(step: Step, naming: Naming, input: () => BatchInput): Operator {
+  const from = step.source!;
+  const topic = naming.topic(from);
+  const formats = naming.topicFormats(from);
+  const isTable = isTableSource(step);
+  const allowsNull = isTable || from.isRepartition === true || from.value.isNullable === true;
+  return {
+    *run(batch): Steps {
+      const { records, signal } = input();
+      for (let index = 0; index < records.length; index++) {
+        const record = records[index]!;
+        if (record.topic !== topic) continue;
+        const { headers, timestamp, value: bytes } = record;
+        try {
+          if (timestamp < 0 || !Number.isSafeInteger(timestamp)) {
+            throw invalidRecord(`the timestamp is ${timestamp}; expected 0 to 2^53 - 1`);
+          }
+          const context = { topic, headers, signal };
+          const id = record.key === null ? null : binaryOf(record.key);
+          const key = id === null ? null : yield formats.key.decode(id, context);
+          const value = bytes && ((yield formats.value.deserialize(bytes, context)) ?? null);
+          if (value === null && !allowsNull) {
+            throw invalidRecord("the value is null; use codecs.nullable() to accept that");
+          }
+          const payload = isTable && value !== null ? { value, data: binaryOf(bytes!) } : value;
+          batch.emitInput(index, { id, key }, payload, timestamp);
+        } catch (error) {
+          batch.fail({ input: index, isTimed: false }, error);
+        }
+      }
+    },
+  };
+}
+
+/** The value of each event that it emits is an `OutputRecord`. */
+export function sink(to: GraphTopic, naming: Naming): Operator {
+  const topic = naming.topic(to);
+  const formats = naming.topicFormats(to);
+  return {
+    *run(batch, [events = []]): Steps {
+      for (const event of events) {
+        try {
+          const key = event.key === null ? null : yield formats.key.serialize(event.key);
+          const value = event.value === null ? null : yield formats.value.serialize(event.value);
+          batch.emit(event, { topic, key, value, timestamp: event.timestamp });
+        } catch (error) {
+          batch.fail(event, error);
+        }
+      }
+    },
+  };
+}
+
+function invalidRecord(message: string): OttlaError {
+  return new OttlaError("INVALID_RECORD", message);
+}

@@ -1,0 +1,74 @@
+/** Applies codecs to the binary strings that operators work with. */
+import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
+import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
+import type { Codec } from "../codecs.ts";
+import type { Format } from "../core/operator.ts";
+import type { Binary } from "../core/row-keys.ts";
+
+const NOT_ASCII = /[\u0080-\uffff]/;
+
+/** ASCII is its own UTF-8, so these deserializers can skip the conversion to bytes. */
+const ASCII_PARSERS = new Map<unknown, (text: string) => unknown>([
+  [deserializers.string, (text) => text],
+  [deserializers.json, JSON.parse],
+]);
+
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** A string counts as its UTF-8. */
+export function binaryOf(data: Uint8Array | string): Binary {
+  if (typeof data !== "string") return bufferOf(data).toString("latin1");
+  return NOT_ASCII.test(data) ? Buffer.from(data).toString("latin1") : data;
+}
+
+export function bytesOf(data: Binary): Buffer {
+  return Buffer.from(data, "latin1");
+}
+
+type Serialized = Uint8Array | string;
+
+/** Each method returns a promise only if the codec does. */
+export class TopicFormat implements Format {
+  readonly #codec: Codec<unknown>;
+  readonly #context: DeserializerContext;
+  readonly #parseAscii: ((text: string) => unknown) | undefined;
+
+  constructor(codec: Codec<unknown>, topic: string) {
+    this.#codec = codec;
+    this.#context = { topic, headers: [] };
+    this.#parseAscii = ASCII_PARSERS.get(codec.deserializer);
+  }
+
+  serialize(value: unknown): Serialized | PromiseLike<Serialized> {
+    if (value === null || value === undefined) {
+      throw invalidArgument(`a value for ${this.#context.topic}`, value, "a value to store");
+    }
+    const result = this.#codec.serializer(value, this.#context);
+    return isPromiseLike(result)
+      ? result.then((late) => this.#checked(late))
+      : this.#checked(result);
+  }
+
+  encode(value: unknown): Binary | PromiseLike<Binary> {
+    const result = this.serialize(value);
+    return isPromiseLike(result) ? result.then(binaryOf) : binaryOf(result);
+  }
+
+  decode(data: Binary, context = this.#context): unknown {
+    if (this.#parseAscii !== undefined && !NOT_ASCII.test(data)) return this.#parseAscii(data);
+    return this.#codec.deserializer(bytesOf(data), context);
+  }
+
+  deserialize(bytes: Buffer, context: DeserializerContext): unknown {
+    if (this.#parseAscii === undefined) return this.#codec.deserializer(bytes, context);
+    return this.decode(binaryOf(bytes), context);
+  }
+
+  #checked(result: unknown): Serialized {
+    if (typeof result === "string" || ArrayBuffer.isView(result)) return result as Serialized;
+    const field = `the serializer's result for ${this.#context.topic}`;
+    throw invalidArgument(field, result, "a string or a Uint8Array");
+  }
+}

@@ -1,0 +1,36 @@
+/** The names of an application's topics, which are those of Kafka Streams, and codecs bound to them. */
+
+import { TopicFormat } from "./formats.ts";
+import type { GraphStore, GraphTopic, Step } from "./graph.ts";
+
+export interface Formats {
+  readonly key: TopicFormat;
+  readonly value: TopicFormat;
+}
+
+export class Naming {
+  readonly #applicationId: string;
+
+  constructor(applicationId: string) {
+    this.#applicationId = applicationId;
+  }
+
+  topic({ name, isRepartition }: GraphTopic): string {
+    return isRepartition ? `${this.#applicationId}-${name}-repartition` : name;
+  }
+
+  changelog({ name }: GraphStore): string {
+    return `${this.#applicationId}-${name}-changelog`;
+  }
+
+  topicFormats(topic: GraphTopic): Formats {
+    const name = this.topic(topic);
+    return { key: new TopicFormat(topic.key, name), value: new TopicFormat(topic.value, name) };
+  }
+
+  storeFormats(step: Step): Formats {
+    const store = step.store!;
+    const value = new TopicFormat(store.value, store.valueTopic ?? this.changelog(store));
+    return { key: this.topicFormats(step.keyTopic).key, value };
+  }
+}

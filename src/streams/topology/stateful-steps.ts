@@ -1,0 +1,205 @@
+/** Defines the steps that have a store, from the options that the application gave. */
+import { checkArray, invalidArgument, isObject } from "../../client/arguments.ts";
+import { optional } from "../../client/shapes.ts";
+import { type Codec, codecs } from "../codecs.ts";
+import { Process, type ProcessResult } from "../core/operators/process.ts";
+import { findSessions, SessionAggregate } from "../core/operators/sessions.ts";
+import { StreamJoin } from "../core/operators/stream-join.ts";
+import { aggregate, type JoinRule, sourceTable, tableTableJoin } from "../core/operators/tables.ts";
+import { findTimeWindows, TimeWindowAggregate } from "../core/operators/time-windows.ts";
+import type { GraphStore, GraphTopic, StepDefinition } from "../processor/graph.ts";
+import {
+  type Callback,
+  callback,
+  codec,
+  duration,
+  exactly,
+  positiveDuration,
+  stepName,
+} from "./arguments.ts";
+import type {
+  SessionWindowOptions,
+  StreamJoinOptions,
+  TableJoinOptions,
+  TimeWindowOptions,
+} from "./types.ts";
+
+export type Definition = Omit<StepDefinition, "inputs">;
+export type AggregateDefiner = (name: unknown, options: unknown) => Definition;
+
+/** Each record updates `sizeMs / advanceMs` rows. */
+const MAX_WINDOWS_PER_RECORD = 1_000;
+
+export const COUNT = {
+  initial: (): number => 0,
+  add: (count: number): number => count + 1,
+  merge: (one: number, other: number): number => one + other,
+  value: codecs.json<number>(),
+} as const;
+
+const aggregateOptions = exactly<{
+  initial: Callback;
+  add: Callback;
+  merge: Callback | undefined;
+  value: Codec<unknown>;
+}>("the aggregate", { initial: callback, add: callback, merge: optional(callback), value: codec });
+
+function tableStore(name: unknown, value: Codec<unknown>, layout = "a table"): GraphStore {
+  return { name: stepName(name), layout, value, isQueryable: true };
+}
+
+export function joinLabel({ isLeftJoin }: JoinRule): string {
+  return isLeftJoin ? "leftJoin" : "join";
+}
+
+export function tableStep({ name, value }: GraphTopic): Definition {
+  return {
+    label: "table",
+    store: { valueTopic: name, ...tableStore(name, value) },
+    operator: (task, step) =>
+      sourceTable(
+        task.store(step),
+        step.outputs.some(({ inputs }) => inputs.length > 1),
+      ),
+  };
+}
+
+export function aggregateStep(name: unknown, options: unknown): Definition {
+  const aggregator = aggregateOptions(options);
+  return {
+    label: "aggregate",
+    store: tableStore(name, aggregator.value),
+    operator: (task, step) => aggregate(task.store(step), aggregator),
+  };
+}
+
+export function windowedSteps(options: unknown): AggregateDefiner {
+  return isObject(options) && "gapMs" in options ? sessionSteps(options) : timeWindowSteps(options);
+}
+
+const WINDOW_FIELDS = { graceMs: optional(duration), closeAfterIdleMs: optional(positiveDuration) };
+
+const timeWindowOptions = exactly<TimeWindowOptions>("the window", {
+  sizeMs: positiveDuration,
+  advanceMs: optional(positiveDuration),
+  keepClosedMs: optional(duration),
+  ...WINDOW_FIELDS,
+});
+
+function timeWindowSteps(given: unknown): AggregateDefiner {
+  const parsed = timeWindowOptions(given);
+  const { sizeMs, advanceMs = sizeMs, graceMs = 0, keepClosedMs = 0, closeAfterIdleMs } = parsed;
+  const leastMs = Math.ceil(sizeMs / MAX_WINDOWS_PER_RECORD);
+  if (advanceMs < leastMs || advanceMs > sizeMs) {
+    throw invalidArgument("advanceMs", advanceMs, `${leastMs} to ${sizeMs} for this sizeMs`);
+  }
+  const windows = { sizeMs, advanceMs, graceMs, keepClosedMs, closeAfterIdleMs };
+  return (name, options) => {
+    const aggregator = aggregateOptions(options);
+    return {
+      label: "aggregate",
+      closeAfterIdleMs,
+      store: {
+        ...tableStore(name, aggregator.value, `windows of ${sizeMs} ms every ${advanceMs} ms`),
+        findWindows: (rows, id, range) => findTimeWindows(windows, rows, id, range),
+      },
+      operator: (task, step) => {
+        const emitsFinal = step.outputs.some(({ label }) => label === "final");
+        return new TimeWindowAggregate(task.store(step), windows, aggregator, emitsFinal);
+      },
+    };
+  };
+}
+
+const sessionOptions = exactly<SessionWindowOptions>("the session window", {
+  gapMs: positiveDuration,
+  ...WINDOW_FIELDS,
+});
+
+function sessionSteps(given: unknown): AggregateDefiner {
+  const { gapMs, graceMs = 0, closeAfterIdleMs } = sessionOptions(given);
+  const windows = { gapMs, graceMs, closeAfterIdleMs };
+  return (name, options) => {
+    const { initial, add, merge, value } = aggregateOptions(options);
+    if (merge === undefined)
+      throw invalidArgument("merge", merge, "a function that combines two sessions");
+    return {
+      label: "aggregate",
+      closeAfterIdleMs,
+      store: { ...tableStore(name, value, "sessions"), findWindows: findSessions },
+      operator: (task, step) =>
+        new SessionAggregate(task.store(step), windows, { initial, add, merge }),
+    };
+  };
+}
+
+const streamJoinOptions = exactly<StreamJoinOptions<unknown, unknown>>("options", {
+  name: stepName,
+  withinMs: duration,
+  graceMs: duration,
+  left: codec,
+  right: codec,
+});
+
+export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
+  const { name, left, right, ...times } = streamJoinOptions(options);
+  return {
+    label: joinLabel(rule),
+    store: { name, layout: "the inputs of a join", value: left },
+    operator: (task, step) => {
+      const { rows, key, value } = task.store(step);
+      const store = { rows, key, left: value, right: task.otherFormat(step, right) };
+      return new StreamJoin(store, { ...rule, ...times });
+    },
+  };
+}
+
+const tableJoinOptions = exactly<TableJoinOptions<unknown>>("options", {
+  name: stepName,
+  value: codec,
+});
+
+export function tableJoinStep(rule: JoinRule, options: unknown): Definition {
+  const { name, value } = tableJoinOptions(options);
+  return {
+    label: joinLabel(rule),
+    store: tableStore(name, value),
+    operator: (task, step) => {
+      const [left, right] = step.inputs.map((input) => task.store(input));
+      return tableTableJoin({ left: left!, right: right!, result: task.store(step) }, rule);
+    },
+  };
+}
+
+const processOptions = exactly<{
+  state: Codec<unknown>;
+  onRecord: Callback;
+  onTimer: Callback | undefined;
+}>("options", { state: codec, onRecord: callback, onTimer: optional(callback) });
+
+const processResult = exactly<ProcessResult<unknown, unknown>>("the handler's result", {
+  state: (state) => state,
+  timerMs: (timerMs, field) =>
+    timerMs === null || timerMs === undefined ? timerMs : duration(timerMs, field),
+  emit: optional((values, field) => {
+    checkArray(field, values);
+    return values as readonly unknown[];
+  }),
+});
+
+export function processStep(name: unknown, options: unknown): Definition {
+  const { state, onRecord, onTimer } = processOptions(options);
+  return {
+    label: "process",
+    store: { name: stepName(name), layout: "states and timers", value: state },
+    operator: (task, step) =>
+      new Process(task.store(step), {
+        onRecord(value, context) {
+          const result = processResult(onRecord(value, context) ?? {});
+          if (onTimer !== undefined || typeof result.timerMs !== "number") return result;
+          throw invalidArgument("onTimer", onTimer, "a function, because onRecord sets a timer");
+        },
+        onTimer: (context) => processResult(onTimer?.(context) ?? {}),
+      }),
+  };
+}

@@ -1,0 +1,48 @@
+import { invalidArgument } from "../../client/arguments.ts";
+import type { Topic } from "../codecs.ts";
+import { GRAPHS, Graph, type GraphTopic, type Step } from "../processor/graph.ts";
+import { graphTopic } from "./arguments.ts";
+import { GlobalTableBuilder, StreamBuilder, TableBuilder } from "./builders.ts";
+import { mermaid } from "./mermaid.ts";
+import { tableStep } from "./stateful-steps.ts";
+import type { GlobalTableSource, Stream, Table } from "./types.ts";
+
+/** Describes what an application computes. `Streams` runs it on a cluster, and `TestDriver` without. */
+export class Topology {
+  readonly #graph = new Graph();
+
+  constructor() {
+    GRAPHS.set(this, this.#graph);
+  }
+
+  stream<Key, Value>(topic: Topic<Key, Value>): Stream<Key, Value> {
+    return new StreamBuilder(this.#source(graphTopic(topic))) as unknown as Stream<Key, Value>;
+  }
+
+  /** The latest value of each key, in a store with the topic's name. A tombstone deletes its key. */
+  table<Key, Value>(topic: Topic<Key, Value>): Table<Key, NonNullable<Value>> {
+    const source = graphTopic(topic);
+    const step = this.#graph.add({ inputs: [this.#source(source)], ...tableStep(source) });
+    return new TableBuilder(step) as unknown as Table<Key, NonNullable<Value>>;
+  }
+
+  /** Joins with it need no co-partitioning, but use the row of the moment, whatever its timestamp. */
+  globalTable<Key, Value>(topic: Topic<Key, Value>): GlobalTableSource<Key, Value> {
+    const source = graphTopic(topic);
+    this.#graph.globals.push(source);
+    return new GlobalTableBuilder(this, source) as GlobalTableSource<Key, Value>;
+  }
+
+  /** Returns a Mermaid flowchart of the topics, steps and stores. */
+  describe(): string {
+    return mermaid(this.#graph);
+  }
+
+  #source(source: GraphTopic): Step {
+    if (this.#graph.reads(source)) {
+      const allowed = "a topic that the topology does not read yet; reuse its stream or table";
+      throw invalidArgument("topic", source.name, allowed);
+    }
+    return this.#graph.add({ label: "source", inputs: [], source });
+  }
+}

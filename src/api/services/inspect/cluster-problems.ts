@@ -123,5 +123,10 @@ function affected(
     if (length > 0) names.push(name);
     partitionsCount += length;
   }
-  return { names: names.sort(compareText), partitionsCount };
+  return { names: names.sort(applicationsFirst), partitionsCount };
+}
+
+/** Internal topics begin with an underscore, and would otherwise fill the few named places. */
+function applicationsFirst(left: string, right: string): number {
+  return Number(left.startsWith("_")) - Number(right.startsWith("_")) || compareText(left, right);
 }

@@ -46,3 +46,14 @@ test("diverged replicas and a full disk are named before the problems that they 
     { kind: "under-replicated" },
   ]);
 });
+
+test("the topics of applications are named before internal ones", () => {
+  const topics = ["__consumer_offsets", "_schemas", "orders"].map((name) => topic(name, 1, [1, 2]));
+  const [problem] = clusterProblems({
+    hasController: true,
+    brokers: [],
+    topics,
+    minIsrOf: () => 2,
+  });
+  expect(problem?.topics).toEqual(["orders", "__consumer_offsets", "_schemas"]);
+});

@@ -33,7 +33,7 @@ const COLUMNS: readonly Column<Setting>[] = [
     title: "Setting",
     sort: (row) => row.key,
     cell: ({ key, documentation }) => (
-      <span class="mono" title={`${key}: ${documentation}`}>
+      <span class="mono two-lines" title={`${key}: ${documentation}`}>
         {key}
       </span>
     ),

@@ -105,6 +105,7 @@ describe("the shell", () => {
     await page.goto(origin());
     await shows("The cluster is healthy.");
     await page.locator(".chart canvas").waitFor();
+    await page.getByLabel("Replicas of orders").waitFor();
     expect(page.url()).toBe(`${origin()}/console/`);
     const sizes = await page.evaluate<number[]>(
       'performance.getEntries().filter(({ name }) => name.includes("/console/")).map((each) => each.encodedBodySize)',
@@ -687,8 +688,13 @@ describe("a broker that dies", () => {
     await other.page.goto(`${origin(2)}/console/`);
     await shows("The cluster is degraded.", other.page);
     await shows(/^Fenced$/, other.page);
-    await other.page.getByRole("link", { name: "__consumer_offsets" }).waitFor();
+    await other.page.getByRole("link", { name: "customers" }).waitFor();
     expect([...(await accessibilityViolations(other.page)), ...other.defects]).toEqual([]);
+    await other.page.setViewportSize(PHONE);
+    await other.page.goto(`${origin(2)}/console/topics`);
+    await shows("6 under-replicated", other.page);
+    await other.page.goto(`${origin(2)}/console/brokers/1`);
+    await shows("appear when it is back", other.page);
     await other.page.close();
     await shows("The cluster's state is unknown.", idle.page);
     await shows(/^As of /, idle.page);

@@ -11,7 +11,7 @@ import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Facts, Page, Stats } from "../../ui/layout.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { SettingsList } from "../settings.tsx";
 import { BrokerBadge, BrokerTable } from "./broker-table.tsx";
@@ -66,7 +66,11 @@ export function BrokersSection(): VNode {
   );
 }
 
-function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: ClusterState }): VNode {
+function Quorum({
+  cluster: { brokers, quorum, metadataVersion },
+}: {
+  cluster: ClusterState;
+}): VNode {
   if (quorum === null) {
     return (
       <Card title="Controller quorum">
@@ -96,7 +100,12 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: ClusterStat
           {
             title: "Node",
             sort: (row) => row.id,
-            cell: ({ id }) => <a href={href(["brokers", String(id)])}>Broker {id}</a>,
+            cell: ({ id }) =>
+              brokers.some((each) => each.id === id) ? (
+                <a href={href(["brokers", String(id)])}>Broker {id}</a>
+              ) : (
+                `Node ${id}`
+              ),
           },
           {
             title: "Role",
@@ -116,12 +125,17 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: ClusterStat
             wideOnly: true,
             cell: ({ matchIndex }) => number(matchIndex),
           },
-          { title: "Lag", sort: (row) => row.lag, number: true, cell: ({ lag }) => number(lag) },
+          {
+            title: "Lag",
+            sort: (row) => row.lag,
+            number: true,
+            wideOnly: true,
+            cell: ({ lag }) => number(lag),
+          },
           {
             title: "Last contact",
             sort: (row) => row.lastContactMs,
             number: true,
-            wideOnly: true,
             cell: ({ lastContactMs: ms }) => (ms < 0 ? "Never" : `${duration(ms)} ago`),
           },
         ]}
@@ -132,8 +146,8 @@ function Quorum({ cluster: { quorum, metadataVersion } }: { cluster: ClusterStat
 
 function BrokerPage({ broker, controller }: { broker: BrokerState; controller: boolean }): VNode {
   const { id, endpoints, metadataVersions: versions } = broker;
-  const directories = useApi<LogDirs>(path`/brokers/${id}/log-dirs`, {}, SLOW_REFRESH_MS);
-  const settings = useApi<Settings>(path`/brokers/${id}/configs`, {}, SLOW_REFRESH_MS);
+
+  const isFenced = broker.state === "fenced";
   return (
     <Page
       title={`Broker ${id}`}
@@ -155,6 +169,12 @@ function BrokerPage({ broker, controller }: { broker: BrokerState; controller: b
         .filter(Boolean)
         .join(" · ")}
     >
+      {isFenced && (
+        <Notice tone="warn">
+          This broker has stopped, is starting, or cannot reach the controller. Its log directories
+          and settings appear when it is back.
+        </Notice>
+      )}
       <Stats
         stats={[
           { label: "Leaders", value: number(broker.leaders) },
@@ -180,28 +200,44 @@ function BrokerPage({ broker, controller }: { broker: BrokerState; controller: b
             )}
           />
         </Card>
-        <Card title="Log directories" padded>
-          <Loaded resource={directories}>
-            {({ logDirs }) =>
-              logDirs.map((each) => (
-                <Facts
-                  key={each.path}
-                  facts={{
-                    Path: <code>{each.path}</code>,
-                    Holds: `${size(each.sizeBytes)} in ${count(each.replicas, "replica")}`,
-                    Free: `${size(each.usableBytes)} of ${size(each.totalBytes)}`,
-                  }}
-                />
-              ))
-            }
-          </Loaded>
-        </Card>
+        {!isFenced && <LogDirectories id={id} />}
       </div>
+      {!isFenced && <BrokerSettings id={id} />}
+      {param("dialog") === "decommission" && <PlanDialog brokerId={id} />}
+    </Page>
+  );
+}
+
+function LogDirectories({ id }: { id: number }): VNode {
+  const directories = useApi<LogDirs>(path`/brokers/${id}/log-dirs`, {}, SLOW_REFRESH_MS);
+  return (
+    <Card title="Log directories" padded>
+      <Loaded resource={directories}>
+        {({ logDirs }) =>
+          logDirs.map((each) => (
+            <Facts
+              key={each.path}
+              facts={{
+                Path: <code>{each.path}</code>,
+                Holds: `${size(each.sizeBytes)} in ${count(each.replicas, "replica")}`,
+                Free: `${size(each.usableBytes)} of ${size(each.totalBytes)}`,
+              }}
+            />
+          ))
+        }
+      </Loaded>
+    </Card>
+  );
+}
+
+function BrokerSettings({ id }: { id: number }): VNode {
+  const settings = useApi<Settings>(path`/brokers/${id}/configs`, {}, SLOW_REFRESH_MS);
+  return (
+    <>
       <Card>
         <Loaded resource={settings}>{({ configs }) => <SettingsList settings={configs} />}</Loaded>
       </Card>
       <Command line={ottla("config describe", [], { broker: id })} />
-      {param("dialog") === "decommission" && <PlanDialog brokerId={id} />}
-    </Page>
+    </>
   );
 }

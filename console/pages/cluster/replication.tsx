@@ -30,8 +30,9 @@ export function Replication(props: {
   const topics = useApi<TopicPage>("/topics", {}, LISTS_EVERY_MS);
   const groups = useApi<GroupPage>("/groups", {}, LISTS_EVERY_MS).value?.groups ?? [];
   const listed = topics.value?.topics ?? [];
-  const read = listed.find(({ name }) => groups.some(({ topics }) => topics.includes(name)));
-  const topic = param("topic") || (read ?? listed[0])?.name;
+  const largest = listed.toSorted((left, right) => right.partitions - left.partitions);
+  const read = largest.find(({ name }) => groups.some(({ topics }) => topics.includes(name)));
+  const topic = param("topic") || (read ?? largest[0])?.name;
   const readers = groups.filter((each) => each.topics.includes(topic ?? ""));
   const group = param("group") || readers[0]?.groupId || undefined;
   const offset = Math.max(0, Math.trunc(Number(param("from"))) || 0);

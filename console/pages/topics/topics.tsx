@@ -37,13 +37,13 @@ const COLUMNS: readonly Column<Topic>[] = [
     title: "Health",
     sort: (row) => -(row.offlinePartitions * 2 ** 32 + row.underReplicatedPartitions),
     whole: true,
-    wideOnly: true,
     cell: (topic) => <TopicHealth topic={topic} />,
   },
   {
     title: "Partitions",
     sort: (row) => row.partitions,
     number: true,
+    wideOnly: true,
     cell: ({ partitions }) => number(partitions),
   },
   {
@@ -57,6 +57,7 @@ const COLUMNS: readonly Column<Topic>[] = [
     title: "Records",
     sort: (row) => row.records,
     number: true,
+    wideOnly: true,
     cell: ({ records }) => number(records),
   },
   {

@@ -1,5 +1,5 @@
 // Counts the words of the topic "lines" into the topic "word-counts", exactly once.
-// See docs/kafka-streams.md. Each argument is a Streams setting, such as num.stream.threads=2.
+// See examples/kafka-streams/README.md. Each argument is a Streams setting, such as num.stream.threads=2.
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Properties;

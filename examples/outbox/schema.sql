@@ -1,4 +1,4 @@
--- The application's table, and the outbox that Debezium turns into records. See docs/outbox.md.
+-- The application's table, and the outbox that Debezium turns into records. See examples/outbox/README.md.
 CREATE TABLE orders (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   customer text NOT NULL,

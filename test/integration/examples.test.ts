@@ -19,7 +19,7 @@ declare function insertRows(messages: readonly unknown[]): Promise<void>;
 declare const registry: {
   getLatestSchemaId(subject: string): Promise<number>;
   encode(id: number, value: unknown): Promise<Uint8Array>;
-  decode(bytes: unknown, schema: string | undefined): Promise<unknown>;
+  
 };
 interface Order { item: string; quantity: number }
 declare function flushState(partitions: unknown): void;

@@ -158,7 +158,7 @@ const ABSENT = `## Kafka metrics that Ottla does not export
 | \`kafka_network_requestchannel_requestqueuesize\`, \`responsequeuesize\` | no queues; watch \`nodejs_eventloop_lag_seconds\` instead |
 | \`version\` of \`kafka_network_requestmetrics_requests_total\` | requests are counted by type, across listeners and versions |
 | \`kafka_controller_kafkacontroller_metadataerrorcount\` | a broker that cannot apply metadata exits |
-| \`kafka_server_quota_*\` | no quotas |
+| \`kafka_server_quota_*\` | \`ottla_quota_exceeded_total\` counts throttled requests |
 | \`kafka_server_transaction_coordinator_metrics_*\` | the load time is in the log line "transactions were loaded" |
 | \`jvm_*\` | \`process_*\` and \`nodejs_*\` |
 `;

@@ -45,7 +45,7 @@ export function renderConfigDocument(): string {
 
 Brokers recognize every setting of Kafka 4.3. The [topic](#topic-settings), [group](#group-settings) and
 [broker](#broker-settings) settings below take effect. The others are [refused](#refused) or [ignored](#ignored).
-[Deployment](deployment.md#settings) says how a broker gets its settings.
+[Deployment](deployment.md#settings) says how a broker gets its settings. Lists are separated by commas.
 
 These defaults differ from Kafka's, and their descriptions give the reason:
 ${listOf(namesOf(brokers.filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
@@ -172,9 +172,18 @@ function tableOf(
 ): string {
   const rows = definitions.map((each) => {
     const { documentation, name } = each;
-    return `| \`${name}\` | ${defaultOf(each)} | ${cell(describeAllowed(each))} | ${tell(each)} | ${cell(documentation)} |`;
+    return `| \`${name}\` | ${defaultOf(each)} | ${cell(valuesOf(each))} | ${tell(each)} | ${cell(documentation)} |`;
   });
   return `| Key | Default | Value | ${title} | Description |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
+}
+
+/** The wording of error messages, shortened for a table. */
+function valuesOf(definition: ConfigDefinition): string {
+  if (definition.type === "boolean") return "boolean";
+  return describeAllowed(definition)
+    .replace(/^(?:one of|an?) (?:comma-separated )?/, "")
+    .replace(" of ", ", ")
+    .replace("at least ", "≥");
 }
 
 function defaultOf({ defaultValue }: ConfigDefinition): string {

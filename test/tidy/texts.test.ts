@@ -13,8 +13,8 @@ import {
 import { PROTECTION_KEYS } from "../../src/config/protection.ts";
 import { API_NAMES } from "../../src/core/kafka-wire/api-keys.ts";
 import { ERRORS } from "../../src/core/model/errors.ts";
-import { withOptionTables } from "../support/option-tables.ts";
 import { renderConfigDocument, renderErrorDocument } from "../support/reference-documents.ts";
+import { renderSdkDocument } from "../support/sdk-document.ts";
 import { filesBelow, ROOT, textOf } from "./source-files.ts";
 
 const OF_USERS = [
@@ -50,9 +50,7 @@ function anchorsOf(file: string): readonly string[] {
 it.each([
   ["docs/configuration.md", renderConfigDocument],
   ["docs/errors.md", renderErrorDocument],
-  ...filesBelow("docs", ".md")
-    .filter((file) => textOf(file).includes("<!-- options:"))
-    .map((file) => [file, () => withOptionTables(textOf(file))]),
+  ["docs/sdk-reference.md", renderSdkDocument],
 ])("%s matches the source (UPDATE_GOLDEN=1 regenerates it)", (file, render) => {
   const text = render();
   if (process.env["UPDATE_GOLDEN"] === "1") writeFileSync(join(ROOT, file), text);
@@ -101,7 +99,7 @@ it("error codes and settings named in the docs exist", () => {
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
     ([, key]) =>
       !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) &&
-      !/^ottla\.(?:dlq|scheduled?)\./.test(key),
+      !/^(?:ottla\.(?:dlq|scheduled?)|(?:de)?serializers|codecs)\./.test(key),
   );
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([
@@ -120,6 +118,7 @@ it("error codes and settings named in the docs exist", () => {
     "sync.topic.acls.enabled",
     "group.remote.assignor",
     "plan.refusals",
+    "message.signal",
     "fetch.min.bytes",
     "zookeeper.connect",
     "metadata.version",
@@ -127,6 +126,8 @@ it("error codes and settings named in the docs exist", () => {
     "group.version",
     "share.version",
     "group.protocol",
+    "processing.guarantee",
+    "exactly.once.source.support",
     "transactional.id",
     "isolation.level",
     "schema.registry.url",

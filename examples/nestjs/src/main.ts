@@ -1,4 +1,4 @@
-// A NestJS application with Nest's own Kafka transport. See docs/nestjs.md.
+// A NestJS application with Nest's own Kafka transport. See examples/nestjs/README.md.
 import "reflect-metadata";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";

@@ -1,0 +1,174 @@
+/** docs/sdk-reference.md, made from the entry points' types and doc comments. */
+import type { Function as FunctionNode, Node, TSMethodSignature } from "oxc-parser";
+import { textOf } from "../tidy/source-files.ts";
+import { type Declared, Source } from "./declarations.ts";
+
+const PREAMBLE = `# SDK reference
+
+This page is generated from the types. It lists the classes, functions and options of each entry point. Your editor
+also shows the fields of arguments and results. [Node SDK](sdk.md) is the guide.`;
+
+/** One line of a list. */
+interface Member {
+  readonly name: string;
+  readonly code: string;
+  readonly comment: string;
+}
+
+export function renderSdkDocument(): string {
+  const entries = entryPoints();
+  const exported = entries.flatMap(({ declared }) => declared);
+  const isFirst = (each: Declared) => exported.find(({ node }) => node === each.node) === each;
+  const options = exported.filter(({ name }) => name.endsWith("Options"));
+  const parts = entries.flatMap(({ title, declared }) => {
+    const own = declared.filter(isFirst).sort((left, right) => (left.name < right.name ? -1 : 1));
+    return [
+      `## ${title}`,
+      listOf(own.flatMap(functionsOf)),
+      ...own
+        .filter((each) => !options.includes(each))
+        .flatMap((each) => classSection(each, options)),
+      ...own
+        .filter((each) => options.includes(each))
+        .flatMap((each) => optionsSection(each, options)),
+    ];
+  });
+  const contents = entries.map(({ title }) => `[\`${title}\`](#${title.replace("/", "")})`);
+  return `${[PREAMBLE, contents.join(", "), ...parts].filter(Boolean).join("\n\n")}\n`;
+}
+
+function entryPoints(): { title: string; declared: readonly Declared[] }[] {
+  const exports: Record<string, { default?: string }> = JSON.parse(textOf("package.json")).exports;
+  return Object.entries(exports).flatMap(([path, target]) => {
+    if (target.default === undefined) return [];
+    const file = target.default.replace(/^\.\/dist(.*)\.js$/, "src$1.ts");
+    return [{ title: `ottla${path.slice(1)}`, declared: Source.open(file).exports() }];
+  });
+}
+
+/** A function, or the members of a constant such as `serializers`. */
+function functionsOf({ name, node, comment, source }: Declared): Member[] {
+  if (node.type === "FunctionDeclaration" || node.type === "TSDeclareFunction") {
+    return [{ name, code: name + signatureOf(node, source), comment }];
+  }
+  if (node.type !== "VariableDeclarator") return [];
+  const value = node.init?.type === "TSAsExpression" ? node.init.expression : node.init;
+  if (value?.type !== "ObjectExpression") return [{ name, code: name, comment }];
+  return value.properties.flatMap((each) => {
+    if (each.type !== "Property") return [];
+    const code = `${name}.${source.code(each.key)}`;
+    return [{ name: code, code, comment: source.commentOn(each) }];
+  });
+}
+
+/** A class, or an interface that has methods. */
+function classSection({ name, node, source }: Declared, options: readonly Declared[]): string[] {
+  if (node.type !== "ClassDeclaration" && node.type !== "TSInterfaceDeclaration") return [];
+  const body: readonly Node[] = node.body.body;
+  if (!body.some(({ type }) => type.includes("Method"))) return [];
+  const members = body
+    .flatMap((each) => memberOf(each, source))
+    .map((each) => ({ ...each, comment: each.comment.replace(/(?<=\.) .*/, "") }));
+  const words = new Set(members.flatMap(({ code }) => code.split(/\W+/)));
+  const links = [...words].filter((word) => options.some((each) => each.name === word)).map(linkTo);
+  const base = node.type === "ClassDeclaration" ? node.superClass : node.extends[0];
+  const notes = [
+    base && `Extends \`${source.code(base)}\`.`,
+    links.length > 0 && `Takes ${links.join(", ")}.`,
+  ];
+  return [`### ${name}`, notes.filter(Boolean).join(" "), listOf(members)];
+}
+
+/** Links to the bases that have a section of their own, and lists the members of the others. */
+function optionsSection(declared: Declared, sections: readonly Declared[]): string[] {
+  const links = new Set<string>();
+  const choices: string[] = [];
+  const inherited = (reference: Node, source: Source): Member[] => {
+    const base = source.find(source.code(reference));
+    if (base === undefined) return [];
+    const section = sections.find(({ node }) => node === base.node);
+    if (section === undefined) return membersOf(base.node, base.source);
+    links.add(linkTo(section.name));
+    return [];
+  };
+  const membersOf = (node: Node, source: Source): Member[] => {
+    const all = (nodes: readonly Node[]) => nodes.flatMap((each) => membersOf(each, source));
+    switch (node.type) {
+      case "TSInterfaceDeclaration":
+        return all([...node.body.body, ...node.extends]);
+      case "TSTypeAliasDeclaration":
+        return all([node.typeAnnotation]);
+      case "TSIntersectionType":
+        return all(node.types);
+      case "TSUnionType": {
+        const branches = node.types.map((each) =>
+          all([each])
+            .map(({ name }) => `\`${name}\``)
+            .join(" and "),
+        );
+        choices.push(`Give either ${branches.join(", or ")}.`);
+        return all(node.types);
+      }
+      case "TSTypeLiteral":
+        return all(node.members);
+      case "TSInterfaceHeritage":
+        return inherited(node.expression, source);
+      case "TSTypeReference":
+        return inherited(node.typeName, source);
+      default:
+        return memberOf(node, source);
+    }
+  };
+  const list = listOf(membersOf(declared.node, declared.source));
+  const bases = links.size === 0 ? "" : `Includes ${[...links].join(", ")}.`;
+  return [`### ${declared.name}`, bases, ...choices, list];
+}
+
+/** Nothing for a member that is private, internal or named by a symbol. */
+function memberOf(node: Node, source: Source): Member[] {
+  if (!("key" in node && "computed" in node) || node.computed || node.key.type !== "Identifier")
+    return [];
+  const { name } = node.key;
+  const comment = source.commentOn(node);
+  const isPrivate = "accessibility" in node && node.accessibility === "private";
+  if (isPrivate || comment.includes("@internal")) return [];
+  if (node.type === "MethodDefinition" || node.type === "TSMethodSignature") {
+    const signature = signatureOf(node.type === "MethodDefinition" ? node.value : node, source);
+    const prefix = node.static ? "static " : "";
+    return [
+      {
+        name,
+        code: prefix + name + (node.kind === "get" ? signature.slice(2) : signature),
+        comment,
+      },
+    ];
+  }
+  if (!("typeAnnotation" in node) || !node.typeAnnotation) return [];
+  const code = source.code({ start: node.key.start, end: node.typeAnnotation.end });
+  if (/\?: (?:undefined|never)$/.test(code)) return [];
+  return [{ name, code: node.optional ? code.replace(/ \| undefined$/, "") : code, comment }];
+}
+
+function signatureOf(
+  { params, returnType }: FunctionNode | TSMethodSignature,
+  source: Source,
+): string {
+  const parameters = params.map((each) => {
+    const isOptional = each.type === "AssignmentPattern";
+    const code = source.code(isOptional ? each.left : each).replace(/^\{.*?\}/, "options");
+    return isOptional ? code.replace(/^\w+/, "$&?") : code;
+  });
+  return `(${parameters.join(", ")})${returnType ? source.code(returnType) : ""}`;
+}
+
+/** Of several members with one name, such as overloads, the first is listed. */
+function listOf(members: readonly Member[]): string {
+  return members
+    .filter((each) => members.find(({ name }) => name === each.name) === each)
+    .map(({ code, comment }) => `- \`${code}\`${comment && `<br>\n  ${comment}`}`)
+    .join("\n");
+}
+
+function linkTo(name: string): string {
+  return `[${name}](#${name.toLowerCase()})`;
+}

@@ -34,7 +34,7 @@ const COLUMNS: readonly Column<Setting>[] = [
     sort: (row) => row.key,
     cell: ({ key, documentation }) => (
       <span class="mono two-lines" title={`${key}: ${documentation}`}>
-        {key}
+        {key.split(/(?<=\.)/).map((part) => [part, <wbr key="break" class="narrow-only" />])}
       </span>
     ),
   },

@@ -97,6 +97,14 @@ it("rebalances, throttles, cancels and decommissions", async () => {
   expect((await admin.describeCluster()).brokers.map(({ id }) => id)).toEqual([1]);
 });
 
+it("lists a controller-only node in the quorum, without a link to a broker's page", async () => {
+  await using cluster = await startCluster({ brokers: 1, controllers: 1 });
+  await page.goto(`${cluster.consoleUrl}brokers`);
+  await shows("Node 2");
+  const links = page.getByLabel("Members of the quorum").getByRole("link");
+  await expect.poll(() => links.allTextContents()).toEqual(["Broker 1"]);
+});
+
 it("makes a backup, and shows it and a topic's remote size", async () => {
   await using cluster = await startCluster({ brokers: 1, objectStore: true });
   const { bootstrapServers, consoleUrl } = cluster;

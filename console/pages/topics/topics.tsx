@@ -22,14 +22,16 @@ const COLUMNS: readonly Column<Topic>[] = [
     sort: (row) => row.name,
     cell: ({ name, internal, cleanupPolicy }) => (
       <>
-        <a class="with-badge" href={topicHref(name)} title={name}>
+        <a class="with-badge two-lines" href={topicHref(name)} title={name}>
           {name}
         </a>
-        {internal ? (
-          <Badge>Internal</Badge>
-        ) : (
-          cleanupPolicy.includes("compact") && <Badge>Compacted</Badge>
-        )}
+        <span class="wide-only">
+          {internal ? (
+            <Badge>Internal</Badge>
+          ) : (
+            cleanupPolicy.includes("compact") && <Badge>Compacted</Badge>
+          )}
+        </span>
       </>
     ),
   },

@@ -4,7 +4,7 @@ import { LIMITS } from "../../core/model/limits.ts";
 import { describeValue } from "../arguments.ts";
 import { closedError } from "../errors.ts";
 import { CLIENT_OPTION_KEYS, type ClientOptions } from "../options.ts";
-import { Producer } from "../producer/producer.ts";
+import { Producer, type ProducerRecord } from "../producer/producer.ts";
 import type { RawRecord } from "./core/messages.ts";
 
 const PREFIX = "ottla.dlq.";
@@ -17,43 +17,16 @@ export class DeadLetters {
   #closed = false;
 
   constructor(options: ClientOptions, groupId: string | undefined) {
-    const keys = Object.keys(CLIENT_OPTION_KEYS) as (keyof ClientOptions)[];
-    const shared = Object.fromEntries(keys.map((key) => [key, options[key]]));
-    // Tracing would replace the record's own trace headers.
-    this.#options = {
-      ...shared,
-      bootstrapServers: options.bootstrapServers,
-      openTelemetry: undefined,
-    };
+    this.#options = innerClientOptions(options);
     this.#groupId = groupId;
   }
 
-  /**
-   * Resolves when all in-sync replicas have the dead letter. It gets the current time as its
-   * timestamp, because retention could delete a record with the original one at once.
-   */
+  /** Resolves when all in-sync replicas have the dead letter. */
   async send(topic: string, raw: RawRecord, error: unknown, attempts: number): Promise<void> {
     if (this.#closed) throw closedError("consumer");
     // The dead-letter topic's own limit decides which records are too large.
     this.#producer ??= new Producer({ ...this.#options, maxRequestSize: LIMITS.batchBytes });
-    const cause = {
-      topic: raw.topic,
-      partition: raw.partition,
-      offset: raw.offset,
-      timestamp: raw.timestamp,
-      group: this.#groupId,
-      attempts,
-      "error.name": errorName(error)?.slice(0, ERROR_CHARACTERS),
-      "error.message": errorMessage(error).slice(0, ERROR_CHARACTERS),
-    };
-    const headers = [
-      // A replayed dead letter that fails again carries only its latest cause.
-      ...raw.headers.filter(({ key }) => !key.startsWith(PREFIX)),
-      ...Object.entries(cause)
-        .filter(([, value]) => value !== undefined)
-        .map(([name, value]) => ({ key: `${PREFIX}${name}`, value: String(value) })),
-    ];
-    await this.#producer.send({ topic, key: raw.key, value: raw.value, headers });
+    await this.#producer.send(deadLetterOf(topic, raw, { group: this.#groupId, error, attempts }));
   }
 
   /** Does not wait. The record of an unacknowledged dead letter is delivered again. */
@@ -61,6 +34,46 @@ export class DeadLetters {
     this.#closed = true;
     await this.#producer?.close({ timeoutMs: 0 });
   }
+}
+
+/** The options for a client that works on behalf of another. */
+export function innerClientOptions(options: ClientOptions): ClientOptions {
+  const keys = Object.keys(CLIENT_OPTION_KEYS) as (keyof ClientOptions)[];
+  const shared = Object.fromEntries(keys.map((key) => [key, options[key]]));
+  // Tracing would replace a dead letter's own trace headers.
+  return { ...shared, bootstrapServers: options.bootstrapServers, openTelemetry: undefined };
+}
+
+interface Failure {
+  readonly group: string | undefined;
+  readonly error: unknown;
+  readonly attempts: number;
+}
+
+/** It has no timestamp, because retention could delete a record with the original one at once. */
+export function deadLetterOf(
+  topic: string,
+  raw: RawRecord,
+  { attempts, error, group }: Failure,
+): ProducerRecord {
+  const cause = {
+    topic: raw.topic,
+    partition: raw.partition,
+    offset: raw.offset,
+    timestamp: raw.timestamp,
+    group,
+    attempts,
+    "error.name": errorName(error)?.slice(0, ERROR_CHARACTERS),
+    "error.message": errorMessage(error).slice(0, ERROR_CHARACTERS),
+  };
+  const headers = [
+    // A replayed dead letter that fails again carries only its latest cause.
+    ...raw.headers.filter(({ key }) => !key.startsWith(PREFIX)),
+    ...Object.entries(cause)
+      .filter(([, value]) => value !== undefined)
+      .map(([name, value]) => ({ key: `${PREFIX}${name}`, value: String(value) })),
+  ];
+  return { topic, key: raw.key, value: raw.value, headers };
 }
 
 function errorName(error: unknown): string | undefined {

@@ -190,6 +190,33 @@ export class MessageReader<Key, Value> {
     return undefined;
   }
 
+  /**
+   * Delivers one partition's fetched batches, until they reach either limit. The position also moves
+   * past markers, so it can move without a message. Throws if a batch cannot be read.
+   */
+  async takeFetched(
+    state: PartitionState,
+    maxMessages: number,
+    maxBytes: number,
+  ): Promise<Message<Key, Value>[]> {
+    const cursor = new Cursor<Key, Value>();
+    cursor.undecoded = this.#driver.core.nextOf(state, maxMessages, maxBytes);
+    this.#driver.touch();
+    for (let ready = cursor.undecoded.shift(); ready; ready = cursor.undecoded.shift()) {
+      const decoded = this.#decode(cursor, ready);
+      this.#prepareNext(cursor);
+      this.#append(cursor, ready, decoded instanceof Promise ? await decoded : decoded);
+    }
+    const failure = cursor.spans.find((span) => span.failure !== undefined)?.failure;
+    if (failure !== undefined) throw failure;
+    const messages: Message<Key, Value>[] = [];
+    for (let span = cursor.head(); span !== undefined; span = cursor.head()) {
+      for (const message of span.messages) messages.push(message);
+      cursor.finish(span);
+    }
+    return messages;
+  }
+
   /** Calls the deserializers again for a record that they failed on. */
   async deserialize(raw: RawRecord): Promise<Message<Key, Value>> {
     return deserialize(raw, this.#deserializers());

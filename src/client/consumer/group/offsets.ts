@@ -96,7 +96,7 @@ export class GroupOffsets {
   }
 
   /** Records offsets that a transaction has committed. */
-  onCommitted(ranges: readonly InputRange[]): void {
+  onCommitted(ranges: readonly Pick<InputRange, "state" | "end">[]): void {
     for (const { end, state } of ranges) state.committed = end;
     const offsets = ranges.map(({ end: offset, state: { partition, topic } }) => ({
       topic,

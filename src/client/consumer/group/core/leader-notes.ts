@@ -13,11 +13,13 @@ export interface LeaderNotes {
   readonly partial: boolean;
   /** Partition counts of the assigned topics. Only the leader's own assignment has them. */
   readonly counts: ReadonlyMap<string, number>;
+  /** What a `SharingAssignor` tells every member. */
+  readonly shared?: Uint8Array | undefined;
 }
 
 const NO_NOTES: LeaderNotes = { partial: false, counts: new Map() };
 
-export function encodeNotes({ counts, partial }: LeaderNotes): Uint8Array {
+export function encodeNotes({ counts, partial, shared }: LeaderNotes): Uint8Array {
   const writer = new WireWriter();
   writer.int16(LEADER_NOTES_MARK);
   writer.int16(partial ? 1 : 0);
@@ -25,6 +27,7 @@ export function encodeNotes({ counts, partial }: LeaderNotes): Uint8Array {
     writer.string(topic);
     writer.int32(count);
   });
+  if (shared !== undefined) writer.nullableBytes(shared);
   return writer.toBytes();
 }
 
@@ -36,7 +39,8 @@ export function decodeNotes(bytes: Uint8Array | null): LeaderNotes {
     if (reader.int16() !== LEADER_NOTES_MARK) return NO_NOTES;
     const partial = reader.int16() === 1;
     const counts = reader.list(() => [reader.string(), reader.int32()] as const);
-    return { partial, counts: new Map(counts) };
+    const shared = reader.remaining > 0 ? reader.nullableBytes() : null;
+    return { partial, counts: new Map(counts), shared: shared ?? undefined };
   } catch (error) {
     if (error instanceof MalformedFrame) return NO_NOTES;
     throw error;

@@ -9,6 +9,7 @@
  *              +-- revoking (some, cooperative) ----+
  */
 import type {
+  Assignments,
   Assignor,
   AssignorMember,
   PartitionCounts,
@@ -36,6 +37,16 @@ import {
 import { PollTimer } from "./poll-timer.ts";
 import type { SessionCalls, Settlement } from "./session-calls.ts";
 
+/** An assignor that also sends the same bytes to every member. */
+export interface SharingAssignor extends Assignor {
+  share?(members: readonly AssignorMember[], assignments: Assignments): Uint8Array;
+  /**
+   * Receives the bytes with each assignment. Returns false if they describe this member as it was
+   * before a restart. A static member then rejoins.
+   */
+  onShared?(shared: Uint8Array): boolean;
+}
+
 export interface GroupMemberOptions {
   readonly groupId: string;
   /** Null: a dynamic member. */
@@ -46,7 +57,9 @@ export interface GroupMemberOptions {
   /** Also how long the group waits for this member in a rebalance, as in Kafka. */
   readonly maxPollIntervalMs: number;
   /** In order of preference. */
-  readonly assignors: readonly Assignor[];
+  readonly assignors: readonly SharingAssignor[];
+  /** Whether a static member also sends a leave request, so that its partitions move at once. */
+  readonly leavesWhenStatic?: boolean;
   readonly requestTimeoutMs: number;
 }
 
@@ -545,10 +558,12 @@ export class GroupMember {
         subscription: subscriptionOf(metadata),
       }),
     );
-    const divided = [...assignor.assign(counts, list)];
+    const assignments = assignor.assign(counts, list);
+    const shared = assignor.share?.(list, assignments);
+    const divided = [...assignments];
     const partial = sizeOf(divided.flatMap(([, each]) => each)) < sum(this.#divided.values());
-    const ownNotes = { partial, counts: this.#divided };
-    const notes = partial ? encodeNotes({ partial, counts: new Map() }) : null;
+    const ownNotes = { partial, counts: this.#divided, shared };
+    const notes = partial || shared ? encodeNotes({ partial, counts: new Map(), shared }) : null;
     this.#sync(
       divided.map(([memberId, partitions]) => {
         const userData = memberId === this.#memberId ? encodeNotes(ownNotes) : notes;
@@ -591,8 +606,13 @@ export class GroupMember {
       return;
     }
     const target = assignment.partitions;
+    const { counts, partial, shared } = decodeNotes(assignment.userData);
+    const assignor = this.#options.assignors.find(
+      ({ name }) => name === this.#joined?.protocolName,
+    );
+    const isOutdated = shared !== undefined && assignor?.onShared?.(shared) === false;
     if (this.#isNew && this.#options.groupInstanceId !== null) {
-      const { counts, partial } = decodeNotes(assignment.userData);
+      if (isOutdated) this.#rejoin = true;
       // The previous instance died before it rejoined to release partitions that other members wait
       // for.
       if (partial) this.#rejoin = true;
@@ -699,9 +719,9 @@ export class GroupMember {
    * (KIP-345).
    */
   #sendLeaveCall(settled: (settlement: Settlement) => void): boolean {
-    const { groupId, groupInstanceId, requestTimeoutMs } = this.#options;
-    if (this.#memberId === "" || groupInstanceId !== null) return false;
-    const members = [{ memberId: this.#memberId, groupInstanceId: "" }];
+    const { groupId, groupInstanceId, leavesWhenStatic, requestTimeoutMs } = this.#options;
+    if (this.#memberId === "" || (groupInstanceId !== null && !leavesWhenStatic)) return false;
+    const members = [{ memberId: this.#memberId, groupInstanceId: groupInstanceId ?? "" }];
     this.#calls.send({ leave: { groupId, members } }, { patienceMs: requestTimeoutMs, settled });
     return true;
   }

@@ -1,0 +1,10 @@
+/** Stream processing: the entry point of `import ... from "ottla/streams"`. */
+// The public types use Buffer, and TypeScript does not load @types/node automatically.
+/// <reference types="node" preserve="true" />
+
+export { globalTable, type LocalTable, type LocalTableStatus } from "./runtime/global-table.ts";
+export type { GlobalTableOptions, QueryFetch, StreamsOptions } from "./runtime/options.ts";
+export type { QueryHandler } from "./runtime/queries.ts";
+export type { StreamsStatus, TaskStatus } from "./runtime/status.ts";
+export { Streams } from "./runtime/streams.ts";
+export * from "./topology/index.ts";

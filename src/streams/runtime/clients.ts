@@ -1,0 +1,116 @@
+/** The admin client and the restore consumer of an instance, or of a standalone global table. */
+import { Admin } from "../../client/admin/admin.ts";
+import type { TopicDescription } from "../../client/admin/types.ts";
+import { innerClientOptions } from "../../client/consumer/dead-letters.ts";
+import { PartitionFeed } from "../../client/consumer/partition-feed.ts";
+import type { ClientEnvironment } from "../../client/environment.ts";
+import type { ClientOptions } from "../../client/options.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { CopiedTopic, LogEnd } from "./core/checkpoint.ts";
+
+export const RETRY_MS = 250;
+/** How often topics are checked for new partitions. */
+export const CHECK_INTERVAL_MS = 10_000;
+/** A topic that was created a moment ago may be unknown to the broker that answers. */
+const LOOKUP_ATTEMPTS = 8;
+
+export class Clients {
+  readonly options: ClientOptions;
+  readonly admin: Admin;
+  readonly feed: PartitionFeed;
+  readonly environment: ClientEnvironment;
+  restoredRecords = 0;
+  #wasReached = false;
+
+  /** Throws INVALID_ARGUMENT. */
+  constructor(options: ClientOptions) {
+    this.options = innerClientOptions(options);
+    this.admin = new Admin(this.options);
+    this.feed = new PartitionFeed(this.options);
+    this.environment = this.feed.cluster.environment;
+  }
+
+  nowMs(): number {
+    return this.environment.clock.monotonicMs();
+  }
+
+  wallMs(): number {
+    return this.environment.clock.wallMs();
+  }
+
+  warn(fields: object, message: string): void {
+    try {
+      this.options.logger?.warn(fields, message);
+    } catch {
+      // The SDK's clients report a logger that throws.
+    }
+  }
+
+  /** Repeats the call through an outage of any length, once a broker has answered. */
+  async retrying<Result>(signal: AbortSignal, call: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        return await call();
+      } catch (err) {
+        if (signal.aborted || !this.#wasReached || !isOutage(err)) throw err;
+        this.warn({ err }, "retrying after an error");
+        await this.environment.timers.sleep(RETRY_MS, signal);
+      }
+    }
+  }
+
+  /** Undefined if the topic does not exist. */
+  async find(topic: string, signal: AbortSignal): Promise<TopicDescription | undefined> {
+    const [found] = await this.admin.describeTopics([topic], { signal }).catch((thrown) => {
+      if (toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION") return [];
+      throw thrown;
+    });
+    this.#wasReached = true;
+    return found;
+  }
+
+  async describe(topic: string, signal: AbortSignal): Promise<TopicDescription> {
+    for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
+      const found = await this.find(topic, signal);
+      if (found !== undefined) return found;
+      await this.environment.timers.sleep(RETRY_MS, signal);
+    }
+    throw new MissingTopic(topic);
+  }
+
+  async settingsOf(
+    { id, name }: TopicDescription,
+    signal: AbortSignal,
+  ): Promise<CopiedTopic & { readonly cleanupPolicy: string | undefined }> {
+    const [config] = await this.admin.describeConfigs([{ type: "topic", name }], { signal });
+    const setting = (key: string) => config?.entries.find((entry) => entry.key === key)?.value;
+    const deleteRetentionMs = Number(setting("delete.retention.ms"));
+    return { name, id, deleteRetentionMs, cleanupPolicy: setting("cleanup.policy") };
+  }
+
+  /** Committed records can lie beyond the last stable offset, after an open transaction (KAFKA-10167). */
+  highWatermarks(
+    topic: string,
+    partitions: readonly number[],
+    signal: AbortSignal,
+  ): Promise<readonly LogEnd[]> {
+    const queries = partitions.map((partition) => ({ topic, partition, offset: "end" as const }));
+    return this.admin.listOffsets(queries, { isolationLevel: "read_uncommitted", signal });
+  }
+
+  async close(): Promise<void> {
+    this.feed.close();
+    await this.admin.close();
+  }
+}
+
+/** Its code is retriable, but the lookup has been retried already. */
+class MissingTopic extends OttlaError {
+  constructor(topic: string) {
+    super("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist; create it first`);
+  }
+}
+
+function isOutage(thrown: unknown): boolean {
+  return thrown instanceof OttlaError && thrown.retriable && !(thrown instanceof MissingTopic);
+}

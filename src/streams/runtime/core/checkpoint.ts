@@ -1,0 +1,46 @@
+/** How far a local copy of a topic has got, and whether it can continue from there. */
+
+export interface Position {
+  /** The copy holds the effect of every committed record before this offset. */
+  readonly offset: number;
+  /** When the copy last lacked no tombstone, in ms since the Unix epoch. */
+  readonly wallMs: number;
+}
+
+export interface Checkpoint {
+  readonly topicId: string;
+  readonly positions: Readonly<Record<number, Position>>;
+}
+
+export interface CopiedTopic {
+  readonly name: string;
+  readonly id: string;
+  /** The topic's `delete.retention.ms`. */
+  readonly deleteRetentionMs: number;
+}
+
+export interface LogEnd {
+  readonly partition: number;
+  /** The high watermark. */
+  readonly offset: number;
+  /** The offset after the last committed record, if known. */
+  readonly recordsEnd?: number | undefined;
+}
+
+/** Returns why the copy must be discarded, or undefined if reading on makes it right. */
+export function whyUnusable(
+  { positions, topicId }: Checkpoint,
+  topic: CopiedTopic,
+  ends: readonly LogEnd[],
+  wallMs: number,
+): string | undefined {
+  if (topicId !== topic.id) return "its topic was deleted and recreated";
+  for (const { offset, partition, recordsEnd = offset } of ends) {
+    const position = positions[partition];
+    if (position === undefined) continue;
+    if (position.offset > offset) return "it is ahead of its topic";
+    const isOld = wallMs - position.wallMs >= topic.deleteRetentionMs;
+    if (isOld && position.offset < recordsEnd) return "it is older than delete.retention.ms";
+  }
+  return undefined;
+}

@@ -1,0 +1,41 @@
+/**
+ * The metadata of a task's committed offsets: its stores, and where their changelogs ended at that
+ * commit. The next owner uses it to detect a renamed store, and a leader that reports a stale end.
+ */
+
+export interface StoreNote {
+  readonly store: string;
+  /** Only its first characters are stored. */
+  readonly topicId: string;
+  readonly end: number;
+}
+
+const MARK = "streams/1";
+const ID_CHARACTERS = 8;
+
+export function encodeStoreNotes(notes: readonly StoreNote[]): string {
+  const words = notes.map(
+    ({ end, store, topicId }) => `${store}:${topicId.slice(0, ID_CHARACTERS)}:${end}`,
+  );
+  return [MARK, ...words].join(" ");
+}
+
+/** An offset that an operator has set has no notes. */
+export function decodeStoreNotes(metadata: string): StoreNote[] {
+  const [mark, ...words] = metadata.split(" ");
+  if (mark !== MARK) return [];
+  return words.map((word) => {
+    const [store = "", topicId = "", end] = word.split(":");
+    return { store, topicId, end: Number(end) };
+  });
+}
+
+/** Undefined if no note is about the changelog with this id. */
+export function notedEnd(
+  notes: readonly StoreNote[],
+  store: string,
+  topicId: string,
+): number | undefined {
+  const own = notes.filter((note) => note.store === store && topicId.startsWith(note.topicId));
+  return own.length === 0 ? undefined : Math.max(...own.map(({ end }) => end));
+}

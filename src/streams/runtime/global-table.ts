@@ -1,0 +1,80 @@
+/** A topic as a local table, without a topology or a consumer group. */
+import { invalidArgument } from "../../client/arguments.ts";
+import { utf8 } from "../../core/base/bytes.ts";
+import { checkTopic, type Topic } from "../codecs.ts";
+import { Clients } from "./clients.ts";
+import { checkGlobalTableOptions, type GlobalTableOptions } from "./options.ts";
+import { GlobalCopy } from "./state/global-copy.ts";
+import { StateDirectory } from "./state/state-directory.ts";
+import { bufferOf } from "./state/topic-copy.ts";
+
+export interface LocalTableStatus {
+  /** Whether the table has caught up, so that `get` does not wait. */
+  readonly ready: boolean;
+  /** The offsets that are known to be left to read. */
+  readonly lag: number;
+}
+
+/** The latest committed value of each key of a topic. `globalTable` creates it. */
+export interface LocalTable<Key, Value> extends AsyncDisposable {
+  /**
+   * Resolves when the table has every record that was committed before it started. Rejects with the
+   * error that stopped the table, such as UNKNOWN_TOPIC_OR_PARTITION or NO_BROKER_REACHABLE.
+   */
+  ready(): Promise<void>;
+  /** Returns the key's value without asking a broker. It first waits for `ready`. */
+  get(key: Key): Promise<Value | undefined>;
+  /** Returns how far the table has got. */
+  status(): LocalTableStatus;
+  /** Stops following the topic. Idempotent. */
+  close(): Promise<void>;
+}
+
+/**
+ * Keeps a compacted topic as a local table, and follows it until `close`.
+ *
+ *     await using drivers = globalTable(driversTopic, { bootstrapServers, stateDir: "state" });
+ *     await drivers.ready();
+ *     const driver = await drivers.get("truck-7");
+ */
+export function globalTable<Key, Value>(
+  topic: Topic<Key, Value>,
+  options: GlobalTableOptions,
+): LocalTable<Key, Value> {
+  checkTopic("topic", topic);
+  checkGlobalTableOptions(options);
+  const { stateDir } = options;
+  const clients = new Clients(options);
+  // No applicationId has a "+", so tables and applications can share a stateDir.
+  const directory =
+    stateDir === undefined ? undefined : new StateDirectory(clients, stateDir, `+${topic.name}`);
+  const copy = new GlobalCopy(clients, topic.name, directory);
+  const stop = new AbortController();
+  const context = { topic: topic.name, headers: [], signal: stop.signal };
+  const locked = directory?.lock() ?? Promise.resolve();
+  const ended = locked
+    .then(() => copy.run(stop.signal))
+    .catch(async (err: unknown) => {
+      if (!stop.signal.aborted)
+        clients.warn({ topic: topic.name, err }, "the global table has stopped");
+      await Promise.allSettled([clients.close(), directory?.unlock()]);
+    });
+  const close = (): Promise<void> => {
+    stop.abort();
+    return ended;
+  };
+  return {
+    ready: () => locked.then(() => copy.ready()),
+    async get(key) {
+      const bytes =
+        key === null || key === undefined ? null : await topic.key.serializer(key, context);
+      if (bytes === null) throw invalidArgument("key", key, `a key of ${topic.name}`);
+      await locked;
+      const [value] = await copy.getMany([typeof bytes === "string" ? utf8(bytes) : bytes]);
+      return value && ((await topic.value.deserializer(bufferOf(value), context)) ?? undefined);
+    },
+    status: () => ({ ready: copy.isReady, lag: copy.restorer.remaining }),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

@@ -1,0 +1,135 @@
+/** A member of the application's group: its consumer, its producer, its tasks and its global tables. */
+import { abortable } from "../../client/abort.ts";
+import { GroupFeed } from "../../client/consumer/partition-feed.ts";
+import { TransactionLoop } from "../../client/consumer/transaction-loop.ts";
+import { Producer } from "../../client/producer/producer.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Plan } from "../plan.ts";
+import { CHECK_INTERVAL_MS } from "./clients.ts";
+import { TaskAssignor } from "./core/task-assignor.ts";
+import { GlobalCopy } from "./state/global-copy.ts";
+import { noCounts, type StreamsStatus } from "./status.ts";
+import type { TaskParts } from "./task.ts";
+import { TaskIntake } from "./task-intake.ts";
+import { Tasks } from "./tasks.ts";
+
+export class Instance {
+  readonly parts: TaskParts;
+  readonly tasks: Tasks;
+  readonly assignor: TaskAssignor;
+  readonly #producer: Producer;
+  readonly #globals = new Map<string, GlobalCopy>();
+  readonly #counts = noCounts();
+
+  constructor(parts: Omit<TaskParts, "feed" | "readGlobal">, plan: Plan, id: string) {
+    const { clients, directory, settings } = parts;
+    const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
+    const outlines = plan.subtopologies.map(({ sources, stores }) => ({
+      sources: sources.map(({ topic }) => topic).sort(),
+      stores: stores.map(({ name }) => name).sort(),
+    }));
+    this.assignor = new TaskAssignor(id, () => ({ url, outlines, local: directory.names() }));
+    const member = { groupId: applicationId, groupInstanceId: id, sessionTimeoutMs };
+    const feed = new GroupFeed(
+      { ...clients.options, ...member, metadataMaxAgeMs: CHECK_INTERVAL_MS },
+      this.assignor,
+    );
+    this.#producer = new Producer({
+      ...clients.options,
+      transactionalId: `${applicationId}-${id}`,
+      transactionTimeoutMs: settings.transactionTimeoutMs,
+      compressionType: settings.compressionType,
+      allowAutoTopicCreation: false,
+      // Each topic's own limit decides which records are too large.
+      maxRequestSize: LIMITS.batchBytes,
+    });
+    for (const topic of plan.globalTopics) {
+      this.#globals.set(topic, new GlobalCopy(clients, topic, directory, feed.change));
+    }
+    this.parts = {
+      ...parts,
+      feed,
+      readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
+    };
+    this.tasks = new Tasks(this.parts, plan.subtopologies, () => this.#hasGlobals());
+  }
+
+  /** When `stop` aborts, it commits, leaves the group and resolves. Errors go to `parts.fail`. */
+  async run(stop: AbortSignal): Promise<void> {
+    const { clients, fail, feed, settings } = this.parts;
+    const done = new AbortController();
+    const jobs = [
+      ...[...this.#globals.values()].map((copy) => copy.run(done.signal)),
+      this.#maintain(done.signal),
+    ].map((job) => job.catch((thrown: unknown) => done.signal.aborted || fail(thrown)));
+    const processing = this.#process(stop).catch(fail);
+    await abortable(processing, stop).catch(() => undefined);
+
+    // After this long, the brokers have aborted the transaction anyway.
+    const late = new AbortController();
+    const timer = clients.environment.timers.after(settings.transactionTimeoutMs, () =>
+      late.abort(),
+    );
+    await abortable(processing, late.signal).catch(() => undefined);
+    done.abort();
+    await this.tasks.close();
+    await feed.group.leave(late.signal);
+    timer.cancel();
+    feed.close();
+    await Promise.all([this.#producer.close({ timeoutMs: 0 }), processing, ...jobs]);
+  }
+
+  status(): StreamsStatus {
+    const { clients, feed } = this.parts;
+    const tasks = this.tasks.all().map((task) => task.status());
+    const isRestored = this.#hasGlobals() && tasks.every(({ state }) => state === "running");
+    const assigned = isRestored ? "running" : "restoring";
+    return {
+      state: feed.group.isAssigned ? assigned : "starting",
+      tasks: tasks.sort((left, right) => left.partition - right.partition),
+      globalTables: [...this.#globals].map(([topic, copy]) => ({
+        topic,
+        lag: copy.restorer.remaining,
+      })),
+      records: { ...this.#counts, restored: clients.restoredRecords },
+    };
+  }
+
+  #hasGlobals(): boolean {
+    return [...this.#globals.values()].every(({ isReady }) => isReady);
+  }
+
+  async #process(stop: AbortSignal): Promise<void> {
+    const { parts, tasks } = this;
+    const { clients, feed, settings, topics } = parts;
+    // This aborts a predecessor's transaction, which restoration would have to wait for.
+    await clients.retrying(stop, () => abortable(this.#producer.initTransactions(), stop));
+    feed.group.subscribe(topics.sources, {
+      onAssigned: (partitions) => tasks.onAssigned(partitions),
+      onRevoked: (partitions) => tasks.onRevoked(partitions),
+    });
+    await new TransactionLoop(feed, {
+      producer: this.#producer as Producer<unknown, unknown>,
+      commitIntervalMs: settings.commitIntervalMs,
+      stop,
+      open: (end) => {
+        tasks.restartBroken();
+        return new TaskIntake(parts, tasks, this.#counts, end);
+      },
+    }).run();
+  }
+
+  async #maintain(signal: AbortSignal): Promise<void> {
+    const { clients, directory, topics } = this.parts;
+    const warn = (message: string) => (err: unknown) =>
+      signal.aborted || clients.warn({ err }, message);
+    for (;;) {
+      await clients.environment.timers.sleep(CHECK_INTERVAL_MS, signal);
+      await clients.retrying(signal, () => topics.check(signal));
+      await this.tasks.purge(signal).catch(warn("cannot delete processed repartition records"));
+      // Until the assignment is known, any store may be needed.
+      if (this.status().state !== "running") continue;
+      await directory.removeUnused().catch(warn("cannot delete an unused local store"));
+    }
+  }
+}

@@ -1,0 +1,119 @@
+/** Keeps a copy of all partitions of a topic up to date. */
+import { ChangeSignal } from "../../../client/change-signal.ts";
+import { closedError } from "../../../client/errors.ts";
+import { CHECK_INTERVAL_MS, type Clients, RETRY_MS } from "../clients.ts";
+import type { CopiedTopic } from "../core/checkpoint.ts";
+import { LocalStore } from "./local-store.ts";
+import { Restorer, together } from "./restorer.ts";
+import type { StateDirectory } from "./state-directory.ts";
+import { MemoryCopy, type TopicCopy } from "./topic-copy.ts";
+
+export class GlobalCopy {
+  readonly restorer: Restorer;
+  /** Notified when the copy has caught up or has stopped. */
+  readonly change: ChangeSignal;
+  readonly #clients: Clients;
+  readonly #topic: string;
+  readonly #copy: TopicCopy;
+  #hasCaughtUp = false;
+  #ended: { readonly error: unknown } | undefined;
+
+  constructor(
+    clients: Clients,
+    topic: string,
+    directory: StateDirectory | undefined,
+    change = new ChangeSignal(),
+  ) {
+    this.#clients = clients;
+    this.#topic = topic;
+    this.change = change;
+    this.#copy =
+      directory === undefined
+        ? new MemoryCopy()
+        : new LocalStore(directory, `${topic}-all`, () => clients.feed.change.notify());
+    this.restorer = new Restorer(clients, this.#copy);
+  }
+
+  get isReady(): boolean {
+    return this.#hasCaughtUp && this.#copy.failure === undefined;
+  }
+
+  async ready(): Promise<void> {
+    while (!this.isReady) {
+      if (this.#ended !== undefined) throw this.#ended.error;
+      await this.change.next;
+    }
+  }
+
+  /** Waits while the copy is being restored. */
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    for (;;) {
+      while (!this.isReady) await this.ready();
+      try {
+        return await this.#copy.getMany(keys);
+      } catch (thrown) {
+        if (this.isReady) throw thrown;
+      }
+    }
+  }
+
+  /** Runs until the signal aborts or an error stops it, and then rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    const clients = this.#clients;
+    try {
+      for (;;) {
+        await clients.retrying(signal, () => this.#restoreAndFollow(signal));
+        await clients.environment.timers.sleep(RETRY_MS, signal);
+      }
+    } catch (error) {
+      this.#ended = { error: signal.aborted ? closedError("global table") : error };
+      this.change.notify();
+      await this.#copy.close();
+      throw error;
+    }
+  }
+
+  /** Resolves when the copy has to be restored again. */
+  async #restoreAndFollow(signal: AbortSignal): Promise<void> {
+    const clients = this.#clients;
+    const found = await clients.describe(this.#topic, signal);
+    const partitions = found.partitions.map(({ partition }) => partition);
+    const [topic, ends] = await Promise.all([
+      clients.settingsOf(found, signal),
+      clients.highWatermarks(this.#topic, partitions, signal),
+    ]);
+    await this.restorer.restore(topic, ends, signal);
+    this.#hasCaughtUp = true;
+    this.change.notify();
+    try {
+      await this.#follow(topic, 0, partitions.length, signal);
+    } catch (thrown) {
+      if (!this.restorer.needsRebuild(thrown)) throw thrown;
+    } finally {
+      this.#hasCaughtUp = false;
+    }
+  }
+
+  /** Follows the partitions `from` to `count - 1`, and those that the topic gains. */
+  #follow(topic: CopiedTopic, from: number, count: number, signal: AbortSignal): Promise<void> {
+    const ends = Array.from({ length: count - from }, (_, at) => ({
+      partition: from + at,
+      offset: Number.POSITIVE_INFINITY,
+    }));
+    const jobs = [
+      (stop: AbortSignal) => this.restorer.read(topic, ends, stop),
+      async (stop: AbortSignal) =>
+        this.#follow(topic, count, await this.#countAbove(count, stop), stop),
+    ];
+    return together(jobs, signal, (job, stop) => job(stop));
+  }
+
+  async #countAbove(count: number, signal: AbortSignal): Promise<number> {
+    for (;;) {
+      await this.#clients.environment.timers.sleep(CHECK_INTERVAL_MS, signal);
+      // The fetches report a deleted topic, and an outage must not stop reads of the copy.
+      const found = await this.#clients.find(this.#topic, signal).catch(() => undefined);
+      if (found !== undefined && found.partitions.length > count) return found.partitions.length;
+    }
+  }
+}

@@ -1,0 +1,131 @@
+/** Reads topics into their local copies. */
+import { abortable, onAbort } from "../../../client/abort.ts";
+import type { PartitionState } from "../../../client/consumer/core/partition-state.ts";
+import { hasUntaken } from "../../../client/consumer/partition-feed.ts";
+import { abortedError } from "../../../client/errors.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { Clients } from "../clients.ts";
+import { type CopiedTopic, type LogEnd, whyUnusable } from "../core/checkpoint.ts";
+import type { TopicCopy } from "./topic-copy.ts";
+
+const WRITE_RECORDS = 10_000;
+
+/** Like `Promise.all`, but the first failure aborts the other calls, and it waits for them. */
+export async function together<Item>(
+  items: readonly Item[],
+  outer: AbortSignal,
+  call: (item: Item, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  if (outer.aborted) throw abortedError(outer);
+  const stop = new AbortController();
+  const forget = onAbort(outer, () => stop.abort());
+  const calls = items.map((item) => call(item, stop.signal));
+  try {
+    await Promise.all(calls);
+  } finally {
+    forget();
+    stop.abort();
+    await Promise.allSettled(calls);
+  }
+}
+
+export class Restorer {
+  readonly #clients: Clients;
+  readonly #copy: TopicCopy;
+  readonly #reading = new Map<PartitionState, number>();
+
+  constructor(clients: Clients, copy: TopicCopy) {
+    this.#clients = clients;
+    this.#copy = copy;
+  }
+
+  /** The offsets that are known to be left to read. */
+  get remaining(): number {
+    let sum = 0;
+    for (const [{ lastStableOffset, position = 0 }, end] of this.#reading) {
+      sum += Math.max(0, (Number.isFinite(end) ? end : lastStableOffset) - position);
+    }
+    return sum;
+  }
+
+  /** Opens the copy and reads up to `ends`. A copy that cannot continue is rebuilt, once. */
+  async restore(topic: CopiedTopic, ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
+    const copy = this.#copy;
+    let reason: string | undefined;
+    try {
+      await copy.open();
+      reason =
+        copy.failure?.message ??
+        (copy.checkpoint && whyUnusable(copy.checkpoint, topic, ends, this.#clients.wallMs()));
+      if (reason === undefined) return await this.read(topic, ends, signal);
+    } catch (thrown) {
+      if (!this.needsRebuild(thrown)) throw thrown;
+      reason = toOttlaError(thrown).message;
+    }
+    this.#clients.warn({ topic: topic.name, reason }, "rebuilding a local store");
+    try {
+      await copy.clear();
+      await this.read(topic, ends, signal);
+    } catch (cause) {
+      if (copy.failure === undefined) throw cause;
+      const message = `cannot keep ${topic.name} in stateDir: ${copy.failure.message}`;
+      throw new OttlaError("DIRECTORY_DAMAGED", message, { cause, field: "stateDir" });
+    }
+  }
+
+  needsRebuild(thrown: unknown): boolean {
+    return this.#copy.failure !== undefined || toOttlaError(thrown).code === "OFFSET_OUT_OF_RANGE";
+  }
+
+  /** With an end of Infinity, it follows the partition until the signal aborts. */
+  read(topic: CopiedTopic, ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
+    return together(ends, signal, async ({ offset: end, partition }, stop) => {
+      const { feed } = this.#clients;
+      const start = this.#copy.checkpoint?.positions[partition]?.offset;
+      if ((start ?? 0) >= end) return;
+      const state = feed.add(topic.name, partition, start ?? "beginning", topic.id);
+      this.#reading.set(state, end);
+      try {
+        await this.#readPartition(topic, state, end, stop);
+      } finally {
+        this.#reading.delete(state);
+        feed.remove(state);
+      }
+    });
+  }
+
+  async #readPartition(
+    { id: topicId, name }: CopiedTopic,
+    state: PartitionState,
+    end: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const clients = this.#clients;
+    const copy = this.#copy;
+    const { partition } = state;
+    let { offset, wallMs } = copy.checkpoint?.positions[partition] ?? {
+      offset: 0,
+      wallMs: clients.wallMs(),
+    };
+    while (offset < end) {
+      if (signal.aborted) throw abortedError(signal);
+      if (copy.failure !== undefined) throw copy.failure;
+      if (state.failed) throw state.lastError;
+      if (state.readyBytes === 0 && (state.position ?? 0) <= offset) {
+        await abortable(clients.feed.change.next, signal);
+        continue;
+      }
+      const records = await clients.feed.take(state, WRITE_RECORDS);
+      if (state.topicId !== topicId) {
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", `${name} was deleted and recreated`);
+      }
+      // The last offsets may be markers, or aborted, compacted or deleted records.
+      offset = Math.min(state.position ?? offset, end);
+      if (offset === end || !hasUntaken(state)) wallMs = clients.wallMs();
+      const rows = records.filter((record) => record.offset < end);
+      const positions = { ...copy.checkpoint?.positions, [partition]: { offset, wallMs } };
+      await copy.write(rows, { topicId, positions });
+      if (Number.isFinite(end)) clients.restoredRecords += rows.length;
+    }
+  }
+}

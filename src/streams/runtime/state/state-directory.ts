@@ -1,0 +1,112 @@
+/**
+ * The files of one instance or one standalone global table:
+ *
+ *   instance-id      names the group member and its transactional producer
+ *   stores/<name>/   one LevelDB
+ *   trash/           stores that are being deleted
+ */
+import { resolve } from "node:path";
+import { nodeFiles } from "../../../adapters/disk/node-files.ts";
+import { unmappedLevelStores } from "../../../adapters/leveldb/level-mappings.ts";
+import { text, utf8 } from "../../../core/base/bytes.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { uuidFrom } from "../../../core/model/ids.ts";
+import type { FileLock, Files } from "../../../ports/files.ts";
+import type { KeyValueStore, KeyValueStores } from "../../../ports/key-value-store.ts";
+import type { Clients } from "../clients.ts";
+
+/** A store is kept this long after its task has left, as with Kafka's `state.cleanup.delay.ms`. */
+const CLEANUP_DELAY_MS = 600_000;
+
+interface Disk {
+  readonly files: Files;
+  readonly stores: KeyValueStores;
+}
+
+export class StateDirectory {
+  readonly #clients: Clients;
+  readonly #disk: Disk;
+  readonly #path: string;
+  /** The stores on disk, and when each was closed. Infinity while it is open. */
+  readonly #closedMs = new Map<string, number>();
+  readonly #removals = new Map<string, Promise<void>>();
+  #lock: FileLock | undefined;
+
+  constructor(clients: Clients, stateDir: string, name: string) {
+    const { disk } = clients.environment;
+    this.#clients = clients;
+    this.#path = disk === undefined ? resolve(stateDir, name) : resolve("/", stateDir, name);
+    this.#disk = disk ?? {
+      files: nodeFiles,
+      // Mapped tables would also make the process's resident memory grow with its state.
+      stores: unmappedLevelStores((reason) => clients.warn({ reason }, "LevelDB maps its tables")),
+    };
+  }
+
+  /** Rejects with DIRECTORY_LOCKED. */
+  async lock(): Promise<void> {
+    const { files } = this.#disk;
+    await files.makeDirectory(`${this.#path}/stores`);
+    this.#lock = await files.lock(this.#path).catch((cause: unknown) => {
+      if (toOttlaError(cause).code !== "DIRECTORY_LOCKED") throw cause;
+      const message = `${this.#path} is in use; expected a stateDir of its own for each instance`;
+      throw new OttlaError("DIRECTORY_LOCKED", message, { cause, field: "stateDir" });
+    });
+    await files.remove(`${this.#path}/trash`);
+    for (const name of await files.list(`${this.#path}/stores`)) this.onClosed(name);
+  }
+
+  async unlock(): Promise<void> {
+    await Promise.allSettled(this.#removals.values());
+    await this.#lock?.release();
+  }
+
+  /** A restarted process has the same id, so it replaces its predecessor without any timeout. */
+  async instanceId(): Promise<string> {
+    const { files } = this.#disk;
+    const path = `${this.#path}/instance-id`;
+    const stored = await files.read(path);
+    if (stored !== undefined && /^[\w-]{16,64}$/.test(text(stored))) return text(stored);
+    const id = uuidFrom(this.#clients.environment.random.bytes(16));
+    await files.replace(path, utf8(id));
+    return id;
+  }
+
+  names(): string[] {
+    return [...this.#closedMs.keys()];
+  }
+
+  async open(name: string): Promise<KeyValueStore> {
+    this.#closedMs.set(name, Number.POSITIVE_INFINITY);
+    await this.#removals.get(name);
+    return await this.#disk.stores.open(`${this.#path}/stores/${name}`);
+  }
+
+  onClosed(name: string): void {
+    this.#closedMs.set(name, this.#clients.nowMs());
+  }
+
+  remove(name: string): Promise<void> {
+    this.#closedMs.delete(name);
+    const removal = this.#remove(name).finally(() => this.#removals.delete(name));
+    this.#removals.set(name, removal);
+    return removal;
+  }
+
+  async removeUnused(): Promise<void> {
+    for (const [name, closedMs] of this.#closedMs) {
+      if (this.#clients.nowMs() - closedMs >= CLEANUP_DELAY_MS) await this.remove(name);
+    }
+  }
+
+  /** The rename keeps a crash from leaving a checkpoint without its rows. */
+  async #remove(name: string): Promise<void> {
+    const { files } = this.#disk;
+    if (!(await files.list(`${this.#path}/stores`)).includes(name)) return;
+    const trash = `${this.#path}/trash`;
+    await files.makeDirectory(trash);
+    await files.remove(`${trash}/${name}`);
+    await files.rename(`${this.#path}/stores/${name}`, `${trash}/${name}`);
+    await files.remove(`${trash}/${name}`);
+  }
+}

@@ -1,0 +1,33 @@
+/** What `Streams.status` returns. */
+
+export interface TaskStatus {
+  readonly partition: number;
+  readonly state: "restoring" | "running";
+  /** `lag` counts the offsets that can be read and are not processed. Null while it is unknown. */
+  readonly inputs: readonly { readonly topic: string; readonly lag: number | null }[];
+  /** The changelog offsets that are left to restore. */
+  readonly restoreLag: number;
+}
+
+/** Records in this instance's committed transactions. */
+export interface RecordCounts {
+  processed: number;
+  /** Their window had closed, or they came after a join's grace period. */
+  droppedLate: number;
+  /** An operator needed their key or value, and it was null. */
+  droppedNull: number;
+  deadLetters: number;
+}
+
+export interface StreamsStatus {
+  /** "running" once the instance has its assignment, and all its tasks and global tables are restored. */
+  readonly state: "starting" | "restoring" | "running" | "stopped";
+  readonly tasks: readonly TaskStatus[];
+  readonly globalTables: readonly { readonly topic: string; readonly lag: number }[];
+  /** `restored` counts the records that were read to bring stores and global tables up to date. */
+  readonly records: Readonly<RecordCounts & { restored: number }>;
+}
+
+export function noCounts(): RecordCounts {
+  return { processed: 0, droppedLate: 0, droppedNull: 0, deadLetters: 0 };
+}

@@ -1,0 +1,147 @@
+/** The public class that runs a topology against brokers. */
+import { invalidArgument } from "../../client/arguments.ts";
+import { closedError } from "../../client/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Plan } from "../plan.ts";
+import { compile } from "../processor/compile.ts";
+import type { Query, Queryable, Topology } from "../topology/index.ts";
+import { Clients } from "./clients.ts";
+import { Instance } from "./instance.ts";
+import { registerMetrics } from "./metrics.ts";
+import { type Settings, type StreamsOptions, streamsSettings } from "./options.ts";
+import { Queries, type QueryHandler } from "./queries.ts";
+import { StateDirectory } from "./state/state-directory.ts";
+import { noCounts, type StreamsStatus } from "./status.ts";
+import { Topics } from "./topics.ts";
+
+/**
+ * Runs a topology with exactly-once results. Instances with the same `applicationId` share the work.
+ *
+ *     await using app = new Streams(topology, { bootstrapServers, applicationId: "billing", stateDir });
+ *     process.once("SIGTERM", () => app.close());
+ *     await app.run();
+ */
+export class Streams implements AsyncDisposable {
+  /**
+   * Answers the queries that other instances forward. Serve it at `advertisedUrl`. It checks no
+   * credentials and can read every table, so put it behind the application's own login.
+   */
+  readonly handler: QueryHandler;
+  readonly #settings: Settings;
+  readonly #plan: Plan;
+  readonly #clients: Clients;
+  readonly #queries: Queries;
+  readonly #stop = new AbortController();
+  #instance: Instance | undefined;
+  #running: Promise<void> | undefined;
+  #failure: { readonly error: unknown } | undefined;
+
+  /** Throws INVALID_ARGUMENT. */
+  constructor(topology: Topology, options: StreamsOptions) {
+    const settings = streamsSettings(options);
+    const { applicationId, deadLetterTopic } = settings;
+    const plan = compile(topology, applicationId);
+    if (
+      plan.subtopologies.some(({ sources }) =>
+        sources.some(({ topic }) => topic === deadLetterTopic),
+      )
+    ) {
+      throw invalidArgument(
+        "deadLetter.topic",
+        deadLetterTopic,
+        "a topic that the topology does not read",
+      );
+    }
+    this.#settings = settings;
+    this.#plan = plan;
+    this.#clients = new Clients({ ...options, clientId: options.clientId ?? applicationId });
+    this.#queries = new Queries({
+      clients: this.#clients,
+      plan,
+      settings,
+      stop: this.#stop.signal,
+      instance: () => this.#instance,
+    });
+    this.handler = this.#queries.handler;
+  }
+
+  /**
+   * Checks the topics, joins the group and processes records until `close`. It continues through
+   * rebalances and broker outages. Any other error closes the instance and rejects: what a codec or
+   * step throws, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_ARGUMENT (a renamed store),
+   * OFFSET_OUT_OF_RANGE (expired input) or DIRECTORY_LOCKED.
+   */
+  async run(): Promise<void> {
+    if (this.#stop.signal.aborted) throw closedError("application");
+    if (this.#running !== undefined) {
+      throw new OttlaError("INVALID_ARGUMENT", "run() was already called; expected one call");
+    }
+    this.#running = this.#run();
+    await this.#running;
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  /**
+   * Reads a table's committed state, on the instance that owns the key. `get` waits through a
+   * rebalance or a restoration, and rejects with REQUEST_TIMED_OUT after `queryTimeoutMs`.
+   */
+  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result> {
+    const store = this.#plan.storeOf(table);
+    return { get: (key, range) => this.#queries.get(store, key, range) as Promise<Result> };
+  }
+
+  /** Returns the instance's tasks, lag and record counts, without waiting for a broker. */
+  status(): StreamsStatus {
+    const status = this.#instance?.status() ?? {
+      state: "starting",
+      tasks: [],
+      globalTables: [],
+      records: { ...noCounts(), restored: 0 },
+    };
+    return this.#stop.signal.aborted ? { ...status, state: "stopped" } : status;
+  }
+
+  /**
+   * Commits, hands the tasks to the other instances and closes the stores. It waits for brokers for
+   * at most `transactionTimeoutMs`. Idempotent.
+   */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    await (this.#running ?? this.#clients.close());
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** An error during the shutdown loses nothing: the next owner repeats the uncommitted work. */
+  readonly #fail = (error: unknown): void => {
+    if (!this.#stop.signal.aborted) this.#failure = { error };
+    this.#stop.abort();
+  };
+
+  async #run(): Promise<void> {
+    const clients = this.#clients;
+    const settings = this.#settings;
+    const { applicationId, stateDir } = settings;
+    const { metrics } = clients.options;
+    const { signal } = this.#stop;
+    const directory = new StateDirectory(clients, stateDir, applicationId);
+    const topics = new Topics(clients, this.#plan, settings);
+    let unregister: (() => void) | undefined;
+    try {
+      unregister =
+        metrics && registerMetrics(metrics, { applicationId, status: () => this.status() });
+      await directory.lock();
+      const id = await directory.instanceId();
+      await clients.retrying(signal, () => topics.prepare(signal));
+      const parts = { clients, directory, topics, settings, fail: this.#fail };
+      this.#instance = new Instance(parts, this.#plan, id);
+      await this.#instance.run(signal);
+    } catch (thrown) {
+      this.#fail(thrown);
+    }
+    unregister?.();
+    await Promise.allSettled([clients.close(), directory.unlock()]);
+  }
+}

@@ -1,0 +1,121 @@
+/** One transaction of an instance: batches of its tasks, then their changelog records and offsets. */
+import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
+import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
+import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
+import type { Intake, Output } from "../../client/consumer/transaction-loop.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { BatchResult, OutputRecord } from "../plan.ts";
+import { noCounts, type RecordCounts } from "./status.ts";
+import type { Task, TaskParts } from "./task.ts";
+import type { Tasks } from "./tasks.ts";
+
+/** A transaction commits early when its changed rows take this much memory. */
+const CHANGED_BYTES = 16 * 1024 * 1024;
+/** The share of the transaction's timeout for its batches. The rest is for the commit. */
+const DEADLINE_SHARE = 0.8;
+/** A paused process also misses a deadline, so only repeated misses stop the application. */
+const DEADLINE_ATTEMPTS = 3;
+
+export class TaskIntake implements Intake<Task> {
+  readonly #parts: TaskParts;
+  readonly #tasks: Tasks;
+  readonly #totals: RecordCounts;
+  readonly #end: AbortSignal;
+  readonly #counts = noCounts();
+  readonly #included = new Set<Task>();
+  readonly #deadline = new AbortController();
+  #timer: Timer | undefined;
+
+  constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
+    this.#parts = parts;
+    this.#tasks = tasks;
+    this.#totals = totals;
+    this.#end = end;
+  }
+
+  async next(): Promise<Task | undefined> {
+    const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
+    return bytes >= CHANGED_BYTES ? undefined : await this.#tasks.next(this.#end);
+  }
+
+  async handle(task: Task, output: Output): Promise<void> {
+    const { timers } = this.#parts.clients.environment;
+    const limitMs = output.timeoutMs * DEADLINE_SHARE;
+    const { signal } = this.#deadline;
+    this.#timer ??= timers.after(limitMs, () => this.#deadline.abort());
+    this.#included.add(task);
+    try {
+      const result = await task.process(signal);
+      if (result !== undefined) this.#send(result, output);
+    } catch (cause) {
+      if (!signal.aborted) return abortIfStopped(task, output, cause);
+      const message = `a batch of ${task.name} did not finish within ${limitMs} ms; make its async steps faster, or raise transactionTimeoutMs`;
+      const error = new OttlaError("REQUEST_TIMED_OUT", message, { cause });
+      if (++task.timeouts >= DEADLINE_ATTEMPTS) throw error;
+      output.fail(error);
+    }
+  }
+
+  async beforeCommit(output: Output): Promise<void> {
+    // Every send must have ended before a task can restart.
+    const results = await Promise.allSettled(
+      [...this.#included].map((task) =>
+        task.sendChanges(output).catch((cause: unknown) => abortIfStopped(task, output, cause)),
+      ),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  partitions(): PartitionState[] {
+    return [...this.#included].flatMap(({ inputs }) => inputs);
+  }
+
+  commits(): CommitOffsetMessage[] {
+    return [...this.#included].flatMap((task) => task.commits());
+  }
+
+  onCommitted(): void {
+    for (const task of this.#included) task.onCommitted();
+    for (const name of Object.keys(this.#counts) as (keyof RecordCounts)[]) {
+      this.#totals[name] += this.#counts[name];
+    }
+  }
+
+  onFailed(): void {
+    this.#deadline.abort();
+    for (const task of this.#included) task.start();
+  }
+
+  close(): undefined {
+    this.#timer?.cancel();
+  }
+
+  /** The commit waits for the sends, and the transaction reports their failures. */
+  #send({ dropped, failures, outputs, processed }: BatchResult, output: Output): void {
+    const { applicationId: group, deadLetterTopic } = this.#parts.settings;
+    const byTopic = new Map<string, OutputRecord[]>();
+    for (const record of outputs) {
+      const records = byTopic.get(record.topic);
+      if (records === undefined) byTopic.set(record.topic, [record]);
+      else records.push(record);
+    }
+    for (const [topic, records] of byTopic) void output.sendBatch(topic, records);
+    for (const { error, record } of failures) {
+      void output.send(
+        deadLetterOf(deadLetterTopic as string, record, { group, error, attempts: 1 }),
+      );
+    }
+    this.#counts.processed += processed;
+    this.#counts.droppedLate += dropped.late;
+    this.#counts.droppedNull += dropped.null;
+    this.#counts.deadLetters += failures.length;
+  }
+}
+
+/** A lost task or a storage error aborts the transaction. Other errors stop the application. */
+function abortIfStopped(task: Task, output: Output, cause: unknown): void {
+  if (task.isRunning) throw cause;
+  const message = `the task of ${task.name} was lost, or its local state failed`;
+  output.fail(new OttlaError("TRANSACTION_ABORTABLE", message, { cause }));
+}

@@ -1,0 +1,283 @@
+/**
+ * One partition number of a subtopology. A task starts from the group's committed offsets and the
+ * changelogs. It starts in the same way after an abort, an unknown outcome or a storage error.
+ */
+import { abortable } from "../../client/abort.ts";
+import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
+import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
+import { type GroupFeed, hasUntaken } from "../../client/consumer/partition-feed.ts";
+import type { Output } from "../../client/consumer/transaction-loop.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE } from "../../core/model/ids.ts";
+import type {
+  BatchResult,
+  Processor,
+  ProcessorOptions,
+  StateReader,
+  Subtopology,
+} from "../plan.ts";
+import { decodeStoreNotes } from "./core/commit-notes.ts";
+import type { Settings } from "./options.ts";
+import { type StateParts, TaskState } from "./state/task-state.ts";
+import type { TaskStatus } from "./status.ts";
+
+/** An input's queue is refilled while it has fewer records. */
+const QUEUE_RECORDS = 2_000;
+/** A replaced leader or a newer owner of the task can make an offset seem out of range for a while. */
+const DOUBT_ATTEMPTS = 10;
+const DOUBT_RETRY_MS = 1_000;
+
+export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal"> {
+  readonly feed: GroupFeed;
+  readonly settings: Settings;
+  /** Stops the application. */
+  readonly fail: (error: unknown) => void;
+}
+
+export class Task {
+  readonly subtopology: Subtopology;
+  readonly partition: number;
+  readonly inputs: readonly PartitionState[];
+  /** Batches that missed their deadline since the committed offsets last advanced. */
+  timeouts = 0;
+  readonly #parts: TaskParts;
+  readonly #state: TaskState;
+  readonly #closing = new AbortController();
+  /** For each input, the offset of the first record that is not processed. */
+  readonly #offsets = new Map<string, number>();
+  /** Undefined while the task restores, and once it is closed. */
+  #processor: Processor | undefined;
+  #starting: Promise<void> = Promise.resolve();
+  /** The write of the last commit's rows. The next transaction's batches run meanwhile. */
+  #storing: Promise<void> = Promise.resolve();
+  #doubts = 0;
+
+  constructor(
+    parts: TaskParts,
+    subtopology: Subtopology,
+    partition: number,
+    inputs: readonly PartitionState[],
+  ) {
+    this.#parts = parts;
+    this.subtopology = subtopology;
+    this.partition = partition;
+    this.inputs = inputs;
+    this.#state = new TaskState(parts, subtopology.stores, partition, () =>
+      parts.feed.change.notify(),
+    );
+  }
+
+  get name(): string {
+    return this.inputs.map(({ partition, topic }) => `${topic}-${partition}`).join(", ");
+  }
+
+  get isRunning(): boolean {
+    return this.#processor !== undefined && !this.#state.hasFailed;
+  }
+
+  /** Whether the task has to start again, once it is in no transaction. */
+  get isBroken(): boolean {
+    if (this.#processor === undefined) return false;
+    return this.#state.hasFailed || this.inputs.some(({ failed }) => failed);
+  }
+
+  get changedBytes(): number {
+    return this.#processor?.changedBytes ?? 0;
+  }
+
+  /** Drops all uncommitted work, and restores in the background. */
+  start(): void {
+    const { fail, feed } = this.#parts;
+    const { signal } = this.#closing;
+    if (signal.aborted) return;
+    this.#processor = undefined;
+    for (const input of this.inputs) feed.pause(input);
+    this.#starting = this.#start(signal).catch((thrown: unknown) => {
+      if (!signal.aborted) fail(thrown);
+    });
+  }
+
+  /** Queues fetched records. Returns whether there is anything to process or to commit. */
+  async fill(): Promise<boolean> {
+    const { feed } = this.#parts;
+    const processor = this.#processor;
+    if (processor === undefined) return false;
+    for (const input of this.inputs) {
+      if (processor.queued(input.topic) >= QUEUE_RECORDS || !this.isRunning) continue;
+      if (input.paused) feed.resume(input);
+      while (input.readyBytes > 0 && processor.queued(input.topic) < QUEUE_RECORDS) {
+        const records = await feed.take(input, QUEUE_RECORDS);
+        if (records[0] === undefined) continue;
+        if (!this.#offsets.has(input.topic)) this.#offsets.set(input.topic, records[0].offset);
+        processor.add(input.topic, records);
+      }
+    }
+    if (!this.isRunning || this.inputs.some(({ failed, held }) => failed || held)) return false;
+    if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
+    // An offset left before a marker would seem to have lost records once that marker expires.
+    const hasMoved = (input: PartitionState): boolean =>
+      (this.#offsetOf(input) ?? 0) > (this.#offsets.get(input.topic) ?? Number.POSITIVE_INFINITY);
+    return processor.hasWork || this.inputs.some(hasMoved);
+  }
+
+  /** The inputs whose fetched records cannot be queued until another input has been fetched. */
+  blockedInputs(): PartitionState[] {
+    const processor = this.#processor;
+    if (processor === undefined || processor.hasWork) return [];
+    return this.inputs.filter(({ topic }) => processor.queued(topic) >= QUEUE_RECORDS);
+  }
+
+  /** Runs one batch, if there is one. */
+  async process(signal: AbortSignal): Promise<BatchResult | undefined> {
+    const processor = this.#running();
+    const result = processor.hasWork
+      ? await abortable(processor.process(signal), signal)
+      : undefined;
+    for (const [topic, offset] of result?.offsets ?? []) this.#offsets.set(topic, offset);
+    for (const input of this.inputs) {
+      const offset = this.#offsetOf(input);
+      if (offset !== undefined) this.#offsets.set(input.topic, offset);
+    }
+    return result;
+  }
+
+  async sendChanges(output: Output): Promise<void> {
+    await this.#storing;
+    await this.#state.send(this.#running().takeChanges(), output);
+  }
+
+  /** The position is not committed, because it is after the records that wait in the queues. */
+  commits(): CommitOffsetMessage[] {
+    const metadata = this.#state.notes();
+    return this.inputs.flatMap(({ partition, topic, topicId }) => {
+      const offset = this.#offsets.get(topic);
+      return offset === undefined
+        ? []
+        : [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
+    });
+  }
+
+  onCommitted(): void {
+    const processor = this.#processor;
+    if (processor === undefined) return;
+    const hasAdvanced = this.inputs.some(
+      ({ committed = 0, topic }) => (this.#offsets.get(topic) ?? 0) > committed,
+    );
+    if (hasAdvanced) this.timeouts = 0;
+    this.#parts.feed.group.offsets.onCommitted(
+      this.inputs.flatMap((state) => {
+        const end = this.#offsets.get(state.topic);
+        return end === undefined ? [] : [{ state, end }];
+      }),
+    );
+    this.#storing = this.#state.storeSent().then(() => processor.changesStored());
+  }
+
+  /** Reads committed state. Returns undefined unless the task was running throughout. */
+  async read<Result>(call: (state: StateReader) => Promise<Result>): Promise<Result | undefined> {
+    const processor = this.#processor;
+    const isSame = (): boolean => this.isRunning && this.#processor === processor;
+    await this.#storing;
+    try {
+      const result = isSame() ? await call(this.#state) : undefined;
+      return isSame() ? result : undefined;
+    } catch (thrown) {
+      if (isSame()) throw thrown;
+      return undefined;
+    }
+  }
+
+  status(): TaskStatus {
+    return {
+      partition: this.partition,
+      state: this.isRunning ? "running" : "restoring",
+      inputs: this.inputs.map((input) => {
+        const { lastStableOffset: end, topic } = input;
+        const offset = this.isRunning ? this.#offsetOf(input) : undefined;
+        return { topic, lag: offset === undefined || end < 0 ? null : Math.max(0, end - offset) };
+      }),
+      restoreLag: this.#state.remaining,
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#processor = undefined;
+    for (const input of this.inputs) this.#parts.feed.pause(input);
+    await this.#starting;
+    await this.#storing;
+    await this.#state.close();
+  }
+
+  #offsetOf({ position, topic }: PartitionState): number | undefined {
+    return this.#processor?.queued(topic) === 0 ? position : this.#offsets.get(topic);
+  }
+
+  #running(): Processor {
+    if (this.isRunning) return this.#processor as Processor;
+    throw new OttlaError("CLOSED", `the task of ${this.name} has stopped`);
+  }
+
+  async #start(signal: AbortSignal): Promise<void> {
+    const { clients, feed, readGlobal, settings } = this.#parts;
+    await this.#storing;
+    const failure = this.inputs.find(({ failed }) => failed)?.lastError;
+    if (failure !== undefined) await this.#doubt(explained(failure), signal);
+    for (;;) {
+      try {
+        await clients.retrying(signal, () => this.#restore(signal));
+        break;
+      } catch (thrown) {
+        await this.#doubt(toOttlaError(thrown), signal);
+      }
+    }
+    if (signal.aborted) return;
+    this.#processor = this.subtopology.createProcessor({
+      state: this.#state,
+      readGlobal,
+      hasUnfetched: (topic) =>
+        this.inputs.some((input) => input.topic === topic && hasUntaken(input)),
+      collectsFailures: settings.deadLetterTopic !== undefined,
+      clock: clients.environment.clock,
+      timers: clients.environment.timers,
+    });
+    feed.change.notify();
+  }
+
+  /** Waits before another attempt, or throws the error if it is final. */
+  async #doubt(err: OttlaError, signal: AbortSignal): Promise<void> {
+    const { clients } = this.#parts;
+    const mayPass = err.code === "OFFSET_OUT_OF_RANGE" || err.retriable;
+    if (!mayPass || ++this.#doubts > DOUBT_ATTEMPTS) throw err;
+    clients.warn({ task: this.name, err }, "restarting a task");
+    await clients.environment.timers.sleep(DOUBT_RETRY_MS, signal);
+  }
+
+  async #restore(signal: AbortSignal): Promise<void> {
+    const { feed, settings, topics } = this.#parts;
+    if (this.partition >= topics.tasksOf(this.subtopology)) await topics.check(signal);
+    const partitions = this.inputs.map(({ partition, topic }) => ({ topic, partition }));
+    const committed = await abortable(feed.group.offsets.committed(partitions), signal);
+    await topics.checkNames(committed, signal);
+    await this.#state.restore(
+      committed.flatMap(({ metadata }) => decodeStoreNotes(metadata)),
+      signal,
+    );
+    if (committed.every(({ offset }) => offset < 0) && (await this.#state.hasRows())) {
+      const message = `${settings.applicationId} has state but no committed offset for ${this.name}, so records could count twice; set the group's offsets, or delete the changelog topics to start over`;
+      throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
+    }
+    this.#offsets.clear();
+    for (const [at, input] of this.inputs.entries()) {
+      const offset = committed[at]?.offset ?? NONE;
+      if (offset >= 0) this.#offsets.set(input.topic, offset);
+      feed.seek(input, offset < 0 ? "beginning" : offset);
+    }
+  }
+}
+
+function explained(cause: OttlaError): OttlaError {
+  if (cause.code !== "OFFSET_OUT_OF_RANGE") return cause;
+  const message = `input has expired or was deleted before it was processed: ${cause.message}; reset the group's offsets to continue without it`;
+  return new OttlaError(cause.code, message, { cause });
+}

@@ -1,0 +1,149 @@
+/** The tasks of one instance. It follows the group's assignment, and chooses the next task to run. */
+import { onAbort } from "../../client/abort.ts";
+import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
+import { FEED_WINDOW_BYTES } from "../../client/consumer/partition-feed.ts";
+import type { TopicPartition } from "../../client/consumer/types.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
+import type { Subtopology } from "../plan.ts";
+import { Task, type TaskParts } from "./task.ts";
+
+/** How often idle tasks are asked for work, which `closeAfterIdleMs` creates without any event. */
+const IDLE_POLL_MS = 100;
+
+export class Tasks {
+  readonly #parts: TaskParts;
+  readonly #subtopologies: readonly Subtopology[];
+  readonly #mayRun: () => boolean;
+  /** The task that has waited longest is first. */
+  readonly #tasks = new Set<Task>();
+  readonly #purged = new WeakMap<PartitionState, number>();
+  #isClosed = false;
+
+  constructor(parts: TaskParts, subtopologies: readonly Subtopology[], mayRun: () => boolean) {
+    this.#parts = parts;
+    this.#subtopologies = subtopologies;
+    this.#mayRun = mayRun;
+  }
+
+  all(): Task[] {
+    return [...this.#tasks];
+  }
+
+  find(subtopology: Subtopology, partition: number): Task | undefined {
+    return this.all().find(
+      (task) => task.subtopology === subtopology && task.partition === partition,
+    );
+  }
+
+  /** It does not wait for restoration, which would hold up the next rebalance. */
+  onAssigned(partitions: readonly TopicPartition[]): void {
+    const { feed } = this.#parts;
+    const { core } = feed.driver;
+    for (const { partition, topic } of partitions) {
+      const state = core.state(topic, partition) as PartitionState;
+      feed.pause(state);
+      // It has no committed offset.
+      if (state.failed) feed.seek(state, "beginning");
+    }
+    if (this.#isClosed) return;
+    for (const partition of new Set(core.states().map((state) => state.partition))) {
+      for (const subtopology of this.#subtopologies) {
+        const inputs = subtopology.sources.map(({ topic }) => core.state(topic, partition));
+        // After a restart with a new source, the first assignment is still the old one.
+        if (!inputs.every((input) => input !== undefined) || this.find(subtopology, partition))
+          continue;
+        const task = new Task(this.#parts, subtopology, partition, inputs);
+        this.#tasks.add(task);
+        task.start();
+      }
+    }
+  }
+
+  onRevoked(partitions: readonly TopicPartition[]): Promise<void> {
+    const isRevoked = (input: PartitionState): boolean =>
+      partitions.some(
+        ({ partition, topic }) => input.topic === topic && input.partition === partition,
+      );
+    return this.#close(this.all().filter(({ inputs }) => inputs.some(isRevoked)));
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#close(this.all());
+  }
+
+  /** Call it between transactions. */
+  restartBroken(): void {
+    for (const task of this.#tasks) if (task.isBroken) task.start();
+  }
+
+  /** Waits for a task with work. Returns undefined when `end` aborts or a task has to restart. */
+  async next(end: AbortSignal): Promise<Task | undefined> {
+    const { change, cluster, group } = this.#parts.feed;
+    const { timers } = cluster.environment;
+    // Batches that need no I/O would otherwise keep sends, fetches and heartbeats waiting.
+    await timers.yield();
+    const forget = onAbort(end, () => change.notify());
+    try {
+      while (!end.aborted && !this.all().some(({ isBroken }) => isBroken)) {
+        const changed = change.next;
+        const thrown = group.takeError();
+        if (thrown !== undefined) this.#onGroupError(thrown.error);
+        const task = this.#mayRun() ? await this.#withWork() : undefined;
+        this.#freeFetchWindow();
+        if (task !== undefined) return task;
+        const timer = timers.after(IDLE_POLL_MS, () => change.notify());
+        await changed;
+        timer.cancel();
+      }
+      return undefined;
+    } finally {
+      forget();
+    }
+  }
+
+  /** Deletes the processed records of repartition topics, which have no retention. */
+  async purge(signal: AbortSignal): Promise<void> {
+    const due = this.all()
+      .flatMap(({ inputs, subtopology }) =>
+        inputs.filter((_, at) => subtopology.sources[at]?.isRepartition),
+      )
+      .map((state) => ({
+        state,
+        topic: state.topic,
+        partition: state.partition,
+        beforeOffset: state.committed ?? 0,
+      }))
+      .filter(({ beforeOffset, state }) => beforeOffset > (this.#purged.get(state) ?? 0));
+    if (due.length === 0) return;
+    await this.#parts.clients.admin.deleteRecords(due, { signal });
+    for (const { beforeOffset, state } of due) this.#purged.set(state, beforeOffset);
+  }
+
+  /** The member rejoins after a retriable error. */
+  #onGroupError(error: unknown): void {
+    if (!toOttlaError(error).retriable) throw error;
+    this.#parts.feed.group.touch();
+  }
+
+  async #withWork(): Promise<Task | undefined> {
+    for (const task of this.all()) {
+      if (!(await task.fill()) || !this.#tasks.delete(task)) continue;
+      this.#tasks.add(task);
+      return task;
+    }
+    return undefined;
+  }
+
+  /** Blocked inputs could use up a broker's credit, so that the awaited records would never come. */
+  #freeFetchWindow(): void {
+    const blocked = this.all().flatMap((task) => task.blockedInputs());
+    const bytes = blocked.reduce((sum, { readyBytes }) => sum + readyBytes, 0);
+    if (bytes > FEED_WINDOW_BYTES / 2) for (const input of blocked) this.#parts.feed.pause(input);
+  }
+
+  async #close(tasks: readonly Task[]): Promise<void> {
+    await Promise.all(tasks.map((task) => task.close()));
+    for (const task of tasks) this.#tasks.delete(task);
+  }
+}

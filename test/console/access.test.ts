@@ -97,6 +97,7 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await follow("ACLs");
   await page.setViewportSize(PHONE);
   await shows("User:alice");
+  await page.getByRole("cell", { name: "allow read topics that start with ord" }).waitFor();
   await picture("phone");
   await follow(/^Remove: allow User:alice/);
   await press("Remove ACL");

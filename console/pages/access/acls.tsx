@@ -29,11 +29,16 @@ const commandOf = (verb: "add" | "remove", acl: Acl): string =>
   });
 
 const COLUMNS: readonly Column<Acl>[] = [
-  { title: "Principal", sort: (row) => row.principal, cell: ({ principal }) => principal },
+  {
+    title: "Principal",
+    sort: (row) => row.principal,
+    cell: ({ principal }) => <span class="two-lines">{principal}</span>,
+  },
   {
     title: "Permission",
     sort: (row) => row.permission,
     whole: true,
+    wideOnly: true,
     cell: ({ permission }) => (
       <Badge tone={permission === "deny" ? "bad" : "good"}>{permission}</Badge>
     ),
@@ -42,9 +47,20 @@ const COLUMNS: readonly Column<Acl>[] = [
     title: "Operation",
     sort: (row) => row.operation,
     whole: true,
+    wideOnly: true,
     cell: ({ operation }) => operation,
   },
-  { title: "Resource", sort: (row) => resourceOf(row), cell: resourceOf },
+  {
+    title: "Resource",
+    narrowTitle: "Rule",
+    sort: (row) => resourceOf(row),
+    cell: (acl) => (
+      <span class="two-lines">
+        <strong class="narrow-only">{`${acl.permission} ${acl.operation} `}</strong>
+        {resourceOf(acl)}
+      </span>
+    ),
+  },
   {
     title: "Host",
     sort: (row) => row.host,

@@ -1,7 +1,7 @@
-/** The jars that an example's pom.xml lists, fetched by Maven into the cache. */
+/** The jars that a pom.xml lists, fetched by Maven into the cache. */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { run } from "./programs.ts";
 
@@ -20,12 +20,15 @@ export function examplePath(example: string, file: string): string {
   return join(PACKAGE_ROOT, "examples", example, file);
 }
 
+export function installJars(example: string, cacheDirectory: string): Promise<string> {
+  return installPom(examplePath(example, "pom.xml"), cacheDirectory);
+}
+
 /** Returns the class path. Rejects if the JDK, Maven or a jar is missing. */
-export async function installJars(example: string, cacheDirectory: string): Promise<string> {
+export async function installPom(pom: string, cacheDirectory: string): Promise<string> {
   await run(["javac", "-version"]);
-  const pom = examplePath(example, "pom.xml");
   const digest = createHash("sha256").update(readFileSync(pom)).digest("hex").slice(0, 12);
-  const directory = join(cacheDirectory, `${example}-${digest}`);
+  const directory = join(cacheDirectory, `${basename(dirname(pom))}-${digest}`);
   const done = join(directory, "done");
   if (!existsSync(done)) {
     const copy = ["dependency:copy-dependencies", `-DoutputDirectory=${directory}`];

@@ -1,6 +1,10 @@
 /** Child processes with a deadline, none of which outlives the run. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { homedir } from "node:os";
+import { join } from "node:path";
 
+/** Downloaded programs stay here between runs. */
+export const CACHE_DIRECTORY = process.env["OTTLA_COMPAT_CACHE"] ?? join(homedir(), ".cache", "ottla-compat");
 export const STEP_MS = 180_000;
 const STOP_MS = 60_000;
 const TAIL_CHARACTERS = 3_000;

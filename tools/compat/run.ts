@@ -3,7 +3,7 @@
  * available is reported as not run, and neither passes nor fails. See README.md.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Admin } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
@@ -26,6 +26,7 @@ import { newGroupsSuite } from "./new-groups.ts";
 import { outbox } from "./outbox.ts";
 import { Plan } from "./plan.ts";
 import { platformatic } from "./platformatic.ts";
+import { CACHE_DIRECTORY } from "./programs.ts";
 import { checkPythonExample } from "./python-example.ts";
 import { schemaRoundTrips } from "./schema-round-trips.ts";
 import { schemasSuite } from "./schemas.ts";
@@ -87,8 +88,7 @@ function chosen(prefixes: readonly string[]): readonly string[] {
 }
 
 async function main(names: readonly string[], directory: string): Promise<void> {
-  const cache = process.env["OTTLA_COMPAT_CACHE"] ?? join(homedir(), ".cache", "ottla-compat");
-  mkdirSync(cache, { recursive: true });
+  mkdirSync(CACHE_DIRECTORY, { recursive: true });
   await using cluster = await startCluster({ brokers: 3, startTimeoutMs: START_MS });
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
   const world = {
@@ -101,7 +101,7 @@ async function main(names: readonly string[], directory: string): Promise<void> 
   };
   const workshop = {
     bootstrapServers: cluster.kafkaBootstrapServers.join(","),
-    cacheDirectory: cache,
+    cacheDirectory: CACHE_DIRECTORY,
     directory,
   };
   for (const facts of CLIENTS.filter(({ name }) => names.includes(name))) {

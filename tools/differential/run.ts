@@ -27,6 +27,7 @@ import { newGroupsScript } from "./script/new-groups.ts";
 import { recordsScript } from "./script/records.ts";
 import { topicsScript } from "./script/topics.ts";
 import { transactionsScript } from "./script/transactions.ts";
+import { compareStreams } from "./streams/compare.ts";
 import { documentOf, judge, rowsOf, told } from "./table.ts";
 import { type Observation, Target, type TargetOptions } from "./target.ts";
 
@@ -70,19 +71,22 @@ async function main(): Promise<void> {
     .option("--ottla <host:port>", "an empty Ottla cluster (default: start one)")
     .option("--only <names>", "run only these scripts (comma-separated)")
     .option("--acls", "compare users with different ACLs, on clusters that it starts", false)
-    .option("--update", "regenerate DIFFERENCES.md", false)
+    .option("--streams <seeds>", "compare random topologies with Kafka Streams, such as 1-60")
+    .option("--update", "regenerate DIFFERENCES.md, or the digests of --streams", false)
     .option("--required", "fail if no Kafka is available", false)
     .parse()
     .opts<{
       kafka?: string;
       ottla?: string;
       only?: string;
+      streams?: string;
       acls: boolean;
       update: boolean;
       required: boolean;
     }>();
   const options = { token: `x${Date.now().toString(36)}`, baseTimestamp: Date.now() - 60_000 };
   if (values.acls) return compareAcls(options);
+  if (values.streams !== undefined) return compareTopologies(values.streams, values.update);
   const names = values.only?.split(",") ?? Object.keys(SCRIPTS);
   const wrong = names.filter((name) => SCRIPTS[name] === undefined);
   if (wrong.length > 0) {
@@ -117,6 +121,16 @@ async function compareAcls(options: TargetOptions): Promise<void> {
     ...unexplained.map((row) => `no reason: ${told(row)}`),
     ...unused.map(({ because }) => `unused reason: ${because}`),
   ]);
+}
+
+async function compareTopologies(range: string, update: boolean): Promise<void> {
+  const [first = 0, last = first] = range.split("-").map(Number);
+  if (!/^\d+(-\d+)?$/.test(range) || last < first) {
+    return end(0, [`--streams is ${range}; expected a seed, or a range such as 1-60`]);
+  }
+  const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  const { results, failures } = await compareStreams(seeds, update);
+  end(results, failures);
 }
 
 async function startedOttla(more: object = {}): Promise<string> {

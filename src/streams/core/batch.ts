@@ -3,8 +3,7 @@
  * results must not depend on where batches end. Every event therefore knows its cause, from which
  * `interleave` restores the order that passing one record at a time, depth first, would give.
  */
-import type { Row } from "./operator.ts";
-import type { Binary } from "./row-keys.ts";
+import type { Binary, Row } from "./rows.ts";
 
 export interface Keyed {
   readonly key: unknown;

@@ -1,7 +1,7 @@
 /** Hands out a store's timed rows in key order as they become due, without keeping them in memory. */
 import { Heap } from "../../core/base/heap.ts";
 import type { Rows, Steps } from "./operator.ts";
-import { type Binary, timedRow } from "./row-keys.ts";
+import { type Binary, timedRow } from "./rows.ts";
 
 /** One record can close millions of windows. The rest follow in batches without input. */
 export const MAX_DUE_ROWS = 10_000;

@@ -1,7 +1,7 @@
 /** An operator's time: the largest timestamp that it has seen with a key. It survives restarts. */
 import type { Event } from "./batch.ts";
 import type { Rows, Steps } from "./operator.ts";
-import { TIME_ROW } from "./row-keys.ts";
+import { TIME_ROW } from "./rows.ts";
 
 export interface IdleRule {
   /** After this long without input, the time follows the clock. */

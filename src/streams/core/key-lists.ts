@@ -1,6 +1,6 @@
 /** For each key, a list that locates its timed rows. A batch parses and writes each list once. */
 import type { Rows, Steps } from "./operator.ts";
-import { type Binary, keyedRow } from "./row-keys.ts";
+import { type Binary, keyedRow } from "./rows.ts";
 
 export class KeyLists<Item> {
   readonly #rows: Rows;

@@ -3,7 +3,7 @@
  * and then works through the events in order.
  */
 import type { Batch, Event } from "./batch.ts";
-import type { Binary } from "./row-keys.ts";
+import type { Binary, Row } from "./rows.ts";
 
 /**
  * An operator yields whatever may have to be waited for: a read, or the result of a codec. Its host
@@ -22,15 +22,6 @@ export interface Operator {
 export interface Format {
   encode(value: unknown): unknown;
   decode(data: Binary): unknown;
-}
-
-/**
- * Rows hold encoded values. A function therefore gets its own copy, which it may modify, and gets the
- * same value whether or not the row has been on disk.
- */
-export interface Row {
-  readonly timestamp: number;
-  readonly data: Binary;
 }
 
 /** One store, including its uncommitted changes. */

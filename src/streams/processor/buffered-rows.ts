@@ -4,8 +4,8 @@
  */
 import { readInt64, writeInt64 } from "../../core/base/bytes.ts";
 import type { Entry } from "../../ports/key-value-store.ts";
-import type { LoadedRange, Row, Rows, Steps } from "../core/operator.ts";
-import type { Binary } from "../core/row-keys.ts";
+import type { LoadedRange, Rows, Steps } from "../core/operator.ts";
+import type { Binary, Row } from "../core/rows.ts";
 import type { StateChange, StateReader } from "../plan.ts";
 import { binaryOf, bufferOf, bytesOf } from "./formats.ts";
 

@@ -3,7 +3,7 @@ import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
 import type { Codec } from "../codecs.ts";
 import type { Format } from "../core/operator.ts";
-import type { Binary } from "../core/row-keys.ts";
+import type { Binary } from "../core/rows.ts";
 
 const NOT_ASCII = /[\u0080-\uffff]/;
 

@@ -3,7 +3,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import type { Codec, Topic } from "../codecs.ts";
 import type { Format, Operator, Rows, Steps, Store, Windowed } from "../core/operator.ts";
 import type { GlobalRows } from "../core/operators/tables.ts";
-import type { Binary } from "../core/row-keys.ts";
+import type { Binary } from "../core/rows.ts";
 import type { AsyncHost } from "./map-async.ts";
 
 export interface GraphTopic extends Topic<unknown, unknown> {

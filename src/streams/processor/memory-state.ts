@@ -1,6 +1,6 @@
 /** A task's committed state in memory, for tests. A scan looks at every row of the store. */
 import type { Entry } from "../../ports/key-value-store.ts";
-import type { Binary } from "../core/row-keys.ts";
+import type { Binary } from "../core/rows.ts";
 import type { ScanRange, StateChange, StateReader } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
 

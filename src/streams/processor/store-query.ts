@@ -3,7 +3,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { int64, object, optional } from "../../client/shapes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Windowed } from "../core/operator.ts";
-import { type Binary, keyedRow } from "../core/row-keys.ts";
+import { type Binary, keyedRow } from "../core/rows.ts";
 import type { QueryableStore, StateReader, Subtopology, TimeRange } from "../plan.ts";
 import { BufferedRows } from "./buffered-rows.ts";
 import { drive } from "./drive.ts";

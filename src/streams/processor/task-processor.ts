@@ -5,7 +5,7 @@ import { Batch, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
 import { InputMerge } from "../core/input-merge.ts";
 import type { Operator, Steps } from "../core/operator.ts";
-import { LAYOUT_ROW } from "../core/row-keys.ts";
+import { LAYOUT_ROW } from "../core/rows.ts";
 import type {
   BatchResult,
   InputRecord,

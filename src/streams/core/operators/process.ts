@@ -6,7 +6,7 @@ import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
 import type { Operator, RecordInfo, Steps, Store } from "../operator.ts";
-import { afterNumbers, type Binary, keyedRow, timedRow } from "../row-keys.ts";
+import { afterNumbers, type Binary, keyedRow, timedRow } from "../rows.ts";
 import { loadKeys } from "./tables.ts";
 
 export interface ProcessContext<Key, State> extends RecordInfo<Key> {

@@ -16,7 +16,7 @@ import {
   type Store,
   type Windowed,
 } from "../operator.ts";
-import { afterNumbers, type Binary, numberOf, sortable, timedRow } from "../row-keys.ts";
+import { afterNumbers, type Binary, numberOf, sortable, timedRow } from "../rows.ts";
 import { Final } from "./stateless.ts";
 
 export interface SessionWindows {

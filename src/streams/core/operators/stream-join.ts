@@ -7,7 +7,7 @@ import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
 import { KeyLists } from "../key-lists.ts";
 import type { Format, Operator, Rows, Steps } from "../operator.ts";
-import { afterNumbers, type Binary, sortable, timedRow } from "../row-keys.ts";
+import { afterNumbers, type Binary, sortable, timedRow } from "../rows.ts";
 import type { JoinRule } from "./tables.ts";
 
 export interface StreamJoinRule extends JoinRule {

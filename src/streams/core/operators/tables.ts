@@ -7,11 +7,10 @@ import {
   type Joiner,
   type Mapper,
   type Operator,
-  type Row,
   type Steps,
   type Store,
 } from "../operator.ts";
-import { type Binary, keyedRow } from "../row-keys.ts";
+import { type Binary, keyedRow, type Row } from "../rows.ts";
 
 export interface JoinRule {
   readonly joiner: Joiner;

@@ -15,7 +15,7 @@ import {
   type Store,
   type Windowed,
 } from "../operator.ts";
-import { afterNumbers, type Binary, EMITTED_ROW, numberOf, timedRow } from "../row-keys.ts";
+import { afterNumbers, type Binary, EMITTED_ROW, numberOf, timedRow } from "../rows.ts";
 import { Final } from "./stateless.ts";
 
 const MAX_QUERIED_WINDOWS = 100_000;

@@ -1,5 +1,5 @@
 /**
- * The keys of a store's rows. They are also the keys of its changelog, so they must never change.
+ * A store's rows and their keys. The changelog has the same keys, so they must never change.
  *
  * | Key | Row |
  * |---|---|
@@ -10,6 +10,15 @@
 
 /** Bytes as a string with one character each. It is compact, keys a Map, and sorts like the bytes. */
 export type Binary = string;
+
+/**
+ * Rows hold encoded values. A function therefore gets its own copy, which it may modify, and gets the
+ * same value whether or not the row has been on disk.
+ */
+export interface Row {
+  readonly timestamp: number;
+  readonly data: Binary;
+}
 
 /** The row's timestamp is the largest that the operator has seen. */
 export const TIME_ROW: Binary = "mtime";

@@ -110,7 +110,7 @@ function packageDirectoryOf(file) {
 }
 
 /** The licences and notices of the packages that these files belong to. */
-function licenses(files) {
+export function licenses(files) {
   const directories = new Set(files.flatMap((file) => packageDirectoryOf(file) ?? []));
   const texts = [...directories].map((directory) => {
     const read = (name) => readFileSync(join(directory, name), "utf8");

@@ -5,6 +5,7 @@ import { systemRandom } from "../adapters/system/system-random.ts";
 import { systemTimers } from "../adapters/system/system-timers.ts";
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
+import type { Diagnostics } from "../ports/diagnostics.ts";
 import type { Files } from "../ports/files.ts";
 import type { KeyValueStores } from "../ports/key-value-store.ts";
 import type { Random } from "../ports/random.ts";
@@ -19,6 +20,8 @@ export interface ClientEnvironment {
   readonly random: Random;
   readonly codecs: Codecs;
   readonly transport: Transport;
+  /** Where events and warnings go. Unset means Node's diagnostics channels. */
+  readonly diagnostics?: Diagnostics | undefined;
   /** The disk of a simulated process, for the state of `ottla/streams`. Unset means the real disk. */
   readonly disk?: { readonly files: Files; readonly stores: KeyValueStores } | undefined;
   /** Only for the consumers that run inside a broker. */
@@ -38,6 +41,7 @@ export function clientEnvironment(
     random: overrides.random ?? systemRandom,
     codecs: overrides.codecs ?? nativeCodecs,
     transport: overrides.transport ?? new GrpcTransport(clock, clientId, security),
+    diagnostics: overrides.diagnostics,
     disk: overrides.disk,
     slicer: overrides.slicer,
   };

@@ -87,7 +87,7 @@ const LAYERS = {
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client main`, "node:"),
   simulation: layer(
-    `${BROKER} adapters adapters/grpc gen client api/grpc testing`,
+    `${BROKER} adapters adapters/grpc gen client api/grpc`,
     "node: @grpc/grpc-js",
   ),
   cli: layer(

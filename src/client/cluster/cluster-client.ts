@@ -80,7 +80,7 @@ export class ClusterClient {
     this.environment = clientEnvironment(options.environment, clientId, options);
     this.options = sharedOptions(options);
     this.#bootstrap = parseBootstrapServers(options.bootstrapServers);
-    this.observer = new Observer(options, systemDiagnostics);
+    this.observer = new Observer(options, this.environment.diagnostics ?? systemDiagnostics);
     this.#contacts = new Contacts(this.environment.clock, this.observer);
     this.#turn = this.environment.random.below(1024);
   }

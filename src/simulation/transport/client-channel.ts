@@ -41,13 +41,13 @@ export type ClientDown =
 export type ClientEnd = PeerStream<ClientUp, ClientDown>;
 export type ServerEnd = PeerStream<ClientDown, ClientUp>;
 
-const CHANNEL = "client";
+export const CLIENT_CHANNEL = "client";
 
 interface ClientNetwork {
-  open(to: PeerAddress, channel: typeof CHANNEL): ClientEnd;
+  open(to: PeerAddress, channel: typeof CLIENT_CHANNEL): ClientEnd;
   listen(
     address: PeerAddress,
-    handlers: { readonly [CHANNEL]: (end: ServerEnd) => void },
+    handlers: { readonly [CLIENT_CHANNEL]: (end: ServerEnd) => void },
   ): Promise<PeerListener>;
 }
 
@@ -57,7 +57,7 @@ function clientNetwork(network: PeerNetwork): ClientNetwork {
 }
 
 export function openClientStream(network: PeerNetwork, to: PeerAddress): ClientEnd {
-  return clientNetwork(network).open(to, CHANNEL);
+  return clientNetwork(network).open(to, CLIENT_CHANNEL);
 }
 
 export function listenForClients(
@@ -65,5 +65,5 @@ export function listenForClients(
   address: PeerAddress,
   accept: (end: ServerEnd) => void,
 ): Promise<PeerListener> {
-  return clientNetwork(network).listen(address, { [CHANNEL]: accept });
+  return clientNetwork(network).listen(address, { [CLIENT_CHANNEL]: accept });
 }

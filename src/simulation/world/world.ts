@@ -142,6 +142,11 @@ export class World {
     return this.#eventsCount;
   }
 
+  /** Whether an event, or one of the microtasks that it caused, is running. */
+  get isInTurn(): boolean {
+    return this.#unobserved;
+  }
+
   get failure(): SimulationFailure | undefined {
     return this.#failure;
   }

@@ -1,8 +1,5 @@
-/**
- * Delta debugging (Zeller and Hildebrandt 2002, ddmin) over the faults of a plan: the smallest list
- * found, in a bounded number of runs, that still breaks the same invariant. Each fault is played
- * at its own time whatever else is left out, which is what makes leaving out mean something.
- */
+/** The smallest plan found, in a bounded number of runs, that still breaks the same invariant. */
+import { shrinkFaults } from "../../../src/simulation/faults/shrink.ts";
 import type { FaultPlan } from "../faults/plan.ts";
 
 export interface ShrinkOptions {
@@ -38,33 +35,10 @@ export async function shrinkPlan(options: ShrinkOptions): Promise<Shrunk> {
   };
   try {
     if (best.heal.mode === "core") await keeps({ ...best, heal: { mode: "whole" } });
-    if (await keeps({ ...best, faults: [] })) return { plan: best, runsCount, minimal: true };
-    let parts = 2;
-    while (best.faults.length >= 2) {
-      const size = Math.ceil(best.faults.length / parts);
-      if (await leaveOneOut(best, size, keeps)) {
-        parts = Math.max(2, parts - 1);
-      } else if (size === 1) break;
-      else parts = Math.min(best.faults.length, parts * 2);
-    }
+    await shrinkFaults(best.faults, (faults) => keeps({ ...best, faults }));
   } catch (thrown) {
     if (!(thrown instanceof OutOfRuns)) throw thrown;
     return { plan: best, runsCount, minimal: false };
   }
   return { plan: best, runsCount, minimal: true };
-}
-
-/** True once some piece of that many faults was left out. The latest go first: most come after. */
-async function leaveOneOut(
-  plan: FaultPlan,
-  size: number,
-  keeps: (plan: FaultPlan) => Promise<boolean>,
-): Promise<boolean> {
-  const { faults } = plan;
-  for (let to = faults.length; to > 0; to -= size) {
-    const from = Math.max(0, to - size);
-    const rest = [...faults.slice(0, from), ...faults.slice(to)];
-    if (rest.length > 0 && (await keeps({ ...plan, faults: rest }))) return true;
-  }
-  return false;
 }

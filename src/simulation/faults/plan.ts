@@ -1,0 +1,66 @@
+/** A seed's faults. They are drawn before the run, so leaving one out does not change the others. */
+import { Prng } from "../../core/base/prng.ts";
+import type { FaultClass } from "../options.ts";
+
+/** A kind that is listed twice is drawn twice as often. */
+const KINDS = {
+  brokers: ["kill broker", "power loss", "restart broker", "freeze broker"],
+  network: ["isolate broker", "split brokers", "isolate process", "lose response", "lose response"],
+  processes: ["crash process", "crash process", "crash process", "freeze process"],
+} as const satisfies Record<FaultClass, readonly string[]>;
+
+/**
+ * A step of a process: it sent records, a commit or an acknowledgement; it got records or the
+ * response to a send; or its own code began to wait for a timer.
+ */
+export type Step = "write" | "receive" | "wait";
+
+export interface Fault {
+  readonly kind: (typeof KINDS)[FaultClass][number];
+  /** Since the test began, without skipped time. */
+  readonly atMs: number;
+  readonly durationMs: number;
+  /** From `atMs` on, the fault waits for the `count`th of these steps. Random times rarely hit one. */
+  readonly steps: readonly Step[];
+  readonly count: number;
+  /** Picks the broker or process, modulo their number, if no step does. */
+  readonly target: number;
+}
+
+const STEPS: readonly (readonly Step[])[] = [
+  [],
+  ["write"],
+  ["receive"],
+  ["write", "wait"],
+  ["write", "receive", "wait"],
+];
+const LONGEST_MS: Partial<Record<Fault["kind"], number>> = {
+  // Can outlast the default session of a group member, and the lock on a queue's record.
+  "freeze process": 60_000,
+  // Stays below the default `connectTimeoutMs`, after which a new client gives up.
+  "isolate process": 4_000,
+  "crash process": 3_000,
+};
+const HORIZON_MS = 86_400_000;
+
+export function drawFaults(seed: number, classes: readonly FaultClass[]): readonly Fault[] {
+  if (classes.length === 0) return [];
+  const prng = new Prng(seed).fork("faults");
+  const kinds = [...new Set(classes)].sort().flatMap((name) => KINDS[name]);
+  const faults: Fault[] = [];
+  // The first fault comes at once, for short tests. The gaps grow, so that long tests make progress.
+  for (let atMs = 0; atMs < HORIZON_MS; ) {
+    const kind = prng.pick(kinds);
+    const longMs = LONGEST_MS[kind] ?? 6_000;
+    faults.push({
+      kind,
+      atMs,
+      durationMs: prng.between(100, prng.pick([1_000, longMs, longMs])),
+      steps: kind === "lose response" ? ["write"] : prng.pick(STEPS),
+      count: prng.between(1, prng.pick([2, 10])),
+      target: prng.uint32(),
+    });
+    atMs += prng.below(prng.pick([100, 1_000, 3_000]) + Math.floor(atMs / 5));
+  }
+  return faults;
+}

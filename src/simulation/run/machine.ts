@@ -1,0 +1,160 @@
+/** A machine that runs one instance of a user's program, and restarts it as a supervisor would. */
+import { bootstrapServers } from "../cluster/broker-settings.ts";
+import { type CrashOptions, duration, type ProcessOptions } from "../options.ts";
+import { timelineDiagnostics } from "../report/client-events.ts";
+import { messageOf } from "../report/outcome.ts";
+import { seconds } from "../report/timeline.ts";
+import { type Guest, runAs } from "../sandbox/guest.ts";
+import { simEnvironment } from "../transport/sim-environment.ts";
+import type { ProcessContext } from "../types.ts";
+import { SimNode } from "../world/sim-node.ts";
+import { createIncarnation } from "../world/sim-ports.ts";
+import type { SimEvent } from "../world/world.ts";
+import type { Stage } from "./stage.ts";
+
+export interface Program extends ProcessOptions {
+  readonly name: string;
+  readonly instance: number;
+  readonly main: (context: ProcessContext) => unknown;
+}
+
+const RESTART_MS = 1_000;
+const STOP_TIMEOUT_MS = 30_000;
+
+/** Runs each event of its process as the guest's code. */
+class GuestNode extends SimNode {
+  guest: Guest | undefined;
+
+  override take(event: SimEvent): void {
+    runAs(this.guest as Guest, () => super.take(event));
+  }
+}
+
+export class Machine {
+  readonly name: string;
+  readonly crashes: boolean;
+  readonly node: GuestNode;
+  readonly #stage: Stage;
+  readonly #program: Program;
+  /** Asks the current process to end. */
+  #terminate: () => void = () => {};
+  #isStopped = false;
+
+  constructor(stage: Stage, program: Program) {
+    const { world } = stage;
+    const { name } = program;
+    this.name = name;
+    this.crashes = program.crashes ?? true;
+    this.node = new GuestNode({ world, name, prng: world.prng.fork(name) });
+    this.#stage = stage;
+    this.#program = program;
+    stage.attach(this.node);
+  }
+
+  start(): void {
+    if (this.node.incarnation !== undefined) return;
+    this.#isStopped = false;
+    const guest = this.#boot();
+    const { clientOptions, incarnation, ports } = guest;
+    const { instance, main, name } = this.#program;
+    const stopping = new AbortController();
+    const { signal } = stopping;
+    const sleep = async (ms: number): Promise<void> => {
+      guest.onWait(duration(ms, "ms"));
+      await ports.timers.sleep(ms);
+    };
+    const run = async (): Promise<void> => {
+      try {
+        await main({ clientOptions, name, instance, signal, sleep });
+      } catch (thrown) {
+        if (!(signal.aborted && isAbort(thrown))) guest.onError(thrown);
+      }
+    };
+    const exit = (how: string): void => {
+      guest.log(how);
+      if (incarnation.alive) this.node.exit();
+    };
+    let returned: Promise<void> | undefined;
+    this.node.guest = guest;
+    guest.log(incarnation.boot === 1 ? "starts" : "starts again");
+    incarnation.later(0, "compute", "main", () => {
+      returned = run();
+    });
+    this.#terminate = () => {
+      guest.log("is asked to stop");
+      incarnation.later(0, "compute", "stop", () => {
+        stopping.abort();
+        void returned?.then(() => exit("has stopped"));
+      });
+      this.#stage.afterRunning(STOP_TIMEOUT_MS, () => exit("is killed, because it did not stop"));
+    };
+  }
+
+  /** Starts the process unless the test has stopped it. */
+  recover(): void {
+    if (!this.#isStopped) this.start();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#terminate();
+  }
+
+  crash({ downMs = RESTART_MS, powerLoss, wipe }: CrashOptions): void {
+    const { guest } = this.node;
+    if (powerLoss) this.node.losePower();
+    else this.node.crash();
+    if (wipe) this.node.disk.wipe();
+    this.#stage.afterRunning(downMs, () => {
+      if (this.node.guest === guest) this.recover();
+    });
+  }
+
+  freeze(ms: number): void {
+    const { node } = this;
+    if (node.incarnation === undefined) return;
+    node.pause();
+    this.#stage.cluster.network.nodePaused(node);
+    const { pausesCount } = node;
+    this.#stage.afterRunning(ms, () => {
+      if (node.pausesCount === pausesCount) this.#stage.thaw(node);
+    });
+  }
+
+  #boot(): Guest {
+    const stage = this.#stage;
+    const { name, node } = this;
+    const { incarnation, ports } = createIncarnation(node, stage.cluster.network);
+    const log = (text: string): void => {
+      if (incarnation.alive) stage.timeline.add(name, text);
+    };
+    return {
+      incarnation,
+      ports,
+      clientOptions: {
+        bootstrapServers: bootstrapServers({ brokersCount: stage.cluster.brokers.length }),
+        environment: { ...simEnvironment(ports), diagnostics: timelineDiagnostics(log) },
+      },
+      prng: node.prng.fork("guest"),
+      log,
+      onWait: (ms) => {
+        if (incarnation.alive)
+          stage.step({ type: "wait", machine: name, text: `begins to wait for ${seconds(ms)}` });
+      },
+      onEscape: (error) => stage.fail(name, error, true),
+      onError: (thrown) => {
+        if (!incarnation.alive) return;
+        if (this.#program.restartOnError) {
+          stage.timeline.add(name, `exits with an error: ${messageOf(thrown)}`);
+          this.crash({});
+        } else stage.fail(name, thrown);
+      },
+    };
+  }
+}
+
+/** How the SDK and Node end a call whose signal has aborted. */
+function isAbort(thrown: unknown): boolean {
+  const { code, name } = (thrown ?? {}) as { readonly code?: unknown; readonly name?: unknown };
+  return code === "ABORTED" || name === "AbortError";
+}

@@ -1,0 +1,27 @@
+/** Gives guests the clocks of their simulated machines. */
+import { currentGuest } from "./guest.ts";
+import type { Call, Patches } from "./patches.ts";
+
+const NANOS_PER_SECOND = 1_000_000_000n;
+
+const wallMs = ({ guest }: Call): number => guest.ports.clock.wallMs();
+const monotonicMs = ({ guest }: Call): number => guest.ports.clock.monotonicMs();
+const nanos = (call: Call): bigint => BigInt(Math.round(monotonicMs(call) * 1_000)) * 1_000n;
+
+export function replaceClocks(patches: Patches): void {
+  patches.replace(Date, "now", wallMs);
+  patches.replace(globalThis, "Date", (call) => new Date(wallMs(call)).toString());
+  patches.intercept(globalThis, "Date", {
+    construct(target, args, subclass) {
+      const guest = args.length === 0 ? currentGuest() : undefined;
+      return Reflect.construct(target, guest ? [guest.ports.clock.wallMs()] : args, subclass);
+    },
+  });
+  patches.replace(performance, "now", monotonicMs);
+  patches.replace(process, "uptime", (call) => monotonicMs(call) / 1_000);
+  patches.replace(process.hrtime, "bigint", nanos);
+  patches.replace(process, "hrtime", (call, since: readonly [number, number] = [0, 0]) => {
+    const passed = nanos(call) - BigInt(since[0]) * NANOS_PER_SECOND - BigInt(since[1]);
+    return [Number(passed / NANOS_PER_SECOND), Number(passed % NANOS_PER_SECOND)];
+  });
+}

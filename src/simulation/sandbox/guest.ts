@@ -1,0 +1,46 @@
+/** Which simulated process the running code belongs to. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import type { Prng } from "../../core/base/prng.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { SimulatedClientOptions } from "../types.ts";
+import type { Incarnation } from "../world/sim-node.ts";
+
+/** A user's process from its start to its end, or the test function. */
+export interface Guest {
+  readonly incarnation: Incarnation;
+  readonly ports: Ports;
+  readonly clientOptions: SimulatedClientOptions;
+  readonly prng: Prng;
+  /** Its code set a timer. */
+  onWait(delayMs: number): void;
+  /** Its code threw, or left a rejection unhandled. */
+  onError(thrown: unknown): void;
+  onEscape(error: Error): void;
+  log(text: string): void;
+}
+
+// The owner of the current event would not do: one process can resolve a promise that another awaits.
+const storage = new AsyncLocalStorage<Guest | undefined>();
+
+export function currentGuest(): Guest | undefined {
+  return storage.getStore();
+}
+
+/** Runs `action`, and all that it goes on to await, as the guest's code. */
+export function runAs(guest: Guest, action: () => void): void {
+  try {
+    storage.run(guest, action);
+  } catch (thrown) {
+    guest.onError(thrown);
+  }
+}
+
+/** Runs `action` with the real clock and real I/O. */
+export function runOutside<Result>(action: () => Result): Result {
+  return storage.run(undefined, action);
+}
+
+/** Before Node 24, the tracking slows every promise of the thread. `runAs` turns it on again. */
+export function stopTracking(): void {
+  storage.disable();
+}

@@ -1,0 +1,32 @@
+/** Finds the application's own line in a stack trace. */
+import { join, sep } from "node:path";
+import { pathToFileURL } from "node:url";
+import { PACKAGE_ROOT } from "../../adapters/system/package-root.ts";
+import { runOutside } from "./guest.ts";
+
+/** Ottla is outside node_modules in a checkout and in a linked package. */
+const OWN_FOLDERS = ["src", "dist"]
+  .map((name) => join(PACKAGE_ROOT, name, sep))
+  .flatMap((path) => [path, pathToFileURL(path).href]);
+const FRAMES_MAX = 100;
+
+/** Ten frames, the default, often end inside a library. */
+export function errorWithLongStack(message: string): Error {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = FRAMES_MAX;
+  const error = new Error(message);
+  Error.stackTraceLimit = stackTraceLimit;
+  return error;
+}
+
+/** The `file:line:column` of each frame outside Ottla, innermost first. */
+export function placesOf(thrown: unknown): string[] {
+  const stack = runOutside(() => String((thrown as Partial<Error> | undefined)?.stack));
+  return [...stack.matchAll(/^\s+at (?:async )?(?:.*? \()?(.+:\d+:\d+)\)?$/gm)]
+    .map(([, place]) => place as string)
+    .filter((place) => !OWN_FOLDERS.some((folder) => place.startsWith(folder)));
+}
+
+export function isApplication(place: string): boolean {
+  return !/^node:|[\\/]node_modules[\\/]/.test(place);
+}

@@ -1,0 +1,74 @@
+/** Runs a test for each seed, checks that it repeats, and shrinks the first failure. */
+import { OttlaError } from "../core/model/errors.ts";
+import { drawFaults, type Fault } from "./faults/plan.ts";
+import { shrinkFaults } from "./faults/shrink.ts";
+import { checkFunction, parseSimulateOptions, type SimulateOptions, seed } from "./options.ts";
+import { divergenceError, failureError } from "./report/failure-report.ts";
+import { failsAlike, type Outcome } from "./report/outcome.ts";
+import { runOnce } from "./run/run-once.ts";
+import { currentGuest } from "./sandbox/guest.ts";
+import type { SeedResult, Simulation } from "./types.ts";
+
+const SEEDS_WITH_FAULTS = 20;
+/** A count and not a time, so that a replay shrinks to the same faults. */
+const SHRINK_RUNS_MAX = 60;
+
+type Play = (faults: readonly Fault[]) => Promise<Outcome>;
+
+/**
+ * Runs `test` against a new simulated cluster for each seed. Rejects with a `SimulationError` at the
+ * first seed that fails. Some seeds run more than once, so `test` must create all of its own state.
+ */
+export async function simulate(
+  options: SimulateOptions,
+  test: (sim: Simulation) => unknown,
+): Promise<SeedResult[]> {
+  const parsed = parseSimulateOptions(options);
+  checkFunction("test", test);
+  if (currentGuest() !== undefined) {
+    throw new OttlaError("INVALID_REQUEST", "simulate() was called inside a simulation");
+  }
+  const replayed = process.env["OTTLA_SEED"] ?? "";
+  const isReplay = replayed !== "";
+  const results: SeedResult[] = [];
+  for (const each of isReplay ? [seed(replayed, "OTTLA_SEED")] : seedsOf(parsed)) {
+    const play: Play = (faults) => runOnce({ seed: each, faults, options: parsed, test });
+    const plan = drawFaults(each, parsed.faults ?? []);
+    const outcome = await play(plan);
+    if (outcome.failure?.isEscape !== true && (outcome.failure || results.length === 0)) {
+      const second = await play(plan);
+      if (second.failure?.isEscape) throw failureError(second, { isReplay });
+      if (second.traceHash !== outcome.traceHash || !failsAlike(outcome, second)) {
+        throw divergenceError(outcome, second);
+      }
+    }
+    if (outcome.failure !== undefined) {
+      if (outcome.failure.isEscape || parsed.shrink === false)
+        throw failureError(outcome, { isReplay });
+      throw failureError(await shrink(outcome, play), { isReplay, shrunkFrom: outcome });
+    }
+    const { faults, traceHash, virtualMs } = outcome;
+    results.push({ seed: each, virtualMs, faults, traceHash });
+  }
+  return results;
+}
+
+function seedsOf({ faults = [], seeds }: SimulateOptions): readonly number[] {
+  if (typeof seeds === "object") return seeds;
+  const length = seeds ?? (faults.length > 0 ? SEEDS_WITH_FAULTS : 1);
+  return Array.from({ length }, (_, index) => index + 1);
+}
+
+async function shrink(failed: Outcome, play: Play): Promise<Outcome> {
+  if (failed.plan.length === 0) return failed;
+  let smallest = failed;
+  let runsCount = 0;
+  await shrinkFaults(failed.plan, async (faults) => {
+    if (++runsCount > SHRINK_RUNS_MAX) return false;
+    const outcome = await play(faults);
+    if (!failsAlike(failed, outcome)) return false;
+    smallest = outcome;
+    return true;
+  });
+  return smallest;
+}

@@ -12,6 +12,8 @@ import type { Tasks } from "./tasks.ts";
 
 /** A transaction commits early when its changed rows take this much memory. */
 const CHANGED_BYTES = 16 * 1024 * 1024;
+/** Backpressure: processing waits while the results of more batches are unacknowledged. */
+const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */
 const DEADLINE_SHARE = 0.8;
 /** A paused process also misses a deadline, so only repeated misses stop the application. */
@@ -25,6 +27,7 @@ export class TaskIntake implements Intake<Task> {
   readonly #counts = noCounts();
   readonly #included = new Set<Task>();
   readonly #deadline = new AbortController();
+  readonly #sends: Promise<unknown>[] = [];
   #timer: Timer | undefined;
 
   constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
@@ -35,6 +38,7 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async next(): Promise<Task | undefined> {
+    if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
     return bytes >= CHANGED_BYTES ? undefined : await this.#tasks.next(this.#end);
   }
@@ -100,12 +104,14 @@ export class TaskIntake implements Intake<Task> {
       if (records === undefined) byTopic.set(record.topic, [record]);
       else records.push(record);
     }
-    for (const [topic, records] of byTopic) void output.sendBatch(topic, records);
+    const sends: Promise<unknown>[] = [];
+    for (const [topic, records] of byTopic) sends.push(output.sendBatch(topic, records));
     for (const { error, record } of failures) {
-      void output.send(
-        deadLetterOf(deadLetterTopic as string, record, { group, error, attempts: 1 }),
-      );
+      const letter = deadLetterOf(deadLetterTopic as string, record, { group, error, attempts: 1 });
+      sends.push(output.send(letter));
     }
+    // The acknowledgements hold an object for each record, which must not be kept.
+    this.#sends.push(Promise.allSettled(sends).then(() => undefined));
     this.#counts.processed += processed;
     this.#counts.droppedLate += dropped.late;
     this.#counts.droppedNull += dropped.null;

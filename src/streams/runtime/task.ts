@@ -21,7 +21,7 @@ import type { Settings } from "./options.ts";
 import { type StateParts, TaskState } from "./state/task-state.ts";
 import type { TaskStatus } from "./status.ts";
 
-/** An input's queue is refilled while it has fewer records. */
+/** An input's queue is refilled only when it is empty, so the feed's limit in bytes bounds it too. */
 const QUEUE_RECORDS = 2_000;
 /** A replaced leader or a newer owner of the task can make an offset seem out of range for a while. */
 const DOUBT_ATTEMPTS = 10;
@@ -103,9 +103,9 @@ export class Task {
     const processor = this.#processor;
     if (processor === undefined) return false;
     for (const input of this.inputs) {
-      if (processor.queued(input.topic) >= QUEUE_RECORDS || !this.isRunning) continue;
+      if (processor.queued(input.topic) > 0 || !this.isRunning) continue;
       if (input.paused) feed.resume(input);
-      while (input.readyBytes > 0 && processor.queued(input.topic) < QUEUE_RECORDS) {
+      while (input.readyBytes > 0 && processor.queued(input.topic) === 0) {
         const records = await feed.take(input, QUEUE_RECORDS);
         if (records[0] === undefined) continue;
         if (!this.#offsets.has(input.topic)) this.#offsets.set(input.topic, records[0].offset);
@@ -123,8 +123,10 @@ export class Task {
   /** The inputs whose fetched records cannot be queued until another input has been fetched. */
   blockedInputs(): PartitionState[] {
     const processor = this.#processor;
-    if (processor === undefined || processor.hasWork) return [];
-    return this.inputs.filter(({ topic }) => processor.queued(topic) >= QUEUE_RECORDS);
+    const isEmpty = ({ topic }: PartitionState): boolean => processor?.queued(topic) === 0;
+    const isAwaited = (input: PartitionState): boolean =>
+      isEmpty(input) && input.readyBytes === 0 && hasUntaken(input);
+    return this.inputs.some(isAwaited) ? this.inputs.filter((input) => !isEmpty(input)) : [];
   }
 
   /** Runs one batch, if there is one. */

@@ -17,7 +17,7 @@ export interface GroupOptions {
   readonly groupId?: string | undefined;
   /**
    * "consumer" (KIP-848): the broker assigns partitions, and a rebalance pauses only those that
-   * move. It needs `metadata.version` 5. The broker's settings then replace `sessionTimeoutMs`,
+   * move. The broker's settings then replace `sessionTimeoutMs`,
    * `heartbeatIntervalMs` and `partitionAssignmentStrategy`. Default "classic".
    */
   readonly groupProtocol?: GroupProtocol | undefined;

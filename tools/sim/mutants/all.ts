@@ -16,6 +16,7 @@ import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
+import { STREAMS_MUTANTS } from "./streams-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
@@ -39,4 +40,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACL_MUTANTS,
   ...JOB_MUTANTS,
   ...SCHEDULE_MUTANTS,
+  ...STREAMS_MUTANTS,
 ];

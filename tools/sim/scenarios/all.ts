@@ -77,6 +77,7 @@ import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
 import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
+import { STREAMS_SCENARIOS } from "./streams/all.ts";
 import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
@@ -166,4 +167,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,
   ...SCHEDULE_SCENARIOS,
+  ...STREAMS_SCENARIOS,
 ];

@@ -1,0 +1,10 @@
+import type { Scenario } from "../scenario.ts";
+import { MISTAKE_SCENARIOS } from "./mistakes.ts";
+import { PROCESSING_SCENARIOS } from "./processing.ts";
+import { RESTORATION_SCENARIOS } from "./restoration.ts";
+
+export const STREAMS_SCENARIOS: readonly Scenario[] = [
+  ...RESTORATION_SCENARIOS,
+  ...MISTAKE_SCENARIOS,
+  ...PROCESSING_SCENARIOS,
+];

@@ -117,7 +117,6 @@ it("error codes and settings named in the docs exist", () => {
     "sync.group.offsets.enabled",
     "sync.topic.acls.enabled",
     "group.remote.assignor",
-    "plan.refusals",
     "message.signal",
     "fetch.min.bytes",
     "zookeeper.connect",

@@ -7,6 +7,7 @@ import {
   type Topic,
   Topology,
   topic,
+  type Windowed,
   type WindowedTable,
 } from "../../../src/streams/topology/index.ts";
 import { type Case, type CaseRecord, type CaseStep, CLOSING_MS, GLOBAL_TOPIC } from "./cases.ts";
@@ -29,6 +30,8 @@ const pair = (left: Text, right: Text): string => `${left}+${right}`;
 /** The result depends on the order of all values, and stays short. */
 const fold = (sum: string, value: Text): string => String(hash(pair(sum, value)));
 const keyOf = (value: Text): string => `k${hash(value) % 3}`;
+const windowText = ({ startMs, endMs, value }: Windowed<unknown>): Text =>
+  `${startMs}-${endMs}=${value}`;
 const FOLD = { initial: () => "", add: fold, value: codecs.string };
 
 export function topologyOf({ steps }: Case): Topology {
@@ -62,11 +65,10 @@ function nodeOf(
   const [stream, otherStream] = inputs as [Stream<string, Text>, Stream<string, Text>];
   const [table, otherTable] = inputs as [Table<string, string>, Table<string, string>];
   const [sizeMs, graceMs, advanceMs] = times as [number, number, number];
-  const join = kind.endsWith("LeftJoin") ? "leftJoin" : "join";
-  const results = (windows: WindowedTable<string, string, Text>): Node =>
-    (kind.endsWith("Final") ? windows.final() : windows.toStream()).map<Text>(
-      ({ startMs, endMs, value }) => `${startMs}-${endMs}=${value}`,
-    );
+  // A joiner for `leftJoin` also suits `join`.
+  const join = (kind.endsWith("LeftJoin") ? "leftJoin" : "join") as "leftJoin";
+  const results = <Update>(windows: WindowedTable<string, string, Update>): Node =>
+    kind.endsWith("Final") ? windows.final().map(windowText) : windows.toStream().map(windowText);
   switch (kind.replace(/Left|Final/, "")) {
     case "stream":
       return topology.stream(textTopic(`in${index}`));

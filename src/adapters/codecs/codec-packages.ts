@@ -4,6 +4,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { Crc32c } from "../../ports/codecs.ts";
 import { loadPackage } from "../system/load-package.ts";
 import { createPortableCrc32c } from "./portable-crc32c.ts";
+import { canRunNativeCrc } from "./processor-support.ts";
 
 export const snappyPackage = onFirstUse<typeof import("snappy")>("snappy", "snappy");
 export const lz4Package = onFirstUse<typeof import("lz4-napi")>("lz4", "lz4-napi");
@@ -22,6 +23,7 @@ export const crc32c: Crc32c = (bytes, seed = 0) => {
 
 function chooseCrc32c(): Crc32c {
   try {
+    if (!canRunNativeCrc()) return createPortableCrc32c();
     return loadPackage<typeof import("@node-rs/crc32")>("@node-rs/crc32").crc32c;
   } catch {
     return createPortableCrc32c();

@@ -2,6 +2,14 @@ import { crc32c as native } from "@node-rs/crc32";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createPortableCrc32c } from "../../../../src/adapters/codecs/portable-crc32c.ts";
+import { canRunNativeCrc } from "../../../../src/adapters/codecs/processor-support.ts";
+
+it("the native CRC-32C is not loaded on an x86-64 processor without SSE 4.2", () => {
+  expect(canRunNativeCrc("x64", "model\t: 1\nflags\t\t: fpu sse2 sse4_1 sse4a\n")).toBe(false);
+  expect(canRunNativeCrc("x64", "model\t: 1\nflags\t\t: fpu sse4_2 aes\n")).toBe(true);
+  expect(canRunNativeCrc("arm64", "Features\t: fp crc32\n")).toBe(true);
+  expect(canRunNativeCrc(process.arch, "")).toBe(true);
+});
 
 describe("the portable CRC-32C", () => {
   const crc32c = createPortableCrc32c();

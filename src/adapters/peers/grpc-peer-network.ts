@@ -15,6 +15,7 @@ import {
 } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
@@ -26,13 +27,17 @@ import type {
   PeerNetwork,
   PeerStream,
 } from "../../ports/peer-network.ts";
+import { formatAddress } from "../grpc/address.ts";
 import { cutOff } from "../grpc/cut-off.ts";
-import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
+import type { Call } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { certificateOfCall, closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
+import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
+import { readServedCall } from "../grpc/served-call.ts";
+import { systemClock } from "../system/system-clock.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
+import { ReplicationCalls } from "./replication-calls.ts";
 
 /** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -75,6 +80,13 @@ const SERVER_OPTIONS = {
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
+const REPLICATION_SETTINGS = {
+  path: PEER_CODECS.replication.path,
+  windowBytes: WINDOW_BYTES,
+  pingPeriodMs: PING_PERIOD_MS,
+  maxMessageBytes: MESSAGE_BYTES_MAX,
+} as const;
+
 interface Connection {
   readonly client: Client;
   streamsCount: number;
@@ -89,11 +101,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
   readonly #connections = new Map<string, Connection>();
-  readonly #replicationCalls = new Set<Call>();
+  readonly #replication: ReplicationCalls;
   #closed = false;
   #tls: PeerTls | undefined;
 
-  constructor(logger: Logger, meter: Pick<Meter, "count">) {
+  constructor(logger: Logger, meter: Pick<Meter, "count">, clock: Clock = systemClock) {
+    this.#replication = new ReplicationCalls(REPLICATION_SETTINGS, logger, clock);
     this.#logger = logger;
     this.#meter = meter;
   }
@@ -168,7 +181,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   close(): void {
     this.#closed = true;
     for (const { client } of this.#connections.values()) client.close();
-    for (const call of this.#replicationCalls) call.cancel();
+    this.#replication.close();
   }
 
   #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
@@ -220,20 +233,13 @@ export class GrpcPeerNetwork implements PeerNetwork {
 
   /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
   #openReplication(to: PeerAddress): GrpcPeerStream<never> {
-    const { path, up, down } = PEER_CODECS.replication;
-    const call = connectCall(to, {
-      socket: this.#tls?.sends ? this.#tls.connect(to) : undefined,
-      path,
-      windowBytes: WINDOW_BYTES,
-      pingPeriodMs: PING_PERIOD_MS,
-      maxMessageBytes: MESSAGE_BYTES_MAX,
+    const { up, down } = PEER_CODECS.replication;
+    const call = this.#replication.connect(to, this.#tls?.sends ? this.#tls : undefined, {
       decode: down.decode,
       onMessage: (message) => stream.received(message),
       onEnd: (reason) => stream.ended(reason),
     });
     const stream = new GrpcPeerStream<never>(call, up.encode);
-    this.#replicationCalls.add(call);
-    void call.closed.then(() => this.#replicationCalls.delete(call));
     return stream;
   }
 

@@ -25,6 +25,8 @@ export interface NodePortsOptions {
   readonly brokerId: BrokerId;
   /** Level and destination of the log. Default: "info", standard output. */
   readonly log?: Omit<PinoLoggerOptions, "fields">;
+  /** See `KeyValueStores.extraOpenCount`. */
+  readonly extraOpenCount?: number;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -54,12 +56,15 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     timers: systemTimers,
     turns: TURNS,
     random: systemRandom,
-    stores: unmappedLevelStores((reason) =>
-      logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
-        reason,
-        action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
-      }),
-    ),
+    stores: {
+      extraOpenCount: options.extraOpenCount ?? 0,
+      ...unmappedLevelStores((reason) =>
+        logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
+          reason,
+          action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
+        }),
+      ),
+    },
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,

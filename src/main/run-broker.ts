@@ -29,7 +29,7 @@ import { type Authenticator, loginOf } from "../server/broker/login/authenticato
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { openCheckedStore } from "./check-store.ts";
-import { boundConnections, connectionsBound } from "./descriptors.ts";
+import { boundConnections, connectionsBound, extraSegmentsCount } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
 import { JAVA_OPTIONS } from "./jaas-file.ts";
@@ -67,7 +67,11 @@ const EXIT_AT_ONCE = 143;
  * with the cause. A second signal ends the process immediately.
  */
 export async function runBroker(config: BrokerConfig, options: RunBrokerOptions): Promise<number> {
-  const ports = createNodePorts({ brokerId: config.nodeId, onFatal: endOf });
+  const ports = createNodePorts({
+    brokerId: config.nodeId,
+    onFatal: endOf,
+    extraOpenCount: extraSegmentsCount(),
+  });
   const { logger } = ports;
   const failure = await probeFastPaths();
   if (failure !== undefined) {

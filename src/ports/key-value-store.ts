@@ -49,6 +49,16 @@ export interface EntryIterator {
   close(): Promise<void>;
 }
 
+/**
+ * The keys of a run of entries, and the places of their values. It holds no file, and works after
+ * its store has closed. Once the store's directory is replaced, a read fails or returns wrong bytes.
+ */
+export interface StoreIndex {
+  readonly lastKey: Uint8Array;
+  readonly memoryBytes: number;
+  iterate(range: { readonly gte: Uint8Array }): EntryIterator;
+}
+
 export interface KeyValueStore {
   /**
    * The disk has lost a write although it kept a later one, or has lost the write-ahead log. If every
@@ -60,6 +70,11 @@ export interface KeyValueStore {
   getMany?(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   write(operations: readonly WriteOperation[], options: { readonly sync: boolean }): Promise<void>;
   iterate(range: KeyRange): EntryIterator;
+  /**
+   * Indexes some of the entries from `gte` on, without a gap. Undefined if the first value can be
+   * read only through the store.
+   */
+  index?(gte: Uint8Array): Promise<StoreIndex | undefined>;
   close(): Promise<void>;
 }
 
@@ -77,6 +92,8 @@ export interface StoreOptions {
 }
 
 export interface KeyValueStores {
+  /** How many stores beyond the usual 1,000 the process has file descriptors for. Default 0. */
+  readonly extraOpenCount?: number;
   /**
    * Opens the store in directory `path`. Rejects with DIRECTORY_LOCKED if another process has it,
    * DIRECTORY_DAMAGED if the store says that it is corrupt, DISK_FULL, or KAFKA_STORAGE_ERROR. An

@@ -194,3 +194,28 @@ test("a run of values that the file lost while open ends where the file does", a
   expect(sizes).toEqual([1, 1, 1, 0.5, 0]);
   await store.close();
 });
+
+test("an index reads large and tiny values after the store has closed, up to one in LevelDB", async () => {
+  const path = fresh();
+  const store = await levelStores.open(path, { appendOnly: true });
+  const puts = [put(1), put(2, 8), put(3), put(4), put(6), put(7, 5_000), put(8)];
+  await store.write(puts, { sync: true });
+  await store.write([{ type: "delete", key: keyOf(3) }, put(4, 70_000)], { sync: true });
+  const expected = await lengths(store);
+  expect(await store.index?.(keyOf(7))).toBeUndefined();
+  expect(await store.index?.(keyOf(9))).toBeUndefined();
+  const index = (await store.index?.(keyOf(0)))!;
+  await store.close();
+  expect(index.lastKey).toEqual(keyOf(6));
+  const from = (key: number) => index.iterate({ gte: keyOf(key) });
+  for (let key = 0; key < 9; key++) {
+    const wanted = expected.filter(([each]) => each! >= key && each! <= 6);
+    expect(await lengths({ iterate: () => from(key) } as never)).toEqual(wanted);
+  }
+  expect(await from(1).next(10, 1)).toHaveLength(1);
+  expect(await from(1).next(10, 1, { mayStop: true })).toHaveLength(0);
+  await truncate(`${path}/values`, 10);
+  expect((await from(1).next(1, 1))[0]?.value).toHaveLength(10);
+  await rm(path, { recursive: true });
+  await expect(from(1).next(1, 1)).rejects.toThrow("ENOENT");
+});

@@ -24,6 +24,7 @@ import type {
   KeyValueStore,
   KeyValueStores,
   NextOptions,
+  StoreIndex,
   StoreOptions,
   WriteOperation,
 } from "../../ports/key-value-store.ts";
@@ -32,6 +33,7 @@ import { IdleWriteBuffer } from "./idle-write-buffer.ts";
 import { fileName } from "./level-format.ts";
 import { LevelRecovery, numbersOf } from "./level-recovery.ts";
 import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
+import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** Fewer, larger tables: batches come in key order, so that tables are moved, never merged. */
@@ -48,6 +50,8 @@ const ITERATOR_BYTES = 256 * 1024;
  */
 const EXTERNAL_VALUE_BYTES = 8 * 1024;
 const EXTERNAL_WRITE_BYTES = 64 * 1024;
+/** Enough for 128 large batches with their time entries, in about 9 KB. */
+const INDEX_ENTRIES_COUNT = 255;
 const RECOVERY_ATTEMPTS_COUNT = 2;
 
 /** On Node, `Level` is classic-level. Its portable typings omit LevelDB's own methods. */
@@ -217,7 +221,7 @@ class LevelStore implements KeyValueStore {
     return write;
   }
 
-  iterate(range: KeyRange): EntryIterator {
+  iterate(range: KeyRange): LevelEntryIterator {
     this.#checkOpen();
     const iterator = new LevelEntryIterator(this.#level, range, {
       path: this.#path,
@@ -226,6 +230,18 @@ class LevelStore implements KeyValueStore {
     });
     this.#iterators.add(iterator);
     return iterator;
+  }
+
+  async index(gte: Uint8Array): Promise<StoreIndex | undefined> {
+    const iterator = this.iterate({ gte });
+    try {
+      const entries = await this.#run(iterator.indexable());
+      return entries.length === 0
+        ? undefined
+        : new ValueIndex(entries, this.#values.detachedReader());
+    } finally {
+      await iterator.close();
+    }
   }
 
   close(): Promise<void> {
@@ -364,6 +380,16 @@ class LevelEntryIterator implements EntryIterator {
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  /** In place of `next`: the first entries as they are stored, if they begin with a pointer. */
+  async indexable(): Promise<readonly StoredEntry[]> {
+    await this.#readAhead(1);
+    const [first] = this.#ahead;
+    if (first === undefined || !isPointer(first[1])) return [];
+    this.#askCount = INDEX_ENTRIES_COUNT;
+    await this.#readAhead(INDEX_ENTRIES_COUNT);
+    return indexable([first, ...this.#ahead]);
   }
 
   async #next(limit: number, maxBytes: number, mayStop: boolean): Promise<readonly Entry[]> {

@@ -7,9 +7,10 @@
  * As in LevelDB, values are not checked when they are read. After a power loss an unsynced value
  * may be damaged or truncated, whereas LevelDB would have lost it entirely.
  */
-import { constants } from "node:fs";
+import fs, { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 import { readInt64, readUint32 } from "../../core/base/bytes.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 
@@ -21,6 +22,13 @@ const LENGTH_AT = 16;
 const POINTER_BYTES = 24;
 /** Neighboring values share a buffer of up to this size, so one value pins little memory. */
 const SHARED_BYTES = 256 * 1024;
+
+/** These cost less CPU per call than the methods of `FileHandle`. */
+const openDescriptor = promisify(fs.open);
+const readv = promisify(fs.readv);
+const writev = promisify(fs.writev);
+
+export type ValueReader = (pointers: readonly Uint8Array[]) => Promise<readonly Uint8Array[]>;
 
 /**
  * Whether `value` is a pointer. A value that happens to look like one must be stored in the file.
@@ -93,47 +101,17 @@ export class ValueFile {
     this.#hasUnsynced = false;
   }
 
-  /**
-   * Reads the value at each pointer, or as much of it as the file holds. Values that follow each
-   * other in the file are read in one call.
-   */
-  async read(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
-    const runs: Place[][] = [];
-    let end = -1;
-    for (const pointer of pointers) {
-      const place = this.#placeOf(pointer);
-      if (place.at === end) runs.at(-1)?.push(place);
-      else runs.push([place]);
-      end = place.at + place.size;
-    }
-    const values: Uint8Array[] = [];
-    for (const run of runs) values.push(...(await this.#readRun(run)));
-    return values;
+  read(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    return readValues(this.#file?.fd, this.#endBytes, pointers);
   }
 
-  /** The pointer may be damaged too, so the place is limited to the file's real size. */
-  #placeOf(pointer: Uint8Array): Place {
-    const stated = readInt64(pointer, OFFSET_AT);
-    const at = stated < 0 ? this.#endBytes : Math.min(stated, this.#endBytes);
-    return { at, size: Math.min(pointedBytes(pointer), this.#endBytes - at) };
-  }
-
-  async #readRun(run: readonly Place[]): Promise<readonly Uint8Array[]> {
-    const { buffers, values } = allocate(run);
-    const begin = (run[0] as Place).at;
-    let end = begin;
-    for (let left = after(buffers, 0); left.length > 0; ) {
-      const read = await this.#file?.readv(left, end);
-      if (!read?.bytesRead) {
-        // The rest of the buffers is uninitialized memory, which no caller may see.
-        return values.map((value, index) =>
-          value.slice(0, Math.max(0, end - (run[index] as Place).at)),
-        );
-      }
-      end += read.bytesRead;
-      left = after(left, read.bytesRead);
-    }
-    return values;
+  /** Like `read`, for the values so far. It opens the file for each call, so it outlives `close`. */
+  detachedReader(): ValueReader {
+    const [path, endBytes] = [this.#path, this.#endBytes];
+    return async (pointers) => {
+      const fd = await openDescriptor(path, "r");
+      return readValues(fd, endBytes, pointers).finally(() => fs.close(fd, () => undefined));
+    };
   }
 
   async close(): Promise<void> {
@@ -148,6 +126,55 @@ async function openExisting(path: string): Promise<FileHandle | undefined> {
     if (isMissing(thrown)) return undefined;
     throw thrown;
   }
+}
+
+/**
+ * Reads the value at each pointer, or as much of it as the file holds. Values that follow each other
+ * in the file are read in one call.
+ */
+async function readValues(
+  fd: number | undefined,
+  endBytes: number,
+  pointers: readonly Uint8Array[],
+): Promise<readonly Uint8Array[]> {
+  const runs: Place[][] = [];
+  let end = -1;
+  for (const pointer of pointers) {
+    const place = placeOf(pointer, endBytes);
+    if (place.at === end) runs.at(-1)?.push(place);
+    else runs.push([place]);
+    end = place.at + place.size;
+  }
+  const values: Uint8Array[] = [];
+  for (const run of runs) values.push(...(await readRun(fd, run)));
+  return values;
+}
+
+/** The pointer may be damaged too, so the place is limited to the file's real size. */
+function placeOf(pointer: Uint8Array, endBytes: number): Place {
+  const stated = readInt64(pointer, OFFSET_AT);
+  const at = stated < 0 ? endBytes : Math.min(stated, endBytes);
+  return { at, size: Math.min(pointedBytes(pointer), endBytes - at) };
+}
+
+async function readRun(
+  fd: number | undefined,
+  run: readonly Place[],
+): Promise<readonly Uint8Array[]> {
+  const { buffers, values } = allocate(run);
+  let end = (run[0] as Place).at;
+  for (let left = after(buffers, 0); left.length > 0; ) {
+    const bytesRead = fd === undefined ? 0 : (await readv(fd, left, end)).bytesRead;
+    if (bytesRead === 0) {
+      // The rest of the buffers is uninitialized memory, which no caller may see.
+      return values.map((value, index) =>
+        value.slice(0, Math.max(0, end - (run[index] as Place).at)),
+      );
+    }
+    end += bytesRead;
+    left = after(left, bytesRead);
+  }
+  return values;
 }
 
 /** Buffers for the values of a run, and a view for each value. */
@@ -198,7 +225,7 @@ async function writeAll(
   let at = begin;
   let left = values;
   while (left.length > 0) {
-    const { bytesWritten } = await file.writev(left, at);
+    const { bytesWritten } = await writev(file.fd, left, at);
     at += bytesWritten;
     left = after(left, bytesWritten);
   }

@@ -171,6 +171,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: "log",
   },
   {
+    name: "journal-releases-later-batches",
+    file: "src/server/storage/log/write/log-writer.ts",
+    find: "directory.journal.release(key, end);",
+    replace: "directory.journal.release(key);",
+    scenario: "journal-background-store",
+    seeds: "log",
+  },
+  {
     name: "scrubber-never-starts",
     file: "src/server/broker/lifecycle.ts",
     find: "this.#scrubber.start();",

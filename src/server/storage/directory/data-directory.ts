@@ -51,6 +51,7 @@ export class DataDirectory implements LogDirectory {
   readonly journal: Journal;
   readonly drive: DriveHealth;
   readonly openingWrites = new Semaphore(OPENING_WRITES_COUNT);
+  isStoringJournal = false;
   /** Limits how many directories of new replicas are made at once. */
   readonly creations = new Semaphore(CREATIONS_COUNT);
   readonly #ports: Ports;

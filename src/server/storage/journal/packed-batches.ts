@@ -43,6 +43,8 @@ export class PackedBatches<File> {
   readonly #entries: PackedBatch<File>[] = [];
   #buffer: Uint8Array = EMPTY_BYTES;
   #usedBytes = 0;
+  /** The bytes that were cut from the start of the buffer. Positions of entries include them. */
+  #removedBytes = 0;
 
   constructor(journalId: number) {
     this.journalId = journalId;
@@ -68,18 +70,25 @@ export class PackedBatches<File> {
       this.#buffer = grown;
     }
     this.#buffer.set(batch.bytes, at);
-    const entry = new PackedBatch(this, at, batch, file);
+    const entry = new PackedBatch(this, this.#removedBytes + at, batch, file);
     entry.timeIndex = timeIndex;
     this.#entries.push(entry);
   }
 
-  /** Removes and returns the entries below `end`. Their bytes stay in the buffer. */
+  /** Removes and returns the entries below `end`. Their batches can no longer be read. */
   removeBelow(end: Offset): readonly PackedBatch<File>[] {
     const kept = this.#entries.findIndex((entry) => entry.lastOffset >= end);
-    return this.#entries.splice(0, kept < 0 ? this.#entries.length : kept);
+    const removed = this.#entries.splice(0, kept < 0 ? this.#entries.length : kept);
+    if (kept <= 0) return removed;
+    const bytes = removed.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    this.#buffer = this.#buffer.slice(bytes, this.#usedBytes);
+    this.#usedBytes -= bytes;
+    this.#removedBytes += bytes;
+    return removed;
   }
 
   view(at: number, sizeBytes: number): Uint8Array {
-    return this.#buffer.subarray(at, at + sizeBytes);
+    const from = at - this.#removedBytes;
+    return this.#buffer.subarray(from, from + sizeBytes);
   }
 }

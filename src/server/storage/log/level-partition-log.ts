@@ -59,6 +59,7 @@ export class LevelPartitionLog implements PartitionLog {
     const reads = new StoredReads({
       context,
       readAhead: shared.readAhead,
+      indexes: shared.indexes,
       segments: () => state.layout.segments,
       maxBatchBytes: () => state.config.maxMessageBytes,
       assertUsable: () => health.assertUsable(),

@@ -9,6 +9,7 @@ import type { ReplicaName } from "../log-api.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import type { StorePool } from "../segments/store-pool.ts";
 import type { ReadAhead } from "./read/read-ahead.ts";
+import type { SegmentIndexes } from "./read/segment-indexes.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
 import type { CommitPacer } from "./write/commit-pacer.ts";
 
@@ -34,6 +35,8 @@ export interface LogDirectory {
   readonly journal: Journal;
   /** Limits the appends that must first open their segment. */
   readonly openingWrites: Semaphore;
+  /** One of the logs is moving its journaled batches to its segment in the background. */
+  isStoringJournal: boolean;
   /** Free space is below the reserve: nothing may be appended. */
   readonly full: boolean;
   /** How many bytes the log cleaner may write, as of the last measurement. */
@@ -63,6 +66,7 @@ export interface LogContext {
 export interface SharedResources {
   readonly tailBudget: TailBudget;
   readonly readAhead: ReadAhead;
+  readonly indexes: SegmentIndexes;
   readonly pacer: CommitPacer;
   /** Called when a log is configured for compaction. */
   readonly onCompacted: () => void;

@@ -29,6 +29,7 @@ import { defaultJournalBytes } from "../journal/default-size.ts";
 import type { LevelPartitionLog } from "../log/level-partition-log.ts";
 import type { SharedResources } from "../log/log-context.ts";
 import { ReadAhead } from "../log/read/read-ahead.ts";
+import { SegmentIndexes } from "../log/read/segment-indexes.ts";
 import { TailBudget } from "../log/read/tail-cache.ts";
 import { CommitPacer } from "../log/write/commit-pacer.ts";
 import type {
@@ -108,6 +109,7 @@ export class LevelLogs implements Logs {
     const shared: SharedResources = {
       tailBudget: new TailBudget(),
       readAhead: new ReadAhead(),
+      indexes: new SegmentIndexes(),
       pacer: new CommitPacer(ports.clock),
       onCompacted: () => this.#cleaner.begin(),
       onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),

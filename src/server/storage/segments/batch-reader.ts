@@ -2,7 +2,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
-import type { KeyValueStore } from "../../../ports/key-value-store.ts";
+import type { StoreIndex } from "../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../log-api.ts";
 import { batchKey, isBatchKey } from "./keys.ts";
 import { parseStoredBatch } from "./segment.ts";
@@ -21,7 +21,7 @@ const LEAST_BATCHES_COUNT = 64;
  * Throws CORRUPT_MESSAGE for a batch that fails its CRC, and for a hole.
  */
 export async function readSegment(
-  store: KeyValueStore,
+  store: Pick<StoreIndex, "iterate">,
   from: Offset,
   limits: ReadLimits,
   crc32c: Crc32c,

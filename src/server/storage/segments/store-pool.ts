@@ -34,6 +34,11 @@ export interface StoreUse {
   /** If false, a missing database is an error. A reader must never create an empty one. */
   readonly create: boolean;
   /**
+   * A large write. Its batches bypass the write buffer, so the database costs little memory and may
+   * stay open beyond `OPEN_STORES_COUNT`.
+   */
+  readonly isBulk?: boolean;
+  /**
    * Called just before opening; returns true if the segment has left the log. LevelDB would create
    * the missing directory, which would then look like a segment.
    */
@@ -176,7 +181,7 @@ export class StorePool {
     this.#waitingCount++;
     const opening = this.#openings.run(() => {
       this.#waitingCount--;
-      this.#enforceOpenLimit();
+      this.#enforceOpenLimit(use);
       return this.#pending.watch(
         this.#ports.stores.open(path, {
           writeBufferBytes,
@@ -200,8 +205,9 @@ export class StorePool {
     return pooled;
   }
 
-  #enforceOpenLimit(): void {
-    if (this.openCount < OPEN_STORES_COUNT) return;
+  #enforceOpenLimit({ isBulk = false }: StoreUse): void {
+    const extraCount = isBulk ? (this.#ports.stores.extraOpenCount ?? 0) : 0;
+    if (this.openCount < OPEN_STORES_COUNT + extraCount) return;
     for (const [path, pooled] of this.#stores) {
       if (pooled.usersCount > 0 || pooled.closing !== undefined) continue;
       pooled.closing = this.#finish(path, pooled);

@@ -7,6 +7,7 @@ import type {
   KeyRange,
   KeyValueStore,
   KeyValueStores,
+  StoreIndex,
   StoreOptions,
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
@@ -14,6 +15,8 @@ import { copyBytes } from "../copy-bytes.ts";
 import type { Incarnation } from "../sim-node.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import { type StoreState, withFlippedBit } from "./store-state.ts";
+
+const INDEX_ENTRIES_COUNT = 16;
 
 export class SimStores implements KeyValueStores {
   readonly #incarnation: Incarnation;
@@ -138,6 +141,27 @@ class SimStore implements KeyValueStore {
     });
   }
 
+  /** The index is short, so that readers often reach its end. */
+  index(gte: Uint8Array): Promise<StoreIndex | undefined> {
+    const [incarnation, disk, path] = [this.#incarnation, this.#disk, this.#path];
+    return disk.read(incarnation, "index", () => {
+      this.#checkRead();
+      const all = this.#state.snapshot({ gte, limit: INDEX_ENTRIES_COUNT });
+      const lastKey = all.at(-1)?.key;
+      const iterate: StoreIndex["iterate"] = (range) => {
+        const entries = all.filter(({ key }) => Buffer.compare(key, range.gte) >= 0);
+        return new SimIterator({
+          incarnation,
+          disk,
+          path,
+          entries,
+          check: () => this.#checkDisk(),
+        });
+      };
+      return lastKey && { lastKey, memoryBytes: 1_024, iterate };
+    });
+  }
+
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing;
     const incarnation = this.#incarnation;
@@ -187,6 +211,10 @@ class SimStore implements KeyValueStore {
 
   #checkRead(): void {
     if (this.#closing !== undefined) throw this.#closed();
+    this.#checkDisk();
+  }
+
+  #checkDisk(): void {
     if (this.#disk.takeFault("read-error", this.#path) !== undefined) {
       throw this.#storageError("read failed");
     }

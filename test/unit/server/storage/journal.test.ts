@@ -146,8 +146,64 @@ describe("writing", () => {
     expect(segmentsCount()).toBe(0);
     appendRecords(log, 1);
     await log.flush();
+    await memory.ports.timers.sleep(100);
     expect(segmentsCount()).toBe(1);
     expect(await offsetsOf(await restart())).toEqual(upTo(385));
+  });
+
+  /** A log whose first 384 batches are on their way to a segment, until `resume` or `fail`. */
+  async function storing() {
+    const logs = await start();
+    const log = await written(logs, 384);
+    const { stores } = memory.ports;
+    const open = stores.open.bind(stores);
+    const gate = { resume: () => {}, fail: (_error: Error) => {} };
+    const opened = new Promise<void>((resume, fail) => Object.assign(gate, { resume, fail }));
+    stores.open = (...given) => opened.then(() => open(...given));
+    for (const _ of upTo(10)) {
+      appendRecords(log, 1);
+      await log.flush();
+    }
+    await memory.ports.timers.sleep(100);
+    return { logs, log, ...gate };
+  }
+
+  test.each([0, 1, 2, 4, 8, 16, 100])(
+    "appends go on during that, and survive a power loss %i ms later",
+    async (ms) => {
+      const { log, resume } = await storing();
+      expect(log.durableEndOffset).toBe(394);
+      resume();
+      await memory.ports.timers.sleep(ms);
+      expect(await offsetsOf(await restart())).toEqual(upTo(394));
+    },
+  );
+
+  test("a large batch, a truncation and closing each wait for it", async () => {
+    const large = makeBatch({ baseOffset: 394, valueBytes: 100_000 });
+    const actions: [number, (log: PartitionLog, logs: LevelLogs) => Promise<unknown>][] = [
+      [395, (log) => Promise.resolve(log.append([large])).then(() => log.flush())],
+      [100, (log) => log.truncateTo(100)],
+      [394, (_, logs) => logs.close({ cleanShutdownEpoch: 1 })],
+    ];
+    for (const [end, action] of actions) {
+      memory.dispose();
+      memory = createMemoryPorts();
+      const { logs, log, resume } = await storing();
+      const done = action(log, logs);
+      await memory.ports.timers.sleep(100);
+      resume();
+      await done;
+      expect(await offsetsOf(await restart())).toEqual(upTo(end));
+    }
+  });
+
+  test("its failure takes the log offline, and loses nothing", async () => {
+    const { log, fail } = await storing();
+    fail(new Error("input/output error"));
+    await memory.ports.timers.sleep(10);
+    expect(() => appendRecords(log, 1)).toThrow("offline");
+    expect(await offsetsOf(await restart())).toEqual(upTo(394));
   });
 
   test("a batch leaves the journal after half an hour", async () => {

@@ -2,12 +2,20 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { defaultJournalBytes } from "../../../../src/server/storage/journal/default-size.ts";
 import { Journal } from "../../../../src/server/storage/journal/journal.ts";
+import { SegmentIndexes } from "../../../../src/server/storage/log/read/segment-indexes.ts";
 import type { ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { PendingOperations } from "../../../../src/server/storage/pending-operations.ts";
+import { batchKey } from "../../../../src/server/storage/segments/keys.ts";
 import { StorePool } from "../../../../src/server/storage/segments/store-pool.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
-import { appendRecords, baseOffsets, readAll, TOPIC_CONFIG } from "../../../support/storage.ts";
+import {
+  appendRecords,
+  baseOffsets,
+  makeBatch,
+  readAll,
+  TOPIC_CONFIG,
+} from "../../../support/storage.ts";
 
 let memory: MemoryPorts;
 beforeEach(() => {
@@ -44,6 +52,72 @@ test("2,000 databases that are needed at once are not all open at once", async (
   );
   expect(Math.max(...counts)).toBeGreaterThan(900);
   expect(Math.max(...counts)).toBeLessThan(1_100);
+});
+
+test("only large writes keep more databases open, as far as there are descriptors", async () => {
+  const { ports } = memory;
+  await ports.files.makeDirectory("/data");
+  Object.assign(ports.stores, { extraOpenCount: 300 });
+  const pool = new StorePool(ports, new PendingOperations(ports.clock));
+  for (const [isBulk, expected] of [
+    [false, 1_000],
+    [true, 1_300],
+  ] as const) {
+    for (const index of upTo(1_100)) {
+      await pool.use(
+        `/data/${isBulk}${index}`,
+        { active: true, create: true, isBulk },
+        async () => {},
+      );
+    }
+    expect(pool.openCount).toBeCloseTo(expected, -2);
+  }
+});
+
+/** A log of 40 large batches on disk, whose reader has had the first. */
+async function indexedLog() {
+  const first = await (await start(["/data"])).open(replica(0), TOPIC_CONFIG);
+  first.append(upTo(40).map((baseOffset) => makeBatch({ baseOffset, valueBytes: 70_000 })));
+  await first.flush();
+  memory.restart("power loss");
+  const logs = await start(["/data"]);
+  const log = await logs.open(replica(0), TOPIC_CONFIG);
+  const read = async (from: number) => log.read(from, { maxBytes: 1, upTo: log.logEndOffset });
+  await read(0);
+  return { logs, log, read };
+}
+
+test("a reader of large batches goes on without the segment's database", async () => {
+  const { logs, log, read } = await indexedLog();
+  await memory.ports.timers.sleep(200_000);
+  const closedCount = logs.openDatabasesCount();
+  for (const from of [1, 5, 3]) expect(baseOffsets(await read(from))).toEqual([from]);
+  expect(logs.openDatabasesCount()).toBe(closedCount);
+  expect(baseOffsets(await readAll(log))).toEqual(upTo(40));
+  expect(logs.openDatabasesCount()).toBe(closedCount + 1);
+});
+
+test("an index serves neither damaged nor truncated batches", async () => {
+  const { log, read } = await indexedLog();
+  const [intact] = await read(3);
+  memory.node.disk.arm("damaged-iterator", { path: "/logs/" });
+  expect(await read(3)).toEqual([intact]);
+  await log.truncateTo(4);
+  const others = upTo(36).map((index) => makeBatch({ baseOffset: 4 + index, valueBytes: 80_000 }));
+  log.append(others);
+  await log.flush();
+  expect((await read(6))[0]?.bytes.length).toBe(others[2]?.bytes.length);
+});
+
+test("the least recently read segment loses its index first", () => {
+  const indexes = new SegmentIndexes(250);
+  const index = { lastKey: batchKey(9), memoryBytes: 100 } as never;
+  const [a, b, c] = [{}, {}, {}] as [never, never, never];
+  indexes.add(a, 5, index);
+  indexes.add(b, 5, index);
+  expect([4, 5, 9, 10].filter((offset) => indexes.find(a, offset))).toEqual([5, 9]);
+  indexes.add(c, 5, index);
+  expect([a, b, c].map((segment) => indexes.find(segment, 5))).toEqual([index, undefined, index]);
 });
 
 test("logs that find the journal full use it again once others have made space", async () => {

@@ -28,12 +28,17 @@ test("the batches share one buffer, all of which counts as memory", () => {
   expect(packed.memoryBytes).toBeLessThan(1.5 * bytes + 1_000 * 130);
 });
 
-test("removed batches count as memory until the last one is removed", () => {
+test("removed batches free their memory, while others are added and read", () => {
   const { batches, packed } = pack(100);
-  const { byteLength } = packed.view(0, 0).buffer;
-  expect(packed.removeBelow(99)).toHaveLength(99);
-  expect(packed.entries.map(({ batch }) => batch)).toEqual(batches.slice(99));
-  expect(packed.memoryBytes).toBeGreaterThan(byteLength);
-  packed.removeBelow(100);
+  const early = packed.entries[0]?.batch;
+  for (let end = 99; end < 500; end++) {
+    packed.removeBelow(end);
+    batches.push(makeBatch({ baseOffset: end + 1 }));
+    packed.add(batches[end + 1]!, undefined, "later");
+    expect(packed.entries.map(({ batch }) => batch)).toEqual(batches.slice(end));
+  }
+  expect(early).toEqual(batches[0]);
+  expect(packed.memoryBytes).toBeLessThan(pack(4).packed.memoryBytes);
+  packed.removeBelow(501);
   expect(packed.memoryBytes).toBe(0);
 });

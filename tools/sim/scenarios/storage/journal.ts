@@ -129,10 +129,26 @@ const fillsUp = scenario(
   },
 );
 
+const backgroundStore = scenario(
+  "journal-background-store",
+  "records reach the journal while earlier ones move to the segment: all survive a power loss",
+  SHAPE,
+  async (script) => {
+    const values = Array.from({ length: 560 }, (_, index) => `m${index}`);
+    const producer = script.clients.producer();
+    for (const value of values) await script.deliver(script.clients.prepare(value, { producer }));
+    const count = journaledCount(script, A);
+    script.expect("only the last records are in the journal", count > 0 && count < 128, `${count}`);
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), values);
+  },
+);
+
 export const JOURNAL_SCENARIOS: readonly Scenario[] = [
   powerLoss,
   truncation,
   damage,
   failedWrite,
   fillsUp,
+  backgroundStore,
 ];

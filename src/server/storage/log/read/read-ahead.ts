@@ -174,7 +174,7 @@ function costOf(batches: readonly Batch[]): number {
   return batches.reduce((sum, batch) => sum + cost(batch), 0);
 }
 
-function endOf(batches: readonly Batch[]): Offset | undefined {
+export function endOf(batches: readonly Batch[]): Offset | undefined {
   const last = batches.at(-1);
   return last === undefined ? undefined : lastOffset(last.header) + 1;
 }

@@ -14,13 +14,25 @@ import { batchKey, isBatchKey } from "../../segments/keys.ts";
 import { parseStoredBatch, type Segment, SegmentGone } from "../../segments/segment.ts";
 import type { StoreUse } from "../../segments/store-pool.ts";
 import type { LogContext } from "../log-context.ts";
-import type { ReadAhead } from "./read-ahead.ts";
+import { endOf, type ReadAhead } from "./read-ahead.ts";
+import type { SegmentIndexes } from "./segment-indexes.ts";
 
 const CHUNK_ENTRIES_COUNT = 4_096;
+/** Smaller batches are always inside the database. */
+const INDEXED_BATCH_BYTES = 8 * 1024;
+
+/** See `readSegment`. */
+interface Read {
+  readonly segment: Segment;
+  readonly from: Offset;
+  readonly limits: ReadLimits;
+  readonly known: readonly Batch[];
+}
 
 export interface StoredReadsSource {
   readonly context: LogContext;
   readonly readAhead: ReadAhead;
+  readonly indexes: SegmentIndexes;
   readonly segments: () => readonly Segment[];
   readonly maxBatchBytes: () => number;
   /** Throws the error for the reader if the log is closed or offline. */
@@ -49,17 +61,55 @@ export class StoredReads {
 
   async #readFrom(segment: Segment, offset: Offset, wanted: ReadLimits): Promise<readonly Batch[]> {
     const { context, readAhead } = this.#source;
-    const { crc32c } = context.ports.codecs;
     const batches = await readAhead.read(segment, offset, wanted, {
       maxBatchBytes: this.#source.maxBatchBytes(),
-      read: (from, limits, known) =>
-        this.search(segment, (store) => readSegment(store, from, limits, crc32c, known)),
-      readAhead: (from, limits) =>
-        context.pool.use(segment.path, useOf(segment), (store) =>
-          readSegment(store, from, limits, crc32c),
-        ),
+      read: async (from, limits, known) => {
+        const read = { segment, from, limits, known };
+        const indexed = await this.#readIndexed(read);
+        return indexed ?? this.search(segment, (store) => this.#readStored(store, read));
+      },
+      readAhead: async (from, limits) => {
+        if (from >= segment.endOffset) return [];
+        const read = { segment, from, limits, known: [] };
+        return (
+          (await this.#readIndexed(read)) ??
+          context.pool.use(segment.path, useOf(segment), (store) => this.#readStored(store, read))
+        );
+      },
     });
     segment.assertPresent();
+    return batches;
+  }
+
+  /** Undefined without an index, and after any error. The database then decides what is wrong. */
+  async #readIndexed({ segment, from, limits, known }: Read): Promise<Batch[] | undefined> {
+    const { context, indexes } = this.#source;
+    const index = indexes.find(segment, endOf(known) ?? from);
+    if (index === undefined) return undefined;
+    try {
+      const { crc32c } = context.ports.codecs;
+      return await context.pending.watch(readSegment(index, from, limits, crc32c, known));
+    } catch {
+      indexes.drop(segment);
+      return undefined;
+    }
+  }
+
+  /** Reads through the database, and indexes the large batches that the reader will want next. */
+  async #readStored(
+    store: KeyValueStore,
+    { segment, from, limits, known }: Read,
+  ): Promise<Batch[]> {
+    const { context, indexes } = this.#source;
+    const batches = await readSegment(store, from, limits, context.ports.codecs.crc32c, known);
+    const next = endOf(batches) ?? from;
+    const isLarge = batches.some(({ bytes }) => bytes.length >= INDEXED_BATCH_BYTES);
+    // An index costs as much as a read, so it must serve more than one.
+    const hasBacklog = Math.min(segment.endOffset, limits.upTo) - next > next - from;
+    if (!isLarge || !hasBacklog) return batches;
+    // These batches may never be needed, so an error must not affect the log.
+    const index = await store.index?.(batchKey(next)).catch(() => undefined);
+    if (index !== undefined) indexes.add(segment, next, index);
     return batches;
   }
 

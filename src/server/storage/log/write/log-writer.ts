@@ -10,6 +10,7 @@
  *
  * Disk operations run one at a time: a write, or a truncation, a change of the log start or closing
  * (see `exclusively`). Batches that are appended during an operation go into the next write.
+ * Only writes to the journal may overlap another operation, which is `#storeInBackground`.
  */
 import { AssertionError, assert } from "../../../../core/base/assert.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
@@ -21,6 +22,7 @@ import {
 import { type Batch, isTransactional, lastOffset } from "../../../../core/record/batch.ts";
 import { rollAfterMs } from "../../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../../directory/replica-states.ts";
+import type { JournaledBatch } from "../../journal/journal.ts";
 import { barrier, type Segment } from "../../segments/segment.ts";
 import { Serial } from "../../serial.ts";
 import type { Checkpoint } from "../checkpoint.ts";
@@ -39,8 +41,13 @@ const WRITE_BYTES = 2 * 1024 * 1024;
 const JOURNAL_WRITE_BYTES = 64 * 1024;
 /** With this much memory in the journal, a log's next write goes to its segment. */
 const JOURNALED_BYTES_MAX = 512 * 1024;
-/** The same for this many batches, because building that write blocks the event loop. */
-const JOURNALED_BATCHES_MAX = 384;
+/** The same for this many batches. */
+const JOURNALED_BATCHES_MAX = 768;
+/**
+ * Before it reaches those limits, a log stores its journaled batches in the background. Building that
+ * write blocks the event loop, so it is small unless it must pay for opening the database.
+ */
+const STORE_AT = { bytes: 256 * 1024, openCount: 128, closedCount: 384 } as const;
 /** After this long without an append, a log is marked clean and its cache is released. */
 const IDLE_MS = 60_000;
 
@@ -66,6 +73,8 @@ export class LogWriter {
   #durableEndOffset: Offset;
   /** Settles when the write loop has nothing left to do. Undefined while the writer is idle. */
   #draining: Promise<void> | undefined;
+  /** Settles when the background write has ended. Never rejects. */
+  #storing: Promise<void> | undefined;
   #lastAppendMs: number;
   #hasTransactions = false;
 
@@ -145,7 +154,8 @@ export class LogWriter {
   /** Runs `work` between two writes. A disk error in it takes the log offline. */
   async exclusively(work: () => Promise<void>): Promise<void> {
     await this.#health.guarded(
-      this.#serial.run(() => {
+      this.#serial.run(async () => {
+        if (this.#storing !== undefined) await this.#storing;
         this.#health.assertUsable();
         return work();
       }),
@@ -156,6 +166,8 @@ export class LogWriter {
   async writeNext(): Promise<void> {
     if (!this.#health.isUsable) return;
     const next = this.#queue.peek();
+    if (next?.type === "batch" && this.#fitsJournal()) return this.#writeToJournal();
+    if (this.#storing !== undefined) return this.#storing.then(() => this.writeNext());
     if (next === undefined) return this.#writeBarrier();
     if (next.type === "checkpoint") {
       this.#queue.shift();
@@ -170,7 +182,6 @@ export class LogWriter {
       this.#queue.shift();
       return this.#seal(next.segment, next.checkpoint);
     }
-    if (this.#fitsJournal()) return this.#writeToJournal();
     const isOpen = this.#context.pool.has(next.segment.path);
     return isOpen ? this.#writeToSegment(WRITE_BYTES) : this.#writeToClosedSegment();
   }
@@ -235,7 +246,7 @@ export class LogWriter {
   /** After `stop`, resolves when no disk operation is in progress. */
   async stopped(): Promise<void> {
     await this.#draining;
-    await this.#serial.run(() => Promise.resolve());
+    await this.#serial.run(async () => this.#storing);
   }
 
   #enqueue(batch: Batch, nowMs: number): void {
@@ -316,12 +327,37 @@ export class LogWriter {
       state.head = { ...state.head, journalId, inheritedProducersBelow };
       await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
       if (!this.#health.isUsable) return;
-    }
+    } else this.#storeInBackground();
     const run = this.#queue.takeRun(JOURNAL_WRITE_BYTES);
     await directory.journal.append(key, journalId, run);
     if (!this.#health.isUsable) return;
     this.#queue.settled(bytesOf(run));
     this.#advance(lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1, true);
+  }
+
+  /**
+   * Moves the journaled batches to the segment if that is due, while appends go on to the journal.
+   * Logs under the same load are due together, so they take turns.
+   */
+  #storeInBackground(): void {
+    const { directory, key, pool, ports } = this.#context;
+    const { journal } = directory;
+    if (directory.isStoringJournal) return;
+    const isOpen = pool.has(this.#state.layout.active.path);
+    const isDue =
+      journal.batchesOf(key).length >= (isOpen ? STORE_AT.openCount : STORE_AT.closedCount) ||
+      journal.memoryBytesOf(key) >= STORE_AT.bytes;
+    if (!isDue) return;
+    directory.isStoringJournal = true;
+    this.#storing = this.#writeToSegment(0)
+      .catch((error: unknown) => {
+        if (error instanceof AssertionError) ports.fatal(`log writer of ${key} failed`, error);
+        else this.#health.fail(error);
+      })
+      .finally(() => {
+        directory.isStoringJournal = false;
+        this.#storing = undefined;
+      });
   }
 
   /**
@@ -354,7 +390,7 @@ export class LogWriter {
       await directory.states.commit([{ type: "head", replica: key, head: this.#state.head }]);
     }
     this.#health.assertUsable();
-    const journaled = directory.journal.batchesOf(key);
+    const journaled = [...directory.journal.batchesOf(key)];
     const run = queuedBytes > 0 ? this.#queue.takeRun(queuedBytes) : [];
     const segment = run[0]?.segment ?? this.#state.layout.before(this.#writtenEnd);
     assert(segment !== undefined, "journaled batches belong to a segment");
@@ -362,21 +398,22 @@ export class LogWriter {
       await ports.files.makeDirectory(segment.path);
       segment.onDisk = true;
     }
-    const { operations, bytes, messages } = writeOf([...journaled, ...run]);
+    const stored = [...journaled, ...run];
+    const { operations, bytes, messages } = writeOf(stored);
+    const end = lastOffset((stored.at(-1) as JournaledBatch).batch.header) + 1;
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
+    const isBulk = bytesOf(run) >= JOURNAL_WRITE_BYTES;
     const startedMs = ports.clock.monotonicMs();
-    await pool.use(segment.path, { active: true, create: true }, (store) =>
+    await pool.use(segment.path, { active: true, create: true, isBulk }, (store) =>
       store.write(operations, { sync }),
     );
-    directory.journal.release(key);
+    directory.journal.release(key, end);
     if (this.#health.failure !== undefined) return;
     observeWrite(ports, startedMs, sync);
     directory.noteWritten(bytes);
-    const last = run.at(-1);
-    if (last === undefined) return;
+    if (run.length === 0) return;
     this.#queue.settled(bytesOf(run));
-    const end = lastOffset(last.batch.header) + 1;
     if (!sync) this.#flushes.written(end, messages, this.#state.config);
     this.#advance(end, sync);
   }

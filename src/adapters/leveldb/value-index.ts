@@ -1,0 +1,85 @@
+/** A copy of a run of LevelDB's entries, from which the value file is read without the database. */
+import { Buffer } from "node:buffer";
+import { concatBytes } from "../../core/base/bytes.ts";
+import type { Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
+import { isPointer, pointedBytes, type ValueReader } from "./value-file.ts";
+
+/** The index holds values up to this size itself: pointers, time entries and transaction markers. */
+const HELD_VALUE_BYTES = 128;
+/** The memory of an index's objects. */
+const OVERHEAD_BYTES = 1_024;
+
+export type StoredEntry = readonly [key: Uint8Array, stored: Uint8Array];
+
+/** The leading entries that an index can hold. */
+export function indexable(entries: readonly StoredEntry[]): readonly StoredEntry[] {
+  const end = entries.findIndex(([, stored]) => stored.length > HELD_VALUE_BYTES);
+  return end < 0 ? entries : entries.slice(0, end);
+}
+
+export class ValueIndex implements StoreIndex {
+  readonly lastKey: Uint8Array;
+  readonly memoryBytes: number;
+  /** The keys and stored values in turn. An object for each would take ten times the memory. */
+  readonly #bytes: Uint8Array;
+  readonly #ends: Uint32Array;
+  readonly #count: number;
+  readonly #read: ValueReader;
+
+  /** `entries` is not empty. */
+  constructor(entries: readonly StoredEntry[], read: ValueReader) {
+    const parts = entries.flat();
+    let end = 0;
+    this.#ends = Uint32Array.from(parts, ({ length }) => {
+      end += length;
+      return end;
+    });
+    this.#bytes = concatBytes(parts);
+    this.#count = entries.length;
+    this.#read = read;
+    this.lastKey = this.#part(parts.length - 2);
+    this.memoryBytes = OVERHEAD_BYTES + end + this.#ends.byteLength;
+  }
+
+  iterate({ gte }: { readonly gte: Uint8Array }): EntryIterator {
+    let at = this.#find(gte);
+    return {
+      next: (limit, maxBytes, options) => {
+        const entries: Entry[] = [];
+        for (let bytes = 0; at < this.#count && entries.length < limit; at++) {
+          const value = this.#part(2 * at + 1);
+          bytes += isPointer(value) ? pointedBytes(value) : value.length;
+          if (bytes > maxBytes && (options?.mayStop === true || entries.length > 0)) break;
+          entries.push({ key: this.#part(2 * at), value });
+        }
+        return this.#withValues(entries);
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+
+  async #withValues(entries: readonly Entry[]): Promise<readonly Entry[]> {
+    const pointers = entries.map(({ value }) => value).filter(isPointer);
+    const values = pointers.length === 0 ? [] : await this.#read(pointers);
+    let next = 0;
+    return entries.map(({ key, value }) => ({
+      key,
+      value: value === pointers[next] ? (values[next++] as Uint8Array) : value.slice(),
+    }));
+  }
+
+  /** The position of the first entry whose key is at least `key`. */
+  #find(key: Uint8Array): number {
+    let [low, high] = [0, this.#count];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (Buffer.compare(this.#part(2 * middle), key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #part(index: number): Uint8Array {
+    return this.#bytes.subarray(index === 0 ? 0 : this.#ends[index - 1], this.#ends[index]);
+  }
+}

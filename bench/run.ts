@@ -23,7 +23,7 @@ import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
-import { throughput } from "./workloads/throughput.ts";
+import { batchSizes, throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
 interface Options extends ComparisonFlags {
@@ -39,7 +39,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -85,6 +85,7 @@ const kills = Number(options.kills);
 const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   floor: () => levelDbFloor(runs),
   throughput: () => throughput(runs),
+  "batch-size": () => batchSizes(runs),
   clients: () => clients(runs, options.baseline),
   http: () => http(runs),
   registry: () => registry(runs),

@@ -29,16 +29,16 @@ export const THIS_BUILD: Build = { directory: "." };
 
 const UP_MS = 120_000;
 const DOWN_MS = 60_000;
-const NATS_LOAD_MS = 90_000;
+const NATS_LOAD_MS = 150_000;
 const BROKERS = [1, 2, 3] as const;
 const KAFKA_PORT = Number(process.env["KAFKA_PORT"] ?? 29_092);
 
 /** Uses the build's own `ottla/testing`, so that its brokers get settings that they know. */
-export async function startBuild(build: Build, brokers = 3): Promise<Cluster> {
+export async function startBuild(build: Build, brokers = 3, secure = false): Promise<Cluster> {
   const url = pathToFileURL(resolve(build.directory, "dist/testing/index.js"));
   const testing = (await import(url.href)) as { readonly startCluster: typeof startCluster };
   const { properties = {}, nodeArguments = [] } = build;
-  return testing.startCluster({ brokers, properties, nodeArguments });
+  return testing.startCluster({ brokers, secure, properties, nodeArguments });
 }
 
 export async function startOttla(build: Build, brokers = 3): Promise<RunningCluster> {

@@ -97,7 +97,7 @@ async function growth(options: PeersOptions, kload: string, journal: Journal): P
 }
 
 async function compareAll(options: PeersOptions, kload: string, journal: Journal): Promise<void> {
-  const { only, build, scale } = options;
+  const { only } = options;
   const names = LOAD_NAMES.filter((name) => only.includes(name));
   journal.say("preparing the peers; the first run downloads Kafka and builds NATS");
   const { starts, generators } = prepare(options, names, kload);
@@ -117,7 +117,8 @@ async function compareAll(options: PeersOptions, kload: string, journal: Journal
         const subject = new Subject(side, await start(), generators);
         subjects.push(subject);
         const { version } = subject.cluster;
-        if (version !== undefined && side !== "natsSync") versions.set(SIDES[side], version);
+        if (version !== undefined)
+          versions.set(SIDES[side === "natsSync" ? "nats" : side], version);
         if (side === "ottla" || side === "kafka") await awaitStart(subject, options, journal);
       });
     }
@@ -130,7 +131,7 @@ async function compareAll(options: PeersOptions, kload: string, journal: Journal
   for (const [name, row] of Object.entries(FRESH_ROWS)) {
     if (!only.includes(name)) continue;
     await settle();
-    await journal.attempt(name, () => row.run({ journal, side: "ottla", build, scale, round: 1 }));
+    await journal.attempt(name, () => row.run({ ...options, journal, side: "ottla", round: 1 }));
   }
   process.stdout.write(`${[ratiosTable(rowsOf(journal.samples)), ...journal.notes].join("\n")}\n`);
 }
@@ -145,16 +146,17 @@ function prepare(
   const withKafka = uses("kafka") || only.includes("start") || only.includes("kill");
   const withJava = needsJava(names) || only.includes("kill-coordinator");
   const script = withJava || (withKafka && kafka === undefined) ? launcherOf("kafka") : "";
-  const nats = uses("nats") ? launcherOf("nats") : undefined;
+  const nats = uses("natsSync") ? launcherOf("nats") : undefined;
   const starts: Starts[number][] = [];
-  if (withKafka || withJava) {
+  if (withKafka || withJava || uses("ottla")) {
     starts.push(["ottla", () => (ottla === undefined ? startOttla(build) : attach(ottla))]);
   }
   if (withKafka) {
     starts.push(["kafka", () => (kafka === undefined ? startKafka(script) : attach(kafka))]);
   }
   if (nats !== undefined) {
-    starts.push(["natsSync", () => startNats(nats, true)], ["nats", () => startNats(nats, false)]);
+    starts.push(["natsSync", () => startNats(nats, true)]);
+    if (uses("nats")) starts.push(["nats", () => startNats(nats, false)]);
   }
   return { starts, generators: { kload, nats, java: withJava ? new JavaLoad(script) : undefined } };
 }

@@ -1,9 +1,16 @@
 /** Runs kload (`generators/kload.c`), the load generator on librdkafka. */
 import { outputOf } from "./programs.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
+
+/** Consecutive partitions. A load without one uses all. */
+export interface Range {
+  readonly first: number;
+  readonly count: number;
+}
 
 export interface Load {
+  readonly range?: Range;
   readonly topic: string;
   readonly records: number;
   /** Size of a record's value. */
@@ -20,6 +27,8 @@ export interface Latency {
   /** From the producer's call to consumption, in ms. */
   readonly p50: number;
   readonly p99: number;
+  readonly p999: number;
+  readonly max: number;
 }
 
 export class Kload {
@@ -36,10 +45,10 @@ export class Kload {
 
   /** Produces a number of records as fast as possible. Returns records per second. */
   async throughput(
-    { topic, records, bytes }: Load,
+    { topic, records, bytes, range }: Load,
     properties: readonly string[] = [],
   ): Promise<number> {
-    const extra = properties.flatMap((property) => ["-X", property]);
+    const extra = [...flagsOf(range), ...properties.flatMap((property) => ["-X", property])];
     const output = await this.#run("throughput", topic, ["-n", records, "-s", bytes, ...extra]);
     return numberOf(output, "recordsPerSecond");
   }
@@ -50,8 +59,8 @@ export class Kload {
   }
 
   /** Reads every partition from its start. */
-  async consume(topic: string, records: number): Promise<Transfer> {
-    return transferOf(await this.#run("consume", topic, ["-n", records]));
+  async consume(topic: string, records: number, range?: Range): Promise<Transfer> {
+    return transferOf(await this.#run("consume", topic, ["-n", records, ...flagsOf(range)]));
   }
 
   /** Sends 100-byte records at a steady rate. */
@@ -71,13 +80,23 @@ export class Kload {
   }
 }
 
+function flagsOf(range: Range | undefined): readonly (string | number)[] {
+  return range === undefined ? [] : ["-p", range.first, "-c", range.count];
+}
+
 export function transferOf(output: string): Transfer {
   return { records: numberOf(output, "records"), seconds: numberOf(output, "seconds") };
 }
 
 export function latencyOf(output: string): Latency {
-  const records = numberOf(output, "records");
-  return { records, p50: numberOf(output, "p50"), p99: numberOf(output, "p99") };
+  const of = (field: string): number => numberOf(output, field);
+  return {
+    records: of("records"),
+    p50: of("p50"),
+    p99: of("p99"),
+    p999: of("p999"),
+    max: of("max"),
+  };
 }
 
 /** A field of the JSON object on the last line of a generator's output. */

@@ -8,6 +8,8 @@ export const KILO_BYTES = 1_024;
 const SMALL_BYTES = 100;
 const BACKLOG_RECORDS = 600_000;
 const WIDE = { partitions: 100 } as const;
+/** Rare pauses need longer samples than the other loads. */
+const STALLS = { factor: 4, mostSeconds: 60 } as const;
 const NEVER = "9223372036854775807";
 
 export interface SampleOptions {
@@ -41,6 +43,17 @@ export const LOADS = {
     async sample(subject, { seconds }) {
       const [steadyP50, steadyP99, steadyCpu] = await latency(subject, 1_000, seconds);
       return { steadyP50, steadyP99, steadyCpu };
+    },
+  },
+  stalls: {
+    sides: [...OTTLA, "natsSync"],
+    async sample(subject, { seconds }) {
+      const [longP50, longP99, , longP999, longMax] = await latency(
+        subject,
+        1_000,
+        subject.isWarmingUp ? seconds : Math.min(STALLS.factor * seconds, STALLS.mostSeconds),
+      );
+      return { longP50, longP99, longP999, longMax };
     },
   },
   wide: {
@@ -88,8 +101,8 @@ export const LOADS = {
           if (performance.now() >= end) return total;
         }
       });
-      const [backlog, backlogCpu] = transferFigures(measured, KILO_BYTES);
-      return { backlog, backlogCpu };
+      const [backlog, backlogCpu, backlogLoop] = transferFigures(measured, KILO_BYTES);
+      return { backlog, backlogCpu, backlogLoop };
     },
   },
   small: {
@@ -104,8 +117,8 @@ export const LOADS = {
     sides: ALL,
     async sample(subject, { seconds }) {
       const measured = await bulk(subject, KILO_BYTES, seconds);
-      const [kilo, kiloCpu] = transferFigures(measured, KILO_BYTES);
-      return { kilo, kiloCpu, loadedMemory: measured.peakMegabytes };
+      const [kilo, kiloCpu, kiloLoop] = transferFigures(measured, KILO_BYTES);
+      return { kilo, kiloCpu, kiloLoop, loadedMemory: measured.peakMegabytes };
     },
   },
   "bulk-java": {
@@ -190,16 +203,26 @@ function onNats<Result>(
 }
 
 function transferFigures(
-  { result, cpuSeconds }: Measured<Transfer>,
+  { result, cpuSeconds, loopSeconds }: Measured<Transfer>,
   bytes: number,
-): readonly [megabytesPerSecond: number, cpuSecondsPerGigabyte: number] {
+): readonly [megabytesPerSecond: number, cpuSecondsPerGigabyte: number, onEventLoops: number] {
   const megabytes = (result.records * bytes) / 1e6;
-  return [megabytes / result.seconds, cpuSeconds / (megabytes / 1e3)];
+  return [
+    megabytes / result.seconds,
+    cpuSeconds / (megabytes / 1e3),
+    loopSeconds / (megabytes / 1e3),
+  ];
 }
 
 function latencyFigures({
   result,
   cpuSeconds,
-}: Measured<Latency>): readonly [p50: number, p99: number, cpuMsPerRecord: number] {
-  return [result.p50, result.p99, (cpuSeconds * 1e3) / result.records];
+}: Measured<Latency>): readonly [
+  p50: number,
+  p99: number,
+  cpuMsPerRecord: number,
+  p999: number,
+  max: number,
+] {
+  return [result.p50, result.p99, (cpuSeconds * 1e3) / result.records, result.p999, result.max];
 }

@@ -28,7 +28,7 @@ type Builds = readonly (readonly [Side, Build])[];
 
 /** Returns the exit code: 0, or 1 if something could not be measured. */
 export async function comparePaired(options: PairedOptions): Promise<number> {
-  const { only, baseline, scale } = options;
+  const { only, baseline } = options;
   endOnSignals();
   const journal = new Journal();
   const builds: Builds = [
@@ -45,7 +45,7 @@ export async function comparePaired(options: PairedOptions): Promise<number> {
     for (let round = 1; only.includes(name) && round <= (options.rounds ?? 1); round++) {
       for (const [side, build] of orderOf(builds, round)) {
         await journal.attempt(`${side}, ${name}`, () =>
-          row.run({ journal, side, build, scale, round }),
+          row.run({ ...options, rounds: options.rounds ?? 2, journal, side, build, round }),
         );
       }
     }

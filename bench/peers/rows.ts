@@ -1,11 +1,12 @@
 /** The names that `--only` takes, and the rows that start Ottla clusters of their own. */
 import { http } from "../workloads/http.ts";
-import type { Build } from "./clusters.ts";
+import { type Build, startBuild } from "./clusters.ts";
 import type { Side } from "./comparison.ts";
 import { unusedHttpCost } from "./http-cost.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName } from "./loads.ts";
 import { newGroupsRow } from "./new-groups.ts";
+import { oldData } from "./old-data.ts";
 import { manyPartitions } from "./partitions.ts";
 import { secureRow } from "./secure.ts";
 
@@ -18,6 +19,10 @@ interface Context {
   readonly build: Build;
   readonly scale: number;
   readonly round: number;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmSeconds: number;
+  readonly baseline?: string | undefined;
 }
 
 interface FreshRow {
@@ -37,6 +42,23 @@ function partitionsRow(count: 300 | 3_000 | 10_000, seconds: number): FreshRow {
 export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
   "partitions-300": partitionsRow(300, 10),
   "partitions-3000": partitionsRow(3_000, 40),
+  "old-data": {
+    seconds: 240,
+    async run({ journal, side, round, ...rest }) {
+      if (round === 1) await oldData(rest, (each, readings) => journal.add(side, each, readings));
+    },
+  },
+  "start-cluster": {
+    seconds: 5,
+    async run({ journal, side, build, round }) {
+      // The first start loads the harness and fills the cache of compiled code.
+      if (round === 1) await (await startBuild(build)).stop();
+      const began = performance.now();
+      const cluster = await startBuild(build);
+      journal.add(side, round, { clusterStart: (performance.now() - began) / 1e3 });
+      await cluster.stop();
+    },
+  },
   "http-produce": {
     seconds: 20,
     async run({ journal, side, scale }) {
@@ -58,8 +80,8 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
   },
   secure: {
     seconds: 280,
-    async run({ journal, side, build, scale }) {
-      if (side === "ottla") await secureRow(build, scale, journal);
+    async run({ side, round, ...rest }) {
+      if (side === "ottla" && round === 1) await secureRow(rest);
     },
   },
   "new-groups": {

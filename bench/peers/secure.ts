@@ -8,9 +8,10 @@ import { join } from "node:path";
 import kafkajs, { type Admin } from "kafkajs";
 import { Admin as OttlaAdmin } from "../../src/client/index.ts";
 import { brokerFiles } from "../../src/main/security/layout.ts";
-import { type ClusterSecurity, startCluster } from "../../src/testing/index.ts";
+import type { Cluster, ClusterSecurity } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
-import { type Build, startKafka } from "./clusters.ts";
+import { eventLoopSeconds } from "../workloads/processor.ts";
+import { type Build, startBuild, startKafka } from "./clusters.ts";
 import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
 import { Kload } from "./kload.ts";
@@ -22,52 +23,64 @@ import { kloadProgram, launcherOf } from "./toolchain.ts";
 const ACLS_COUNT = 10_000;
 const ACLS_PER_REQUEST = 1_000;
 const USER = "producer";
-const ROUNDS = 4;
-const SAMPLE_SECONDS = 4;
-const WARM_CAP_SECONDS = 120;
 const GAP_SECONDS = 5;
 const KILL_AFTER_MS = 2_000;
 const WITHIN_MS = 120_000;
 
 interface Secured {
-  readonly side: "ottla" | "kafka";
+  readonly side: "ottla" | "baseline" | "kafka";
   readonly pids: readonly number[];
   readonly admin: Admin;
   readonly kload: Kload;
 }
 
-export async function secureRow(build: Build, scale: number, journal: Journal): Promise<void> {
-  const launcher = launcherOf("kafka");
-  const { properties, nodeArguments } = build;
-  await using ottla = await startCluster({ secure: true, properties, nodeArguments });
-  const { security } = ottla;
+export interface SecureOptions {
+  readonly journal: Journal;
+  readonly build: Build;
+  /** Another build, which takes Kafka's place. */
+  readonly baseline?: string | undefined;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmSeconds: number;
+}
+
+interface Started {
+  readonly side: Secured["side"];
+  readonly addresses: readonly string[];
+  readonly pids: readonly number[];
+  readonly security: ClusterSecurity;
+}
+
+export async function secureRow(options: SecureOptions): Promise<void> {
+  const { journal, build, baseline, rounds, seconds } = options;
   const password = randomUUID();
-  await using users = new OttlaAdmin(ottla.clientOptions);
-  await users.createUser(USER, password);
-  const kafka = await startKafka(launcher, kafkaProperties(security, password));
-  const subjects: Secured[] = [];
+  await using ottla = await startBuild(build, 3, true);
+  await using other =
+    baseline === undefined ? undefined : await startBuild({ directory: baseline }, 3, true);
+  const ours = await withUser("ottla", ottla, password);
+  const started = other ? [ours, await withUser("baseline", other, password)] : [ours];
+  const kafka = other
+    ? undefined
+    : await startKafka(launcherOf("kafka"), kafkaProperties(ours.security, password));
+  if (kafka)
+    started.push({
+      ...ours,
+      side: "kafka",
+      addresses: kafka.addresses,
+      pids: [...kafka.pids.values()],
+    });
+  const subjects = started.map((each) => withClients(each, password));
   try {
-    const ottlaPids = ottla.brokerIds.map((id) => ottla.pidOf(id) as number);
-    for (const [side, addresses, pids] of [
-      ["ottla", ottla.kafkaBootstrapServers, ottlaPids],
-      ["kafka", kafka.addresses, [...kafka.pids.values()]],
-    ] as const) {
-      const kload = new Kload(kloadProgram(), addresses, [
-        "security.protocol=SASL_SSL",
-        `ssl.ca.location=${security.caFile}`,
-        // Kafka 4 refuses SCRAM from librdkafka before 2.6.1. A login costs once per connection.
-        `sasl.mechanism=${side === "ottla" ? "SCRAM-SHA-512" : "PLAIN"}`,
-        `sasl.username=${USER}`,
-        `sasl.password=${password}`,
-      ]);
-      const admin = adminOf(addresses, security);
-      subjects.push({ side, pids, kload, admin });
-      await createAcls(admin);
-    }
+    for (const { admin } of subjects) await createAcls(admin);
     // Kafka goes first: its compilers can then finish their queue while Ottla warms up.
-    for (const subject of subjects.toReversed()) await warmUp(subject, scale, journal);
-    await compareBulk(subjects, Math.ceil(SAMPLE_SECONDS * scale), journal);
-    await kafka.stop();
+    for (const subject of subjects.toReversed()) await warmUp(subject, options);
+    for (let round = 1; round <= rounds; round++) {
+      for (const subject of orderOf(subjects, round)) {
+        await settle();
+        journal.add(subject.side, round, await bulk(subject, seconds));
+      }
+    }
+    await kafka?.stop();
     const { admin, kload } = subjects[0] as Secured;
     const [topic, leader] = await createTopic(admin);
     await settle();
@@ -76,40 +89,60 @@ export async function secureRow(build: Build, scale: number, journal: Journal): 
     journal.add("ottla", 1, { secureGap });
   } finally {
     await Promise.all(subjects.map(({ admin }) => admin.disconnect()));
-    await kafka.stop();
+    await kafka?.stop();
   }
 }
 
-async function warmUp(subject: Secured, scale: number, journal: Journal): Promise<void> {
+async function withUser(
+  side: Secured["side"],
+  cluster: Cluster,
+  password: string,
+): Promise<Started> {
+  await using users = new OttlaAdmin(cluster.clientOptions);
+  await users.createUser(USER, password);
+  const pids = cluster.brokerIds.map((id) => cluster.pidOf(id) as number);
+  return {
+    side,
+    pids,
+    addresses: cluster.kafkaBootstrapServers,
+    security: cluster.security as ClusterSecurity,
+  };
+}
+
+function withClients({ side, addresses, pids, security }: Started, password: string): Secured {
+  const kload = new Kload(kloadProgram(), addresses, [
+    "security.protocol=SASL_SSL",
+    `ssl.ca.location=${security.caFile}`,
+    // Kafka 4 refuses SCRAM from librdkafka before 2.6.1. A login costs once per connection.
+    `sasl.mechanism=${side === "kafka" ? "PLAIN" : "SCRAM-SHA-512"}`,
+    `sasl.username=${USER}`,
+    `sasl.password=${password}`,
+  ]);
+  return { side, pids, kload, admin: adminOf(addresses, security) };
+}
+
+async function warmUp(
+  subject: Secured,
+  { journal, seconds, warmSeconds }: SecureOptions,
+): Promise<void> {
   const load = async () => {
-    const { secureKilo } = await bulk(subject, Math.ceil(SAMPLE_SECONDS * scale));
+    const { secureKilo } = await bulk(subject, Math.min(seconds, warmSeconds));
     journal.say(`  ${SIDES[subject.side]} with TLS: ${Math.round(secureKilo)} MB/s`);
   };
-  const capSeconds = WARM_CAP_SECONDS * scale;
-  journal.note(`With TLS, ${await repeatUntilCompiled(subject, [load], { capSeconds, journal })}`);
+  const outcome = await repeatUntilCompiled(subject, [load], { capSeconds: warmSeconds, journal });
+  journal.note(`With TLS, ${outcome}`);
 }
 
-async function compareBulk(
-  subjects: readonly Secured[],
-  seconds: number,
-  journal: Journal,
-): Promise<void> {
-  for (let round = 1; round <= ROUNDS; round++) {
-    for (const subject of orderOf(subjects, round)) {
-      await settle();
-      journal.add(subject.side, round, await bulk(subject, seconds));
-    }
-  }
-}
-
-async function bulk({ admin, kload, pids }: Secured, seconds: number) {
+async function bulk({ side, admin, kload, pids }: Secured, seconds: number) {
   const [topic] = await createTopic(admin);
   const before = processorSeconds(pids);
+  const loopBefore = side === "kafka" ? Number.NaN : eventLoopSeconds(pids);
   const sent = await kload.bulk(topic, KILO_BYTES, seconds);
   const megabytes = (sent.records * KILO_BYTES) / 1e6;
   const secureKiloCpu = (processorSeconds(pids) - before) / (megabytes / 1e3);
+  const secureKiloLoop = (eventLoopSeconds(pids) - loopBefore) / (megabytes / 1e3);
   await admin.deleteTopics({ topics: [topic], timeout: WITHIN_MS });
-  return { secureKilo: megabytes / sent.seconds, secureKiloCpu };
+  return { secureKilo: megabytes / sent.seconds, secureKiloCpu, secureKiloLoop };
 }
 
 /** Returns its name and the leader of partition 0. */

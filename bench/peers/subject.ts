@@ -1,4 +1,5 @@
 /** A running cluster with its load generators and topics. */
+import { eventLoopSeconds } from "../workloads/processor.ts";
 import type { RunningCluster } from "./clusters.ts";
 import type { Side } from "./comparison.ts";
 import type { JavaLoad } from "./java-load.ts";
@@ -19,6 +20,8 @@ export interface Generators {
 export interface Measured<Result> {
   readonly result: Result;
   readonly cpuSeconds: number;
+  /** The part of `cpuSeconds` on the event loops. NaN for Kafka and NATS. */
+  readonly loopSeconds: number;
   readonly peakMegabytes: number;
 }
 
@@ -80,7 +83,12 @@ export class Subject {
     if (!this.isWarmingUp) await settle();
     const { pids } = this;
     if (pids.length === 0) {
-      return { result: await load(), cpuSeconds: Number.NaN, peakMegabytes: Number.NaN };
+      return {
+        result: await load(),
+        cpuSeconds: Number.NaN,
+        loopSeconds: Number.NaN,
+        peakMegabytes: Number.NaN,
+      };
     }
     let peakMegabytes = residentMegabytes(pids);
     const timer = setInterval(() => {
@@ -91,8 +99,11 @@ export class Subject {
       }
     }, MEMORY_PERIOD_MS);
     const before = processorSeconds(pids);
+    const isNode = this.side === "ottla" || this.side === "baseline";
+    const loopBefore = isNode ? eventLoopSeconds(pids) : Number.NaN;
     const result = await load().finally(() => clearInterval(timer));
-    return { result, cpuSeconds: processorSeconds(pids) - before, peakMegabytes };
+    const loopSeconds = eventLoopSeconds(pids) - loopBefore;
+    return { result, cpuSeconds: processorSeconds(pids) - before, loopSeconds, peakMegabytes };
   }
 
   async #create(name: string, options: TopicOptions): Promise<string> {

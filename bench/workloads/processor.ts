@@ -16,7 +16,16 @@ export function brokersSeconds(cluster: Cluster): number {
 }
 
 export function processSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+  return secondsIn(`/proc/${pid}/stat`);
+}
+
+/** Seconds of the main threads of Node processes, which run their event loops. */
+export function eventLoopSeconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + secondsIn(`/proc/${pid}/task/${pid}/stat`), 0);
+}
+
+function secondsIn(file: string): number {
+  const stat = readFileSync(file, "utf8");
   // utime and stime, the 14th and 15th of proc(5); the second is a name in parentheses.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;

@@ -1,11 +1,13 @@
 /** One SDK producer and one SDK consumer at full speed: RF 3, acks=all with fsync, six partitions. */
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
+import { orderOf } from "../peers/rounds.ts";
 import type { Figure } from "../report.ts";
 
 const PARTITIONS = 6;
 const CHUNK_RECORDS = 500;
 const WARM_UP_SHARE = 4;
+const SAMPLE_SECONDS = 15;
 
 interface Load {
   readonly valueBytes: number;
@@ -50,13 +52,40 @@ export async function throughput(runs: number): Promise<Figure[]> {
   ];
 }
 
+/** The default `batchSize` against a smaller and the largest one, in samples of about 15 s. */
+export async function batchSizes(runs: number): Promise<Figure[]> {
+  await using cluster = await startCluster({ brokers: 3 });
+  await using admin = new Admin(cluster.clientOptions);
+  let topicsCount = 0;
+  const rateOf = async (records: number, batchSize?: number): Promise<number> => {
+    const name = `sizes-${topicsCount++}`;
+    await admin.createTopics([{ name, partitions: PARTITIONS, replicationFactor: 3 }]);
+    const rate = await produce(cluster.bootstrapServers, name, { ...KILO, records }, batchSize);
+    await admin.deleteTopics([name]);
+    return rate;
+  };
+  const records = Math.ceil(SAMPLE_SECONDS * (await rateOf(KILO.records)));
+  const sizes = [undefined, 131_072, 1_000_000].map((size) => ({ size, values: [] as number[] }));
+  for (let run = 1; run <= runs; run++) {
+    for (const { size, values } of orderOf(sizes, run)) {
+      values.push(((await rateOf(records, size)) * KILO.valueBytes) / 1e6);
+    }
+  }
+  return sizes.map(({ size, values }) => ({
+    name: `producer, 1 KiB values, batchSize ${size ?? "by default"}`,
+    unit: "MB/s",
+    values,
+  }));
+}
+
 /** Records a second, from the first send to the last acknowledgement. */
 export async function produce(
   bootstrapServers: readonly string[],
   topic: string,
   load: Load,
+  batchSize?: number,
 ): Promise<number> {
-  await using producer = new Producer({ bootstrapServers });
+  await using producer = new Producer({ bootstrapServers, batchSize });
   const value = new Uint8Array(load.valueBytes).fill(0x6f);
   const chunk = Array.from({ length: CHUNK_RECORDS }, () => ({ value }));
   await producer.sendBatch(topic, chunk.slice(0, 1));

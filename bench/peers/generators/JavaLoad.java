@@ -123,7 +123,8 @@ public class JavaLoad {
       sending.get();
       double[] kept = Arrays.stream(ms).skip(want / 5).sorted().toArray();
       return "{\"records\":" + want + ",\"p50\":" + kept[kept.length / 2]
-          + ",\"p99\":" + kept[kept.length * 99 / 100] + "}";
+          + ",\"p99\":" + kept[kept.length * 99 / 100]
+          + ",\"p999\":" + kept[kept.length * 999 / 1000] + ",\"max\":" + kept[kept.length - 1] + "}";
     }
   }
 

@@ -1,5 +1,5 @@
 /* A load generator on librdkafka for any broker that speaks the Kafka protocol. Prints one JSON
- * object per run. -X KEY=VALUE sets a client property.
+ * object per run. -X KEY=VALUE sets a client property. -p FIRST -c COUNT selects partitions.
  *
  *   kload -b HOST:PORT throughput -t TOPIC -s BYTES (-n RECORDS | -d SECONDS)
  *   kload -b HOST:PORT consume    -t TOPIC -n RECORDS
@@ -25,7 +25,7 @@
 #include <unistd.h>
 
 static const char *brokers, *topic;
-static long records = 0, rate = 5000, seconds = 5, size = 1024, partitions = 0;
+static long records = 0, rate = 5000, seconds = 5, size = 1024, partitions = 0, first = 0;
 static char *extra[64];
 static int extras;
 static atomic_long acked, failed, seen;
@@ -96,13 +96,13 @@ static void count_partitions(rd_kafka_t *rk) {
   rd_kafka_topic_t *t = rd_kafka_topic_new(rk, topic, NULL);
   rd_kafka_resp_err_t e = rd_kafka_metadata(rk, 0, t, &md, 10000);
   if (e || md->topic_cnt != 1 || !md->topics[0].partition_cnt) die(topic, e ? rd_kafka_err2str(e) : "no such topic");
-  partitions = md->topics[0].partition_cnt;
+  if (!partitions) partitions = md->topics[0].partition_cnt;
   rd_kafka_metadata_destroy(md);
   rd_kafka_topic_destroy(t);
 }
 
 static void send_one(rd_kafka_t *rk, int p, const void *v, size_t n) {
-  while (rd_kafka_producev(rk, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(p), RD_KAFKA_V_VALUE((void *)v, n),
+  while (rd_kafka_producev(rk, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION((int)first + p), RD_KAFKA_V_VALUE((void *)v, n),
                            RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR__QUEUE_FULL)
     rd_kafka_poll(rk, 5);
 }
@@ -119,7 +119,7 @@ static void *consume(void *arg) {
   rd_kafka_t *rk = client(RD_KAFKA_CONSUMER, "0");
   rd_kafka_poll_set_consumer(rk);
   rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new((int)partitions);
-  for (long p = 0; p < partitions; p++)
+  for (long p = first; p < first + partitions; p++)
     rd_kafka_topic_partition_list_add(l, topic, (int)p)->offset = samples ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
   rd_kafka_assign(rk, l);
   rd_kafka_topic_partition_list_destroy(l);
@@ -150,7 +150,7 @@ static int ascending(const void *a, const void *b) { return (*(double *)a > *(do
 
 static int run(int argc, char **argv) {
   const char *mode = NULL;
-  for (int o; (o = getopt(argc, argv, "-b:t:n:s:r:d:X:")) != -1;) switch (o) {
+  for (int o; (o = getopt(argc, argv, "-b:t:n:s:r:d:p:c:X:")) != -1;) switch (o) {
     case 1: mode = optarg; break;
     case 'b': brokers = optarg; break;
     case 't': topic = optarg; break;
@@ -158,6 +158,8 @@ static int run(int argc, char **argv) {
     case 's': size = atol(optarg); break;
     case 'r': rate = atol(optarg); break;
     case 'd': seconds = atol(optarg); break;
+    case 'p': first = atol(optarg); break;
+    case 'c': partitions = atol(optarg); break;
     case 'X': if (extras < 64) extra[extras++] = optarg; break;
     default: die("usage", "see the comment at the top of kload.c");
   }

@@ -197,11 +197,11 @@ function textsOf(svg: string): Box[] {
 
 describe("tables", () => {
   it("put a row of each comparison into the document's section, and leave the rest", () => {
-    const before = `# Head\n<!-- peers: written by npm run bench -- --peers --write-docs -->\nold\n<!-- /peers -->\ntail\n`;
+    const before = `# Head\n<!-- peers: written by npm run bench -- --peers --write-docs -->\noutdated\n<!-- /peers -->\ntail\n`;
     const after = withSection(before, markdownOf(everything(), "Caption"));
     expect(after.startsWith("# Head\n<!-- peers:")).toBe(true);
     expect(after.endsWith("<!-- /peers -->\ntail\n")).toBe(true);
-    expect(after).not.toContain("old");
+    expect(after).not.toContain("outdated");
     const rows = after.split("\n").filter((line) => line.startsWith("| "));
     expect(rows).toHaveLength(1 + COMPARISONS.length);
     expect(new Set(rows.map((row) => row.split(" | ").length))).toEqual(new Set([5]));

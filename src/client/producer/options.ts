@@ -57,7 +57,7 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly lingerMs?: number | undefined;
   /**
    * Target batch size, in bytes before compression. A larger record gets its own batch. The default
-   * is above Kafka's 16,384 because each batch costs every replica an fsync. Default 131,072.
+   * is above Kafka's 16,384 because each batch costs every replica an fsync. Default 524,288.
    */
   readonly batchSize?: number | undefined;
   /** Compression codec: "none", "gzip", "snappy", "lz4" or "zstd". Default "none". */
@@ -182,7 +182,7 @@ export function producerOptions<Key, Value>(
   const deliveryTimeoutMs = integerOption("deliveryTimeoutMs", options.deliveryTimeoutMs, 120_000, {
     min: lingerMs + 1,
   });
-  const batchSize = integerOption("batchSize", options.batchSize, 131_072, {
+  const batchSize = integerOption("batchSize", options.batchSize, 524_288, {
     min: 1_024,
     max: LIMITS.grpcMessageBytes,
   });

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { STREAM_MOVED } from "../../../../src/core/replica/messages.ts";
 import type { ErrorCode } from "../../../../src/core/model/errors.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../../src/core/replica/messages.ts";
+import { STREAM_MOVED } from "../../../../src/core/replica/messages.ts";
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { image, partition } from "./cluster-image.ts";

@@ -136,7 +136,12 @@ const backgroundStore = scenario(
   async (script) => {
     const values = Array.from({ length: 560 }, (_, index) => `m${index}`);
     const producer = script.clients.producer();
-    for (const value of values) await script.deliver(script.clients.prepare(value, { producer }));
+    for (const value of values) {
+      // The first write to the segment then overlaps several writes to the journal.
+      if (value === "m383")
+        for (const id of [A, B, C]) script.broker(id).node.disk.stallStores(100);
+      await script.deliver(script.clients.prepare(value, { producer }));
+    }
     const count = journaledCount(script, A);
     script.expect("only the last records are in the journal", count > 0 && count < 128, `${count}`);
     await restartAll(script);

@@ -43,7 +43,8 @@ export interface Intake<Item> {
 
 export interface LoopOptions<Item> {
   readonly producer: Pick<Producer<unknown, unknown>, "initTransactions" | "transaction">;
-  readonly commitIntervalMs: number;
+  /** Called once for each transaction. */
+  commitIntervalMs(): number;
   /** Commits the open transaction and ends the loop. */
   readonly stop: AbortSignal;
   /** Runs before each transaction, once the previous one has ended. Transient errors are retried. */
@@ -160,7 +161,7 @@ export class TransactionLoop<Item> {
   ): Promise<void> {
     const { cluster } = this.#parts;
     // With an interval above the timeout, every transaction would abort and be repeated.
-    const intervalMs = Math.min(this.#options.commitIntervalMs, output.timeoutMs / 2);
+    const intervalMs = Math.min(this.#options.commitIntervalMs(), output.timeoutMs / 2);
     const dueMs = cluster.nowMs() + intervalMs;
     const timer = cluster.environment.timers.after(intervalMs, () => end.abort());
     try {

@@ -46,7 +46,7 @@ export class Transformer<Key, Value> {
       const handler = this.#handler(options);
       await new TransactionLoop(this.#parts, {
         producer: options.producer as Producer<unknown, unknown>,
-        commitIntervalMs,
+        commitIntervalMs: () => commitIntervalMs,
         stop: stop.signal,
         prepare: () => this.#inDoubt && this.#resolveDoubt(this.#inDoubt),
         open: (end) => this.#intake(handler, limits, end),

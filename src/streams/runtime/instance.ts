@@ -6,7 +6,9 @@ import { Producer } from "../../client/producer/producer.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Plan } from "../plan.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
+import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor } from "./core/task-assignor.ts";
+import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
 import { noCounts, type StreamsStatus } from "./status.ts";
 import type { TaskParts } from "./task.ts";
@@ -57,7 +59,7 @@ export class Instance {
   /** When `stop` aborts, it commits, leaves the group and resolves. Errors go to `parts.fail`. */
   async run(stop: AbortSignal): Promise<void> {
     const { clients, fail, feed, settings } = this.parts;
-    const done = new AbortController();
+    const done = sharedController();
     const jobs = [
       ...[...this.#globals.values()].map((copy) => copy.run(done.signal)),
       this.#maintain(done.signal),
@@ -108,9 +110,10 @@ export class Instance {
       onAssigned: (partitions) => tasks.onAssigned(partitions),
       onRevoked: (partitions) => tasks.onRevoked(partitions),
     });
+    const interval = new CommitInterval(settings.commitIntervalMs, settings.maxCommitIntervalMs);
     await new TransactionLoop(feed, {
       producer: this.#producer as Producer<unknown, unknown>,
-      commitIntervalMs: settings.commitIntervalMs,
+      commitIntervalMs: () => interval.next(this.#counts.processed, tasks.lag()),
       stop,
       open: (end) => {
         tasks.restartBroken();

@@ -45,7 +45,10 @@ export interface StreamsOptions extends ConnectionOptions {
    * the application.
    */
   readonly deadLetter?: { readonly topic: string } | undefined;
-  /** How long a transaction takes in records, in ms. Results appear when it commits. Default 100. */
+  /**
+   * How long a transaction takes in records, in ms. Results appear when it commits. Default: 100,
+   * and up to 1,000 while the instance is behind its input.
+   */
   readonly commitIntervalMs?: number | undefined;
   /**
    * The broker aborts a transaction that is open for longer, in ms. It limits async steps, and how
@@ -69,6 +72,7 @@ export interface Settings {
   readonly queryTimeoutMs: number;
   readonly deadLetterTopic: string | undefined;
   readonly commitIntervalMs: number;
+  readonly maxCommitIntervalMs: number;
   readonly transactionTimeoutMs: number;
   readonly sessionTimeoutMs: number;
   readonly replicationFactor: number | undefined;
@@ -123,8 +127,11 @@ export function streamsSettings(options: StreamsOptions): Settings {
       throw invalidArgument("deadLetter.topic", topic, TOPIC_NAME_ALLOWED);
   }
   checkOptional("fetch", options.fetch, "function");
-  const duration = (name: keyof Settings & `${string}Ms`, fallback: number, min: number): number =>
-    integerOption(name, options[name], fallback, { min, max: 0x7fff_ffff });
+  const duration = (
+    name: keyof StreamsOptions & `${string}Ms`,
+    fallback: number,
+    min: number,
+  ): number => integerOption(name, options[name], fallback, { min, max: 0x7fff_ffff });
   integerOption("replicationFactor", replicationFactor, 1, { min: 1, max: 0x7fff });
   return {
     applicationId,
@@ -134,6 +141,7 @@ export function streamsSettings(options: StreamsOptions): Settings {
     queryTimeoutMs: duration("queryTimeoutMs", 30_000, 1),
     deadLetterTopic: deadLetter?.topic,
     commitIntervalMs: duration("commitIntervalMs", 100, 0),
+    maxCommitIntervalMs: duration("commitIntervalMs", 1_000, 0),
     transactionTimeoutMs: duration("transactionTimeoutMs", 10_000, 1_000),
     sessionTimeoutMs: duration("sessionTimeoutMs", 10_000, 1),
     replicationFactor,

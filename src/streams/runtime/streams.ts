@@ -10,6 +10,7 @@ import { Instance } from "./instance.ts";
 import { registerMetrics } from "./metrics.ts";
 import { type Settings, type StreamsOptions, streamsSettings } from "./options.ts";
 import { Queries, type QueryHandler } from "./queries.ts";
+import { sharedController } from "./signals.ts";
 import { StateDirectory } from "./state/state-directory.ts";
 import { noCounts, type StreamsStatus } from "./status.ts";
 import { Topics } from "./topics.ts";
@@ -31,7 +32,7 @@ export class Streams implements AsyncDisposable {
   readonly #plan: Plan;
   readonly #clients: Clients;
   readonly #queries: Queries;
-  readonly #stop = new AbortController();
+  readonly #stop = sharedController();
   #instance: Instance | undefined;
   #running: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;

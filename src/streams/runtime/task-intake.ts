@@ -11,7 +11,7 @@ import type { Task, TaskParts } from "./task.ts";
 import type { Tasks } from "./tasks.ts";
 
 /** A transaction commits early when its changed rows take this much memory. */
-const CHANGED_BYTES = 16 * 1024 * 1024;
+const CHANGED_BYTES = 8 * 1024 * 1024;
 /** Backpressure: processing waits while the results of more batches are unacknowledged. */
 const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */

@@ -18,6 +18,7 @@ import type {
 } from "../plan.ts";
 import { decodeStoreNotes } from "./core/commit-notes.ts";
 import type { Settings } from "./options.ts";
+import { sharedController } from "./signals.ts";
 import { type StateParts, TaskState } from "./state/task-state.ts";
 import type { TaskStatus } from "./status.ts";
 
@@ -42,7 +43,7 @@ export class Task {
   timeouts = 0;
   readonly #parts: TaskParts;
   readonly #state: TaskState;
-  readonly #closing = new AbortController();
+  readonly #closing = sharedController();
   /** For each input, the offset of the first record that is not processed. */
   readonly #offsets = new Map<string, number>();
   /** Undefined while the task restores, and once it is closed. */

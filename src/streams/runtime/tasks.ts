@@ -29,6 +29,11 @@ export class Tasks {
     return [...this.#tasks];
   }
 
+  lag(): number {
+    const inputs = this.all().flatMap((task) => task.status().inputs);
+    return inputs.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+  }
+
   find(subtopology: Subtopology, partition: number): Task | undefined {
     return this.all().find(
       (task) => task.subtopology === subtopology && task.partition === partition,

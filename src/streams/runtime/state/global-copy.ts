@@ -3,8 +3,9 @@ import { ChangeSignal } from "../../../client/change-signal.ts";
 import { closedError } from "../../../client/errors.ts";
 import { CHECK_INTERVAL_MS, type Clients, RETRY_MS } from "../clients.ts";
 import type { CopiedTopic } from "../core/checkpoint.ts";
+import { together } from "../signals.ts";
 import { LocalStore } from "./local-store.ts";
-import { Restorer, together } from "./restorer.ts";
+import { Restorer } from "./restorer.ts";
 import type { StateDirectory } from "./state-directory.ts";
 import { MemoryCopy, type TopicCopy } from "./topic-copy.ts";
 

@@ -1,33 +1,15 @@
 /** Reads topics into their local copies. */
-import { abortable, onAbort } from "../../../client/abort.ts";
+import { abortable } from "../../../client/abort.ts";
 import type { PartitionState } from "../../../client/consumer/core/partition-state.ts";
 import { hasUntaken } from "../../../client/consumer/partition-feed.ts";
 import { abortedError } from "../../../client/errors.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Clients } from "../clients.ts";
 import { type CopiedTopic, type LogEnd, whyUnusable } from "../core/checkpoint.ts";
+import { together } from "../signals.ts";
 import type { TopicCopy } from "./topic-copy.ts";
 
 const WRITE_RECORDS = 10_000;
-
-/** Like `Promise.all`, but the first failure aborts the other calls, and it waits for them. */
-export async function together<Item>(
-  items: readonly Item[],
-  outer: AbortSignal,
-  call: (item: Item, signal: AbortSignal) => Promise<void>,
-): Promise<void> {
-  if (outer.aborted) throw abortedError(outer);
-  const stop = new AbortController();
-  const forget = onAbort(outer, () => stop.abort());
-  const calls = items.map((item) => call(item, stop.signal));
-  try {
-    await Promise.all(calls);
-  } finally {
-    forget();
-    stop.abort();
-    await Promise.allSettled(calls);
-  }
-}
 
 export class Restorer {
   readonly #clients: Clients;

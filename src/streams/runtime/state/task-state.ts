@@ -7,9 +7,10 @@ import type { Clients } from "../clients.ts";
 import type { LogEnd } from "../core/checkpoint.ts";
 import { encodeStoreNotes, notedEnd, type StoreNote } from "../core/commit-notes.ts";
 import { localName } from "../core/task-assignor.ts";
+import { together } from "../signals.ts";
 import type { Topics } from "../topics.ts";
 import { LocalStore } from "./local-store.ts";
-import { Restorer, together } from "./restorer.ts";
+import { Restorer } from "./restorer.ts";
 import type { StateDirectory } from "./state-directory.ts";
 import type { Row } from "./topic-copy.ts";
 

@@ -2,7 +2,7 @@
 import { Consumer, deserializers, Producer } from "../../src/client/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { LongRun, type ProgramOptions } from "./programs.ts";
-import type { SuiteContext } from "./suite.ts";
+import { difference, type SuiteContext } from "./suite.ts";
 
 const FEED_PERIOD_MS = 20;
 const WITHIN_MS = 90_000;
@@ -20,6 +20,8 @@ export interface Application {
   readonly output: string;
   /** How many output records each input yields. */
   readonly outputsPerInput: number;
+  /** Only the application is killed. */
+  readonly sparesBrokers?: boolean;
   /** Called once, after the first start. */
   configure?(): Promise<void>;
   /** Writes the input with this index. */
@@ -76,7 +78,7 @@ export async function runWithKills(
     await application.configure?.();
     await catchUp("after the start");
     // Killing each broker in turn hits every leader and both coordinators.
-    for (const id of brokerIds) {
+    for (const id of application.sparesBrokers ? [] : brokerIds) {
       await cluster.killBroker(id);
       try {
         await catchUp(`without broker ${id}`);
@@ -102,6 +104,20 @@ export async function runWithKills(
     clearInterval(feeder);
     await program.kill();
   }
+}
+
+/** The counts of each word must be exactly 1, 2, 3 and so on, up to its number in `words`. */
+export function wrongCounts(
+  records: readonly OutputRecord[],
+  words: readonly string[],
+): readonly string[] {
+  return [...new Set([...words, ...records.map(({ key }) => key)])].flatMap((word) =>
+    difference(
+      `the counts of "${word}"`,
+      records.filter(({ key }) => key === word).map(({ value }) => String(value)),
+      words.filter((each) => each === word).map((_, index) => String(index + 1)),
+    ),
+  );
 }
 
 export function allReplicasInSync({ admin }: SuiteContext): Promise<void> {

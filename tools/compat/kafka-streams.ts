@@ -1,9 +1,9 @@
 /** Runs examples/kafka-streams. Each word's counts must be exactly 1, 2, 3 and so on. */
 import { Producer } from "../../src/client/index.ts";
-import { runWithKills } from "./exactly-once.ts";
+import { runWithKills, wrongCounts } from "./exactly-once.ts";
 import { examplePath, installJars, JAVA } from "./jars.ts";
 import { run } from "./programs.ts";
-import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
+import { check, type Suite, type SuiteContext } from "./suite.ts";
 
 const EXAMPLE = "kafka-streams";
 const INTERNAL_TOPICS = ["word-count-words-repartition", "word-count-counts-changelog"];
@@ -28,13 +28,7 @@ async function countWords(context: SuiteContext, jars: string): Promise<readonly
   });
 
   const words = Array.from({ length: inputs }, (_, line) => wordsOf(line)).flat();
-  const problems = [...new Set([...words, ...records.map(({ key }) => key)])].flatMap((word) =>
-    difference(
-      `the counts of "${word}"`,
-      records.filter(({ key }) => key === word).map(({ value }) => String(value)),
-      words.filter((each) => each === word).map((_, index) => String(index + 1)),
-    ),
-  );
+  const problems = wrongCounts(records, words);
   const topics = (await admin.listTopics()).map(({ name }) => name);
   const missing = INTERNAL_TOPICS.filter((name) => !topics.includes(name));
   return [...problems, ...missing.map((name) => `the topic ${name} does not exist`)];

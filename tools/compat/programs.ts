@@ -1,11 +1,14 @@
 /** Child processes with a deadline, none of which outlives the run. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
 /** Downloaded programs stay here between runs. */
-export const CACHE_DIRECTORY = process.env["OTTLA_COMPAT_CACHE"] ?? join(homedir(), ".cache", "ottla-compat");
+export const CACHE_DIRECTORY =
+  process.env["OTTLA_COMPAT_CACHE"] ?? join(homedir(), ".cache", "ottla-compat");
 export const STEP_MS = 180_000;
+const INSTALL_MS = 120_000;
 const STOP_MS = 60_000;
 const TAIL_CHARACTERS = 3_000;
 
@@ -91,6 +94,20 @@ export function run(command: readonly string[], options: ProgramOptions = {}): P
   });
 }
 
+/** Installs npm packages into a directory of their own, unless they are there. */
+export async function installPackages(
+  directory: string,
+  packages: readonly string[],
+): Promise<void> {
+  const done = join(directory, "done");
+  if (existsSync(done)) return;
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "package.json"), JSON.stringify({ private: true }));
+  const install = ["npm", "install", "--no-audit", "--no-fund", ...packages];
+  await run(install, { directory, timeoutMs: INSTALL_MS });
+  writeFileSync(done, "");
+}
+
 /** A program that goes on until it is told to end. */
 export class LongRun {
   readonly #child: ChildProcess;
@@ -120,6 +137,10 @@ export class LongRun {
       });
       this.#child.on("close", () => resolve());
     });
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
   }
 
   get stderr(): string {

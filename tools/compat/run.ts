@@ -18,6 +18,7 @@ import { javaTools } from "./java-tools.ts";
 import { Judge } from "./judge.ts";
 import { kafkaConnect } from "./kafka-connect.ts";
 import { kafkaStreams } from "./kafka-streams.ts";
+import { kafkatsFlow } from "./kafkats-flow.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
 import { mirrorMaker } from "./mirror-maker.ts";
@@ -51,6 +52,7 @@ const SUITES: readonly Suite[] = [
   newGroupsSuite(reportNotRun),
   mirrorMaker,
   kafkaStreams,
+  kafkatsFlow,
   kafkaConnect,
   nestjs,
   outbox,

@@ -23,6 +23,7 @@ import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
+import { streamsKeys, streamsRate, streamsRestart } from "./workloads/streams/streams.ts";
 import { batchSizes, throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
@@ -39,7 +40,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -109,6 +110,9 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   cleaner: () => cleaner(runs, Number(options.records)),
   lateness: () => scheduleLateness(runs),
   pending: () => scheduleMemory(Number(options.pending)),
+  "streams-rate": () => streamsRate(Number(options.scale)),
+  "streams-restart": () => streamsRestart(Number(options.scale)),
+  "streams-keys": () => streamsKeys(Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
 };
 

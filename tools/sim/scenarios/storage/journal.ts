@@ -132,14 +132,14 @@ const fillsUp = scenario(
 const backgroundStore = scenario(
   "journal-background-store",
   "records reach the journal while earlier ones move to the segment: all survive a power loss",
-  SHAPE,
+  // The files are small, so that those with stored records are removed.
+  { ...SHAPE, overrides: { journalMaxBytes: 300_000 } },
   async (script) => {
-    const values = Array.from({ length: 560 }, (_, index) => `m${index}`);
+    const values = Array.from({ length: 700 }, (_, index) => `m${index}`);
     const producer = script.clients.producer();
     for (const value of values) {
       // The first write to the segment then overlaps several writes to the journal.
-      if (value === "m383")
-        for (const id of [A, B, C]) script.broker(id).node.disk.stallStores(100);
+      if (value === "m383") for (const id of [A, B, C]) script.broker(id).node.disk.stallLogs(200);
       await script.deliver(script.clients.prepare(value, { producer }));
     }
     const count = journaledCount(script, A);

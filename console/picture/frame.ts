@@ -14,7 +14,8 @@ const RATE_MS = 2000;
 
 export interface ReplicaFrame {
   readonly brokerId: number;
-  readonly role: "leader" | "follower" | "out of sync";
+  /** Only the playground sees a stale leader: one that has not learned of its successor. */
+  readonly role: "leader" | "follower" | "out of sync" | "stale leader";
   /** Null if the broker did not report the replica. */
   readonly end: number | null;
   readonly start: number;

@@ -7,11 +7,19 @@ import { Icon } from "../ui/icon.tsx";
 import { Badge } from "../ui/status.tsx";
 import { type Frame, type ReplicaFrame, type RowFrame, STRIP_COUNT } from "./frame.ts";
 
-type Broker = Pick<BrokerState, "id" | "state">;
+type Broker = Pick<BrokerState, "id" | "state"> & {
+  /** Why the broker is down, if that is known. */
+  readonly fault?: string | undefined;
+};
 
 /** From this offset on, the figures do not fit beside the role. */
 const LONG_OFFSET = 9990;
-const ROLES = { leader: "Leader", follower: "Follower", "out of sync": "Out of sync" } as const;
+const ROLES = {
+  leader: "Leader",
+  follower: "Follower",
+  "out of sync": "Out of sync",
+  "stale leader": "Stale leader",
+} as const;
 
 const isDown = (state: BrokerStatus): boolean => state === "fenced" || state === "silent";
 
@@ -20,6 +28,8 @@ export function Picture(props: {
   controllerId?: number | null | undefined;
   /** The states that the rest of the page shows. They replace those of the frame. */
   states?: readonly Broker[] | undefined;
+  /** Adds content at the foot of each broker. */
+  footOf?: ((brokerId: number) => VNode) | undefined;
 }): VNode {
   const { group, rows, topic } = props.frame;
   const brokers = props.frame.brokers.map(({ answered, id, state }): Broker => {
@@ -58,6 +68,18 @@ export function Picture(props: {
             {rows.map((row) => (
               <Row key={row.partition} row={row} brokers={brokers} />
             ))}
+            {props.footOf && (
+              <tr>
+                <td class="picture-producers" />
+                <td />
+                {brokers.map(({ id, state }) => (
+                  <td key={id} class="picture-broker" data-down={isDown(state)}>
+                    {props.footOf?.(id)}
+                  </td>
+                ))}
+                <td class="picture-consumers" />
+              </tr>
+            )}
           </tbody>
         </table>
       </section>
@@ -80,14 +102,14 @@ export function Picture(props: {
 }
 
 function BrokerHead({ broker, isController }: { broker: Broker; isController: boolean }): VNode {
-  const { id, state } = broker;
+  const { fault, id, state } = broker;
   return (
     <th scope="col" class="picture-broker" data-down={isDown(state)}>
       <div class="picture-name">
         <Icon name={isDown(state) ? "bad" : "brokers"} />
-        <span class="grow">Broker {id}</span>
+        <span class="picture-id">Broker {id}</span>
         {isDown(state) && (
-          <Badge tone="bad">{state === "fenced" ? "Down · fenced" : "No answer"}</Badge>
+          <Badge tone="bad">{fault ?? (state === "fenced" ? "Down · fenced" : "No answer")}</Badge>
         )}
         {state === "shutting down" && <Badge tone="warn">Shutting down</Badge>}
         {state === "alive" && isController && <Badge tone="info">Controller</Badge>}

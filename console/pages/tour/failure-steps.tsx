@@ -6,6 +6,7 @@ import { ottla } from "../../lib/cluster.ts";
 import { count, number } from "../../lib/format.ts";
 import { Button } from "../../ui/button.tsx";
 import { Notice } from "../../ui/status.tsx";
+import { TOUR } from "./lessons.ts";
 import { Lines, Step, type StepProps, useAction } from "./step.tsx";
 
 const BROKERS_MIN = 3;
@@ -25,8 +26,7 @@ export function FailoverStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Kill the leader"
-      text="A producer writes to partition 0 with acks=all while its leader is killed without warning. The controller fences that broker and elects an in-sync follower, and the producer retries there. Afterwards a consumer reads every acknowledged record back."
+      lesson={TOUR.failover}
       controls={
         <Button
           kind="danger"
@@ -93,8 +93,7 @@ export function RecoveryStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Restart the broker"
-      text="The broker comes back as a follower. It drops any records that the new leader does not have, and copies those that it missed. Once it has caught up, it rejoins the in-sync replicas."
+      lesson={TOUR.recovery}
       controls={
         <Button
           kind="primary"

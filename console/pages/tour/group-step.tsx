@@ -3,10 +3,11 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { count, shownId } from "../../lib/format.ts";
+import { count } from "../../lib/format.ts";
 import type { SampledGroup } from "../../picture/frame.ts";
 import { Button } from "../../ui/button.tsx";
 import { Badge } from "../../ui/status.tsx";
+import { assignment, TOUR } from "./lessons.ts";
 import { Lines, Step, type StepProps, useAction } from "./step.tsx";
 
 const KEYS = ["alice", "bruno", "chen", "dara", "elif", "farid", "greta", "hugo", "imani"];
@@ -26,8 +27,7 @@ export function GroupStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Share the partitions in a group"
-      text="The consumers of a group share a topic, and each partition goes to exactly one of them. When a consumer joins or leaves, the group rebalances and starts a new generation. With more consumers than partitions, one stays idle."
+      lesson={TOUR.consumers}
       controls={
         <>
           <Button
@@ -70,13 +70,4 @@ export function GroupStep(props: StepProps): VNode {
       )}
     </Step>
   );
-}
-
-function assignment({ members }: SampledGroup): string {
-  const parts = members.map(({ clientId, partitions }) =>
-    partitions.length === 0
-      ? `${shownId(clientId)} is idle`
-      : `${shownId(clientId)} reads ${partitions.toSorted((a, b) => a - b).join(", ")}`,
-  );
-  return parts.sort().join("; ") || "no members";
 }

@@ -4,9 +4,10 @@ import { useEffect, useState } from "preact/hooks";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { count, printable } from "../../lib/format.ts";
-import { type Trace, type TraceStep, withReplay } from "../../picture/frame.ts";
+import { type Trace, withReplay } from "../../picture/frame.ts";
 import { Button } from "../../ui/button.tsx";
 import { TextField } from "../../ui/fields.tsx";
+import { ACKS_MEANINGS, sentenceOf, TOUR } from "./lessons.ts";
 import { Lines, milliseconds, Step, type StepProps, traceRecord, useAction } from "./step.tsx";
 
 const PARTITIONS_COUNT = 3;
@@ -29,8 +30,7 @@ export function TopicStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Create a topic"
-      text="A topic is a named log of records, split into partitions. Each partition is copied to several brokers. One copy, the leader, takes the writes, and the followers copy them."
+      lesson={TOUR.topic}
       controls={
         <Button
           kind="primary"
@@ -70,8 +70,8 @@ export function KeyStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Send a record with a key"
-      text="The producer hashes the key to choose a partition, so records with the same key stay in order. The leader gives each record the next offset. Send one key twice, then try another."
+      lesson={TOUR.keys}
+      note="Send one key twice, then try another."
       controls={
         <form onSubmit={submit}>
           <TextField label="Key" value={key} onChange={setKey} required mono />
@@ -129,8 +129,8 @@ export function ReplicationStep(props: StepProps): VNode {
       {...props}
       frame={frame && trace ? withReplay(frame, trace, shown) : frame}
       isReplay={trace !== undefined}
-      title="Follow a record to the followers"
-      text="When every in-sync replica has a record on disk, the leader moves the high watermark past it. Only then may consumers read it, and the producer gets its acknowledgement. This takes milliseconds, so the leader records the times and the picture replays them slowly."
+      lesson={TOUR.replication}
+      note="This takes milliseconds, so the leader records the times and the picture replays them slowly."
       controls={
         <>
           <Button
@@ -165,22 +165,6 @@ export function ReplicationStep(props: StepProps): VNode {
   );
 }
 
-function sentenceOf({ type, brokerId }: TraceStep, { offset, partition }: Trace): string {
-  return {
-    appended: `Broker ${brokerId} appends offset ${offset} to partition ${partition}.`,
-    durable: `Broker ${brokerId}, the leader, has it on disk.`,
-    replicated: `Broker ${brokerId}, a follower, has it on disk.`,
-    committed: `The high watermark passes offset ${offset}.`,
-    acknowledged: "The leader acknowledges the record.",
-  }[type];
-}
-
-const MEANINGS = {
-  0: "Waits for nothing, and never learns of a loss.",
-  1: "Waits for the leader's disk. A failover can lose the record.",
-  all: "Waits for every in-sync replica. The record survives a failover.",
-} as const;
-
 export function AcksStep(props: StepProps): VNode {
   const { topic } = props.tour;
   const action = useAction();
@@ -201,8 +185,8 @@ export function AcksStep(props: StepProps): VNode {
   return (
     <Step
       {...props}
-      title="Compare acks"
-      text="The producer's acks setting decides how long it waits. The record is replicated in the same way whatever the setting. These brokers share one machine, so the differences are smaller than over a network."
+      lesson={TOUR.acks}
+      note="These brokers share one machine, so the differences are smaller than over a network."
       controls={
         <Button
           kind="primary"
@@ -226,7 +210,7 @@ export function AcksStep(props: StepProps): VNode {
               <>
                 <strong>{milliseconds(producerMs)}</strong>
                 <i class="tour-bar" style={{ width: `${(100 * producerMs) / longestMs}%` }} />
-                <span class="soft">{MEANINGS[acks]}</span>
+                <span class="soft">{ACKS_MEANINGS[acks]}</span>
               </>,
             ])}
           />

@@ -10,6 +10,7 @@ import { LiveBadge, Picture } from "../../picture/picture.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
+import type { LessonText } from "./lessons.ts";
 
 export interface StepProps {
   readonly tour: TourState;
@@ -47,8 +48,9 @@ export const milliseconds = (ms: number): string => `${ms.toFixed(ms < 100 ? 2 :
 
 export function Step(
   props: StepProps & {
-    title: string;
-    text: string;
+    lesson: LessonText;
+    /** Continues the text with what holds only for the tour. */
+    note?: string;
     controls: ComponentChildren;
     command: string;
     action: Action;
@@ -68,8 +70,10 @@ export function Step(
     <>
       <section class="card tour-step">
         <div>
-          <h2>{props.title}</h2>
-          <p>{props.text}</p>
+          <h2>{props.lesson.title}</h2>
+          <p>
+            {props.lesson.text} {props.note}
+          </p>
           <div class="row">{props.controls}</div>
           {action.error && (
             <Notice tone="bad" alert>

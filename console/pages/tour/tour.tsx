@@ -12,17 +12,18 @@ import { Page, Tabs } from "../../ui/layout.tsx";
 import { Loaded, Loading, NotFound } from "../../ui/states.tsx";
 import { FailoverStep, RecoveryStep } from "./failure-steps.tsx";
 import { GroupStep } from "./group-step.tsx";
+import { TOUR } from "./lessons.ts";
 import { AcksStep, KeyStep, ReplicationStep, TopicStep } from "./record-steps.tsx";
 import type { StepProps } from "./step.tsx";
 
 const STEPS = [
-  { path: "topic", name: "Topic", View: TopicStep },
-  { path: "keys", name: "Keys", View: KeyStep },
-  { path: "replication", name: "Replication", View: ReplicationStep },
-  { path: "acks", name: "Acks", View: AcksStep },
-  { path: "consumers", name: "Consumers", View: GroupStep },
-  { path: "failover", name: "Failover", View: FailoverStep },
-  { path: "recovery", name: "Recovery", View: RecoveryStep },
+  { ...TOUR.topic, View: TopicStep },
+  { ...TOUR.keys, View: KeyStep },
+  { ...TOUR.replication, View: ReplicationStep },
+  { ...TOUR.acks, View: AcksStep },
+  { ...TOUR.consumers, View: GroupStep },
+  { ...TOUR.failover, View: FailoverStep },
+  { ...TOUR.recovery, View: RecoveryStep },
 ].map((step, index) => ({
   ...step,
   label: `${index + 1}. ${step.name}`,

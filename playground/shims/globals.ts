@@ -1,0 +1,2 @@
+/** The globals of Node that the brokers and the SDK use. */
+export { Buffer } from "node:buffer";

@@ -158,6 +158,11 @@ export class ObservedLogs {
         (batch) => batch.baseOffset >= base && isInJournalOnly(batch),
       );
       this.#remove(log, base + 1, Math.min(next, journaled?.baseOffset ?? next), "directory");
+      // A torn segment can have intact batches behind the tear. Only the journal can still hold them.
+      for (const { endOffset } of log.batches.filter(({ store }) => store === path)) {
+        if (this.#moveJournaled(journal, log, endOffset, undefined)) continue;
+        this.#remove(log, endOffset, endOffset, "directory");
+      }
     };
   }
 

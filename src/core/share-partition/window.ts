@@ -268,6 +268,14 @@ export class ShareWindow {
     this.#tidy();
   }
 
+  /** A stall uses up no lock, but it counts towards a retry's delay. */
+  shortenDelays(stallMs: number): void {
+    for (const range of this.#ranges.all) {
+      if (range.state === "delayed") range.deadlineMs -= stallMs;
+    }
+    this.#tidy();
+  }
+
   /** Makes the due records available. That need not be stored, because their due times have passed. */
   endDelays(nowMs: number): void {
     if (nowMs < this.#nextDueMs) return;

@@ -15,12 +15,13 @@ const STALL_MS = 500;
 
 export class CoordinatorClock {
   readonly #ports: Ports;
-  readonly #onTick: (now: Now) => void;
+  readonly #onTick: (now: Now, stallMs: number) => void;
   #stalledMs = 0;
   #timer: { readonly timer: Timer; readonly atMs: number } | undefined;
   #closed = false;
 
-  constructor(ports: Ports, onTick: (now: Now) => void) {
+  /** `stallMs` is the time that this clock has left out since the previous tick. */
+  constructor(ports: Ports, onTick: (now: Now, stallMs: number) => void) {
     this.#ports = ports;
     this.#onTick = onTick;
   }
@@ -52,8 +53,9 @@ export class CoordinatorClock {
 
   #tick(dueMs: number): void {
     this.#timer = undefined;
+    const stalledBeforeMs = this.#stalledMs;
     const lateMs = this.#ports.clock.monotonicMs() - dueMs;
     if (lateMs > STALL_MS) this.#stalledMs += lateMs;
-    this.#onTick(this.now());
+    this.#onTick(this.now(), this.#stalledMs - stalledBeforeMs);
   }
 }

@@ -190,13 +190,14 @@ export class SharePartition implements LeaderListener {
     if (window.version !== before) await this.#commit(window);
   }
 
-  tick(nowMs: number): void {
+  tick(nowMs: number, stallMs: number): void {
     const window = this.#window;
     if (window === undefined || this.#ended !== undefined) return;
     if (window.nextDeadlineMs <= nowMs) {
       this.#current()?.expire(nowMs);
       this.#wake.schedule();
     }
+    if (stallMs > 0) window.shortenDelays(stallMs);
     if (window.nextDueMs <= nowMs) {
       window.endDelays(nowMs);
       this.#wake.schedule();

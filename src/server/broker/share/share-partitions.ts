@@ -50,8 +50,8 @@ export class SharePartitions {
   constructor(ports: Ports, options: SharePartitionsOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#clock = new CoordinatorClock(ports, ({ monotonicMs }) => {
-      for (const { partition } of this.#open.values()) partition.tick(monotonicMs);
+    this.#clock = new CoordinatorClock(ports, ({ monotonicMs }, stallMs) => {
+      for (const { partition } of this.#open.values()) partition.tick(monotonicMs, stallMs);
     });
     this.#context = {
       ...options,

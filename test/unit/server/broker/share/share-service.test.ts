@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { SCHEDULES_METADATA_VERSION } from "../../../../../src/core/model/metadata-version.ts";
 import { readBatchHeader, writeBatchHeader } from "../../../../../src/core/record/batch.ts";
 import { ACKNOWLEDGE } from "../../../../../src/core/share-partition/acknowledgements.ts";
 import { makeBatch } from "../../../../support/storage.ts";
@@ -82,6 +83,20 @@ test("a stall uses up no lock", async () => {
   share.stalledMs = 120_000;
   expect(await b.fetch({ maxWaitMs: 1_000 })).toBe("");
   expect(await a.acknowledge(0, 0, accept)).toBe("");
+});
+
+test("a stall counts towards a retry's delay", async () => {
+  await share.broker.publish({
+    ...share.broker.image,
+    metadataVersion: SCHEDULES_METADATA_VERSION,
+  });
+  set({ retryBackoffMs: 125_000 });
+  await share.produce(1);
+  await a.fetch();
+  await a.acknowledge(0, 0, release);
+  share.stalledMs = 120_000;
+  expect(await b.fetch({ maxWaitMs: 4_000 })).toBe("");
+  expect(await b.fetch({ maxWaitMs: 2_000 })).toBe("0-0#2");
 });
 
 describe("the stored state", () => {

@@ -35,6 +35,9 @@ const COMPILERS = {
   "the project's TypeScript": () => join(ROOT, "node_modules/.bin/tsc"),
 };
 
+const SANDBOX_TESTS = readFileSync(join(ROOT, "test/simulation/sandbox.test.ts"), "utf8");
+const SANDBOX_TESTS_COUNT = 12;
+
 const scratch = mkdtempSync(join(tmpdir(), "ottla-package-"));
 const tools = join(scratch, "projects");
 const codecsProgram = readFileSync(join(ROOT, "test/package/codecs.js"), "utf8");
@@ -168,6 +171,39 @@ describe("an application with the package", () => {
     expect(await output([...COMMONJS_NODE, "--eval", script])).toBe("[]");
   });
 
+  it("loads the simulation neither with another entry point nor in a broker", async () => {
+    const script = `const loaded = () => Object.keys(require.cache)
+        .some((path) => fs.readFileSync(path, "latin1").includes("SimNetwork"));
+      for (const name of ["", "/schema", "/streams", "/testing"]) require("ottla" + name);
+      const before = loaded();
+      require("ottla/simulation");
+      console.log(String([before, loaded()]))`;
+    expect(await output([...COMMONJS_NODE, "--eval", script])).toBe("false,true");
+    const parts = join(project, "node_modules/ottla/dist/cli/parts");
+    const partsWith = (word: string) =>
+      filesIn(parts).filter((file) => readFileSync(join(parts, file), "utf8").includes(word));
+    expect(partsWith("RaftDriver")).not.toEqual([]);
+    expect(partsWith("SimNetwork")).toEqual([]);
+  });
+
+  it("runs the simulation's tests in node:test", async () => {
+    const source = SANDBOX_TESTS.replace('from "vitest"', 'from "node:test"');
+    write(join(project, "node/sandbox.test.mjs"), transformSync(source, { loader: "ts" }).code);
+    const report = await output([process.execPath, "--test-reporter=tap", "node/sandbox.test.mjs"]);
+    expect(report).toContain(`# pass ${SANDBOX_TESTS_COUNT}\n# fail 0`);
+  });
+
+  it("simulates the same trace in a new process without the deprecated _tickCallback", async () => {
+    const script = `const { options, test } = require("./node_modules/ottla/examples/simulation/duplicate-send.js");
+      require("ottla/simulation").simulate({ ...options, seeds: 1 }, (sim) => test(sim, true))
+        .then(([{ traceHash }]) => console.log(traceHash))`;
+    const hash = await output([process.execPath, "--eval", script]);
+    expect(hash).toMatch(/^\w{8}$/);
+    expect(
+      await output([process.execPath, "--eval", `delete process._tickCallback; ${script}`]),
+    ).toBe(hash);
+  });
+
   it("gives `require` and `import` the same classes", async () => {
     const script = `import("ottla").then((esm) => console.log(esm.Admin === require("ottla").Admin))`;
     expect(await output([process.execPath, "--eval", script])).toBe("true");
@@ -184,6 +220,12 @@ describe("an application with the package", () => {
         join(directory, "src/types.ts"),
         `import { startCluster } from "ottla/testing";
         import { SchemaRegistry } from "ottla/schema";
+        import { simulate } from "ottla/simulation";
+        import { topic } from "ottla/streams";
+        // @ts-expect-error: the entry has real types
+        export const check = () => simulate({}, (sim) => sim.runFor("1"));
+        // @ts-expect-error: the entry has real types
+        export const input = () => topic(1);
         // @ts-expect-error: the entry has real types
         export const connect = () => new SchemaRegistry({ url: 1 });
         // @ts-expect-error: the entry has real types
@@ -203,13 +245,15 @@ describe("an application with the package", () => {
     },
   );
 
-  it("runs the example test, the docs snippet and every codec in default Jest", async () => {
+  it("runs the example test, the docs snippet, the simulation and every codec in default Jest", async () => {
     // Jest provides `test` and `expect` as globals, and takes no options before the function.
     const failover = example("failover.test.ts")
       .replace(/^import .* from "vitest";$/m, "")
       .replace(/\{ timeout: \w+ \}, /, "");
     const options = { loader: "ts", format: "cjs", target: "node20" } as const;
     write(join(project, "jest/failover.test.js"), transformSync(failover, options).code);
+    const sandbox = SANDBOX_TESTS.replace(/^import .* from "vitest";$/m, "");
+    write(join(project, "jest/sandbox.test.js"), transformSync(sandbox, options).code);
     const codecs = toCommonJs(codecsProgram).replace(
       /^main\(\);$/m,
       `test("codecs", async () => {
@@ -225,13 +269,23 @@ describe("an application with the package", () => {
     const jest = [join(tools, "node_modules/.bin/jest"), "--json", "--testTimeout=120000"];
     const cache = `--cacheDirectory=${join(scratch, "jest")}`;
     const report = JSON.parse(await output([...jest, cache, "--runInBand", "jest/"]));
-    expect(report).toMatchObject({ numPassedTests: 3, numFailedTests: 0 });
+    expect(report).toMatchObject({ numPassedTests: 3 + SANDBOX_TESTS_COUNT, numFailedTests: 0 });
   });
 
-  it("runs the example test in Vitest", async () => {
+  it("runs the example test and the simulation in Vitest", async () => {
     write(join(project, "vitest/failover.test.ts"), example("failover.test.ts"));
-    const vitest = [join(tools, "node_modules/.bin/vitest"), "run", "--reporter=json", "vitest/"];
-    expect(JSON.parse(await output(vitest))).toMatchObject({ numPassedTests: 1, success: true });
+    write(join(project, "vitest/sandbox.test.ts"), SANDBOX_TESTS);
+    const vitest = [
+      join(tools, "node_modules/.bin/vitest"),
+      "run",
+      "--reporter=json",
+      "--testTimeout=120000",
+      "vitest/",
+    ];
+    expect(JSON.parse(await output(vitest))).toMatchObject({
+      numPassedTests: 1 + SANDBOX_TESTS_COUNT,
+      success: true,
+    });
   });
 
   it.each(["esm", "cjs"] as const)(

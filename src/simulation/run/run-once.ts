@@ -22,7 +22,7 @@ export interface Run {
 
 const START_TIMEOUT_MS = 60_000;
 const MAX_VIRTUAL_MS = 600_000;
-/** Creating and recovering the default 50 partitions of each would take most of a run's CPU time. */
+/** The default of 50 partitions each would slow every run, and clients see no difference. */
 const SMALL_INTERNAL_TOPICS = {
   "offsets.topic.num.partitions": 3,
   "transaction.state.log.num.partitions": 3,

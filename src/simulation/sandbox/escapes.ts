@@ -20,7 +20,7 @@ const TIMER =
   "It set a real timer, through a function that was saved before simulate(). Look the function up at each call.";
 const RANDOM =
   "It drew real random bytes. Look the function up at each call, and pass it no callback.";
-const FILES = `It used the real file system. ${USE_A_FAKE}`;
+const FILES = `It used the real file system, directly or by an import(). ${USE_A_FAKE}`;
 const NETWORK = `It used the real network. ${USE_A_FAKE}`;
 const THREAD = `It used another thread or process. ${USE_A_FAKE}`;
 const CLIENT =
@@ -116,6 +116,12 @@ function allowOutput(patches: Patches): void {
   const outside = ({ original }: Call): unknown => runOutside(original);
   for (const name of Object.keys(console)) patches.replace(console, name, outside);
   for (const stream of [process.stdout, process.stderr]) patches.replace(stream, "write", outside);
+  // Loggers such as pino write to the descriptors of standard output and standard error.
+  patches.replace(fs, "write", ({ original }, fd: number, text: unknown, ...rest: unknown[]) => {
+    if ((fd !== 1 && fd !== 2) || typeof text !== "string") return original();
+    (fd === 1 ? process.stdout : process.stderr).write(text);
+    return process.nextTick(rest.at(-1) as () => void, null, Buffer.byteLength(text), text);
+  });
   patches.replace(process, "emitWarning", outside);
   patches.replace(Error, "prepareStackTrace", outside);
 }

@@ -3,7 +3,13 @@ import { readBatchHeader } from "../../../src/core/record/batch.ts";
 import { encodeFrame } from "../../../src/server/storage/journal/frames.ts";
 import { segmentName } from "../../../src/server/storage/segments/keys.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
-import { bytesOf, type Fixture, KEY, play, segmentPath } from "../../../tools/sim/invariants/fixture.ts";
+import {
+  bytesOf,
+  type Fixture,
+  KEY,
+  play,
+  segmentPath,
+} from "../../../tools/sim/invariants/fixture.ts";
 import { truncation } from "../../../tools/sim/invariants/partitions/p12-truncation.ts";
 import { JOURNAL_PATH } from "../../../tools/sim/observers/logs/observed-journal.ts";
 
@@ -15,7 +21,11 @@ async function removeTornSegment(fixture: Fixture, journaledCount: number): Prom
   const disk = fixture.cluster.diskOf("broker-2");
   await fixture.cluster3();
   await fixture.head(2, { journalId: 7 });
-  const entries = BATCHES.slice(0, journaledCount).map((bytes) => ({ replica: KEY, journalId: 7, batch: { bytes, header: readBatchHeader(bytes) } }));
+  const entries = BATCHES.slice(0, journaledCount).map((bytes) => ({
+    replica: KEY,
+    journalId: 7,
+    batch: { bytes, header: readBatchHeader(bytes) },
+  }));
   disk.putFile(JOURNAL_FILE, encodeFrame(entries, crc32c));
   disk.onJournalChange(JOURNAL_FILE, 0);
   for (const bytes of BATCHES) await fixture.stored(2, bytes);

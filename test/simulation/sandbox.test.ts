@@ -1,0 +1,196 @@
+// test/package also runs this file in Jest and node:test, so it uses only `test` of Vitest.
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, write } from "node:fs";
+import { stat } from "node:fs/promises";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { setInterval as every, setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { gunzipSync, gzip, gzipSync } from "node:zlib";
+import { Producer } from "ottla";
+import { simulate } from "ottla/simulation";
+import { test } from "vitest";
+
+const savedSetInterval = setInterval;
+const savedRandom = Math.random;
+const OWN_LINE = /\nLine: .*sandbox\.test\.\w+:\d+/;
+
+function inProcess(main: () => unknown): Promise<unknown> {
+  return simulate({ brokers: 1 }, async (sim) => {
+    sim.process("app", main);
+    await sim.runFor(60_000);
+  });
+}
+
+async function assertFails(run: Promise<unknown>, ...patterns: RegExp[]): Promise<void> {
+  const message = await run.then(
+    () => "passed",
+    (error) => error.message,
+  );
+  for (const pattern of patterns) assert.match(message, pattern);
+}
+
+test("clocks and timers are virtual, and real again afterwards", async () => {
+  const globals = () => [
+    Date,
+    Date.now,
+    setTimeout,
+    Math.random,
+    performance.now,
+    console.log,
+    sleep,
+  ];
+  const before = globals();
+  await simulate({ brokers: 1 }, async () => {
+    const clocks = () => [
+      Date.now(),
+      Date.parse(new Date().toISOString()),
+      performance.now(),
+      Number(process.hrtime.bigint()) / 1e6,
+    ];
+    const start = clocks();
+    assert.match(new Date().toISOString(), /^2026-01-01T00:00/);
+    assert.equal(new Date(5).getTime(), 5);
+    let ticks = 0;
+    const interval = setInterval(() => ++ticks === 3 && clearInterval(interval), 10);
+    clearTimeout(Number(setTimeout(assert.fail, 10).unref()));
+    await sleep(100);
+    await promisify(setTimeout)(100);
+    for await (const _ of every(100)) break;
+    await assert.rejects(sleep(500, 0, { signal: AbortSignal.timeout(100) }), {
+      name: "AbortError",
+    });
+    assert.deepEqual(
+      clocks().map((ms, index) => Math.round(ms - start[index]!)),
+      [400, 400, 400, 400],
+    );
+    assert.equal(ticks, 3);
+    const storage = new AsyncLocalStorage();
+    assert.equal(
+      await storage.run(
+        7,
+        () => new Promise((done) => setImmediate(() => done(storage.getStore()))),
+      ),
+      7,
+    );
+  });
+  assert.deepEqual(globals(), before);
+});
+
+test("random values depend only on the seed", async () => {
+  const runs: unknown[][] = [];
+  await simulate({ brokers: 1, seeds: 2 }, () => {
+    runs.push([
+      Math.random(),
+      randomUUID(),
+      crypto.randomUUID(),
+      randomInt(1e9),
+      randomBytes(8).join(),
+      crypto.getRandomValues(new Uint32Array(2)).join(),
+    ]);
+  });
+  const [first, again, other] = runs;
+  assert.deepEqual(first, again);
+  assert(first!.every((value, index) => value !== other![index]));
+});
+
+test("printing and synchronous computing are no escapes", async () => {
+  await simulate({ brokers: 1 }, async () => {
+    await new Promise((written) => write(2, "", written));
+    console.error("");
+    process.stderr.write("");
+    assert.equal(String(gunzipSync(gzipSync("text"))), "text");
+  });
+});
+
+const ESCAPES: Record<string, [() => unknown, RegExp]> = {
+  "a saved timer": [() => savedSetInterval(() => {}, 5), /real timer/],
+  "a file": [() => stat("."), /real file system/],
+  "a synchronous read, although its error is caught": [
+    () => assert.throws(() => readFileSync("package.json")),
+    /real file system/,
+  ],
+  "crypto.subtle": [
+    () => crypto.subtle.digest("SHA-256", Buffer.alloc(1)),
+    /real asynchronous work/,
+  ],
+  "the thread pool": [() => gzip("text", () => {}), /real asynchronous work/],
+};
+for (const [name, [main, reason]] of Object.entries(ESCAPES)) {
+  test(`${name} fails at once, with its line`, () =>
+    assertFails(
+      inProcess(main),
+      /^Seed 1: app-0 escaped the simulation after 0.000 s/,
+      reason,
+      OWN_LINE,
+    ));
+}
+
+test("the real network fails with its line, also on a connection that was open before", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const socket = connect(port, "127.0.0.1");
+  await once(socket, "connect");
+  try {
+    const address = `127.0.0.1:${port}`;
+    for (const main of [
+      () => socket.write("query"),
+      () => connect(port, "127.0.0.1"),
+      () => fetch(`http://${address}`),
+    ]) {
+      await assertFails(inProcess(main), /real network/, OWN_LINE);
+    }
+    await assertFails(
+      inProcess(() => new Producer({ bootstrapServers: address })),
+      /Pass all of clientOptions/,
+      OWN_LINE,
+    );
+  } finally {
+    socket.destroy();
+    server.close();
+  }
+});
+
+test("a promise that is settled from outside fails the run", async () => {
+  let settle: ((value?: unknown) => void) | undefined;
+  const outside = setInterval(() => settle?.(), 1);
+  const run = inProcess(async () => {
+    await new Promise((resolve) => {
+      settle = resolve;
+    });
+    await sleep(1);
+  });
+  await assertFails(
+    run.finally(() => clearInterval(outside)),
+    /settled from outside/,
+    OWN_LINE,
+  );
+});
+
+test("a counter in a module, or saved randomness, makes the runs differ", async () => {
+  let counter = 0;
+  for (const next of [() => `${counter++}`, () => savedRandom().toFixed(12)]) {
+    const run = simulate({ brokers: 1, topics: ["t"] }, (sim) =>
+      new Producer(sim.clientOptions).send({ topic: "t", value: next() }),
+    );
+    await assertFails(run, /two runs differed/, /bytes of a record/);
+  }
+});
+
+test("every uncaught error of a process fails its seed", async () => {
+  const fail = () => {
+    throw new Error("boom");
+  };
+  for (const main of [
+    fail,
+    () => setTimeout(fail),
+    () => process.nextTick(fail),
+    () => queueMicrotask(fail),
+    () => void Promise.resolve().then(fail),
+  ]) {
+    await assertFails(inProcess(main), /^Seed 1: app-0 failed .* boom/, OWN_LINE);
+  }
+});

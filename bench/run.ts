@@ -23,6 +23,7 @@ import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
+import { simulation } from "./workloads/simulation.ts";
 import { streamsKeys, streamsRate, streamsRestart } from "./workloads/streams/streams.ts";
 import { batchSizes, throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
@@ -40,7 +41,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option(
     "--kills <n>",
@@ -108,6 +109,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),
   cleaner: () => cleaner(runs, Number(options.records)),
+  simulation: () => simulation(runs),
   lateness: () => scheduleLateness(runs),
   pending: () => scheduleMemory(Number(options.pending)),
   "streams-rate": () => streamsRate(Number(options.scale)),

@@ -19,7 +19,7 @@ export function renderSdkDocument(): string {
   const entries = entryPoints();
   const exported = entries.flatMap(({ declared }) => declared);
   const isFirst = (each: Declared) => exported.find(({ node }) => node === each.node) === each;
-  const options = exported.filter(({ name }) => name.endsWith("Options"));
+  const options = exported.filter((each) => each.name.endsWith("Options") && isFirst(each));
   const parts = entries.flatMap(({ title, declared }) => {
     const own = declared.filter(isFirst).sort((left, right) => (left.name < right.name ? -1 : 1));
     return [
@@ -70,7 +70,7 @@ function classSection({ name, node, source }: Declared, options: readonly Declar
     .flatMap((each) => memberOf(each, source))
     .map((each) => ({ ...each, comment: each.comment.replace(/(?<=\.) .*/, "") }));
   const words = new Set(members.flatMap(({ code }) => code.split(/\W+/)));
-  const links = [...words].filter((word) => options.some((each) => each.name === word)).map(linkTo);
+  const links = [...words].flatMap((word) => linkTo(source.find(word), options) ?? []);
   const base = node.type === "ClassDeclaration" ? node.superClass : node.extends[0];
   const notes = [
     base && `Extends \`${source.code(base)}\`.`,
@@ -84,11 +84,11 @@ function optionsSection(declared: Declared, sections: readonly Declared[]): stri
   const links = new Set<string>();
   const choices: string[] = [];
   const inherited = (reference: Node, source: Source): Member[] => {
-    const base = source.find(source.code(reference));
-    if (base === undefined) return [];
-    const section = sections.find(({ node }) => node === base.node);
-    if (section === undefined) return membersOf(base.node, base.source);
-    links.add(linkTo(section.name));
+    const code = source.code(reference);
+    const base = source.find(code.replace(/<.*/, ""));
+    const link = linkTo(base, sections);
+    if (base !== undefined && link === undefined) return membersOf(base.node, base.source);
+    links.add(link ?? `\`${code}\``);
     return [];
   };
   const membersOf = (node: Node, source: Source): Member[] => {
@@ -101,20 +101,18 @@ function optionsSection(declared: Declared, sections: readonly Declared[]): stri
       case "TSIntersectionType":
         return all(node.types);
       case "TSUnionType": {
-        const branches = node.types.map((each) =>
-          all([each])
-            .map(({ name }) => `\`${name}\``)
-            .join(" and "),
-        );
-        choices.push(`Give either ${branches.join(", or ")}.`);
+        const branches = node.types.map((each) => all([each]).map(({ name }) => `\`${name}\``));
+        const differs = (name: string) => branches.some((names) => !names.includes(name));
+        const own = branches.map((names) => names.filter(differs).join(" and "));
+        choices.push(`Give either ${own.join(", or ")}.`);
         return all(node.types);
       }
       case "TSTypeLiteral":
         return all(node.members);
       case "TSInterfaceHeritage":
-        return inherited(node.expression, source);
+
       case "TSTypeReference":
-        return inherited(node.typeName, source);
+        return inherited(node, source);
       default:
         return memberOf(node, source);
     }
@@ -161,14 +159,17 @@ function signatureOf(
   return `(${parameters.join(", ")})${returnType ? source.code(returnType) : ""}`;
 }
 
-/** Of several members with one name, such as overloads, the first is listed. */
 function listOf(members: readonly Member[]): string {
-  return members
-    .filter((each) => members.find(({ name }) => name === each.name) === each)
-    .map(({ code, comment }) => `- \`${code}\`${comment && `<br>\n  ${comment}`}`)
-    .join("\n");
+  const lines = members.map(
+    ({ code, comment }) => `- \`${code}\`${comment && `<br>\n  ${comment}`}`,
+  );
+  return [...new Set(lines)].join("\n");
 }
 
-function linkTo(name: string): string {
-  return `[${name}](#${name.toLowerCase()})`;
+/** Two entry points can export the same name. The second heading's anchor then ends in `-1`. */
+function linkTo(target: Declared | undefined, sections: readonly Declared[]): string | undefined {
+  const section = sections.find(({ node }) => node === target?.node);
+  if (section === undefined) return undefined;
+  const index = sections.filter(({ name }) => name === section.name).indexOf(section);
+  return `[${section.name}](#${section.name.toLowerCase()}${index === 0 ? "" : `-${index}`})`;
 }

@@ -1,7 +1,7 @@
 /** Checks the documentation against the code: links, settings, error codes, commands and their options. */
 
 import { existsSync, writeFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
+import { dirname, join, matchesGlob, normalize } from "node:path";
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 import { makeProgram } from "../../src/cli/program.ts";
@@ -39,12 +39,16 @@ function found(files: readonly string[], pattern: RegExp): (readonly [string, st
 /** As GitHub makes them of headings. */
 function anchorsOf(file: string): readonly string[] {
   const headings = [...textOf(file).matchAll(/^#+ (.+)$/gm)].map(([, text = ""]) => text);
-  return headings.map((text) =>
+  const anchors = headings.map((text) =>
     text
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, "")
       .replaceAll(" ", "-"),
   );
+  return anchors.map((anchor, index) => {
+    const repeats = anchors.slice(0, index).filter((each) => each === anchor).length;
+    return repeats === 0 ? anchor : `${anchor}-${repeats}`;
+  });
 }
 
 it.each([
@@ -67,6 +71,21 @@ it("links lead to files, and to headings in them", () => {
     return anchor !== undefined && !anchorsOf(goal).includes(anchor);
   });
   expect(broken).toEqual([]);
+});
+
+it("the package has every file that its pages link to", () => {
+  const patterns: string[] = ["README.md", "LICENSE", ...JSON.parse(textOf("package.json")).files];
+  const isPacked = (path: string): boolean => {
+    const rule = patterns.findLast((each) => matchesGlob(path, `${each.replace(/^!/, "")}{,/**}`));
+    return rule !== undefined && !rule.startsWith("!");
+  };
+  expect(["docs/sdk.md", "deploy/build.mjs", "src/cli"].map(isPacked)).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  const links = found(ALL.filter(isPacked), /\]\((?!https?:)([^)#\s]+)/g);
+  expect(links.filter(([file, path]) => !isPacked(join(dirname(file), path)))).toEqual([]);
 });
 
 it("the README links to the manual's index, and the index to every page", () => {

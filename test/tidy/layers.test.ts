@@ -86,10 +86,7 @@ const LAYERS = {
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client main`, "node:"),
-  simulation: layer(
-    `${BROKER} adapters adapters/grpc gen client api/grpc`,
-    "node: @grpc/grpc-js",
-  ),
+  simulation: layer(`${BROKER} adapters adapters/grpc gen client api/grpc`, "node: @grpc/grpc-js"),
   cli: layer(
     `${PROCESS} client schema client/schema api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",

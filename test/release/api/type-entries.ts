@@ -23,6 +23,9 @@ import type { Entry } from "./entry.ts";
 /** The simulator replaces the transport. Its messages are covered by the .proto entries. */
 const OPAQUE = /(?:\.environment|:ClientEnvironment)\.transport$/;
 
+/** Their generic methods return each other without end, so each is expanded only at its own export. */
+const BUILDERS = /^(?:Stream|Table|(?:Time|Session)WindowedStream|WindowedTable)$/;
+
 type PackageEntry = { types: string } | { import: { types: string } };
 
 export function typeEntries(root: string): Entry[] {
@@ -124,7 +127,9 @@ class TypeWalker {
       return undefined;
     }
     // Mapped types such as Partial and Record are declared in the library, but have no name there.
-    if (symbol !== undefined && isExternal(symbol) && !symbol.name.startsWith("__")) {
+    const isLibrary = symbol !== undefined && isExternal(symbol) && !symbol.name.startsWith("__");
+    const isBuilder = symbol !== undefined && ancestors.length > 0 && BUILDERS.test(symbol.name);
+    if (isLibrary || isBuilder) {
       this.#add(path, symbol.name);
       // The type arguments of byte arrays come from the library's defaults.
       if (type.isTypeReference() && !["Buffer", "Uint8Array"].includes(symbol.name)) {

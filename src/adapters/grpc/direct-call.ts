@@ -8,10 +8,9 @@
 import { Buffer } from "node:buffer";
 import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectSocket, type Socket } from "node:net";
-// A worker thread runs this file too, and should not load all of grpc-js.
-import { Status } from "@grpc/grpc-js/build/src/constants.js";
-import { formatAddress, type HostPort } from "./address.ts";
-import type { OutgoingMessage } from "./direct-writer.ts";
+import { type ServerDuplexStream, status } from "@grpc/grpc-js";
+import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
+import { formatAddress, type HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
 import { useReadBuffers } from "./read-buffers.ts";
 
@@ -111,7 +110,27 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
   };
 }
 
-export function readMessages<In>(
+/**
+ * Reads the messages of a call that grpc-js has accepted in this turn. grpc-js still reports the end
+ * of the call. A malformed message fails the call with INTERNAL.
+ */
+export function readServedCall<In>(
+  call: ServerDuplexStream<unknown, OutgoingMessage>,
+  options: ReadOptions<In>,
+): void {
+  const stream = streamBelow(call);
+  if (stream === undefined) {
+    call.on("data", options.onMessage);
+    return;
+  }
+  stream.removeAllListeners("data");
+  readMessages(stream, options, (details) =>
+    call.emit("error", { code: status.INTERNAL, details, message: details }),
+  );
+  call.resume();
+}
+
+function readMessages<In>(
   stream: Http2Stream,
   { decode, maxMessageBytes, onMessage }: ReadOptions<In>,
   onMalformed: (details: string) => void,
@@ -157,6 +176,6 @@ function copyOfShared(bytesCount: number): Buffer {
 function reasonOf(headers: IncomingHttpHeaders): string | undefined {
   if (headers["grpc-status"] === undefined) return undefined;
   const code = Number(headers["grpc-status"]);
-  if (code === Status.OK) return "the peer ended the stream";
-  return `${Status[code] ?? code}: ${headers["grpc-message"] ?? ""}`;
+  if (code === status.OK) return "the peer ended the stream";
+  return `${status[code] ?? code}: ${headers["grpc-message"] ?? ""}`;
 }

@@ -5,11 +5,10 @@
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
-import { connectCall } from "./direct-call.ts";
+import { connectCall, readServedCall } from "./direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "./direct-writer.ts";
 import { fastPaths } from "./fast-paths.ts";
 import { useReadBuffers } from "./read-buffers.ts";
-import { readServedCall } from "./served-call.ts";
 
 const HOST = "127.0.0.1";
 const PATH = "/ottla.Probe/Echo";

@@ -4,8 +4,12 @@ import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { formatAddress, type HostPort } from "./address.ts";
 import { findStream } from "./cut-off.ts";
+
+export interface HostPort {
+  readonly host: string;
+  readonly port: number;
+}
 
 /** Opens a port and hands over each connection after its TLS handshake. */
 export interface Acceptor {
@@ -112,4 +116,8 @@ export function closeServer(server: Server): Promise<void> {
  */
 export function certificateOfCall(call: object): VerifiedCertificate | undefined {
   return certificateOf(findStream(call)?.session?.socket);
+}
+
+export function formatAddress({ host, port }: HostPort): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

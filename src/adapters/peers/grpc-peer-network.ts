@@ -15,7 +15,6 @@ import {
 } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type {
@@ -27,17 +26,13 @@ import type {
   PeerNetwork,
   PeerStream,
 } from "../../ports/peer-network.ts";
-import { formatAddress } from "../grpc/address.ts";
 import { cutOff } from "../grpc/cut-off.ts";
-import type { Call } from "../grpc/direct-call.ts";
+import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
-import { readServedCall } from "../grpc/served-call.ts";
-import { systemClock } from "../system/system-clock.ts";
+import { certificateOfCall, closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
-import { ReplicationCalls } from "./replication-calls.ts";
 
 /** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -80,13 +75,6 @@ const SERVER_OPTIONS = {
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
-const REPLICATION_SETTINGS = {
-  path: PEER_CODECS.replication.path,
-  windowBytes: WINDOW_BYTES,
-  pingPeriodMs: PING_PERIOD_MS,
-  maxMessageBytes: MESSAGE_BYTES_MAX,
-} as const;
-
 interface Connection {
   readonly client: Client;
   streamsCount: number;
@@ -101,12 +89,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
   readonly #connections = new Map<string, Connection>();
-  readonly #replication: ReplicationCalls;
+  readonly #replicationCalls = new Set<Call>();
   #closed = false;
   #tls: PeerTls | undefined;
 
-  constructor(logger: Logger, meter: Pick<Meter, "count">, clock: Clock = systemClock) {
-    this.#replication = new ReplicationCalls(REPLICATION_SETTINGS, logger, clock);
+  constructor(logger: Logger, meter: Pick<Meter, "count">) {
     this.#logger = logger;
     this.#meter = meter;
   }
@@ -181,7 +168,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   close(): void {
     this.#closed = true;
     for (const { client } of this.#connections.values()) client.close();
-    this.#replication.close();
+    for (const call of this.#replicationCalls) call.cancel();
   }
 
   #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
@@ -233,13 +220,20 @@ export class GrpcPeerNetwork implements PeerNetwork {
 
   /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
   #openReplication(to: PeerAddress): GrpcPeerStream<never> {
-    const { up, down } = PEER_CODECS.replication;
-    const call = this.#replication.connect(to, this.#tls?.sends ? this.#tls : undefined, {
+    const { path, up, down } = PEER_CODECS.replication;
+    const call = connectCall(to, {
+      socket: this.#tls?.sends ? this.#tls.connect(to) : undefined,
+      path,
+      windowBytes: WINDOW_BYTES,
+      pingPeriodMs: PING_PERIOD_MS,
+      maxMessageBytes: MESSAGE_BYTES_MAX,
       decode: down.decode,
       onMessage: (message) => stream.received(message),
       onEnd: (reason) => stream.ended(reason),
     });
     const stream = new GrpcPeerStream<never>(call, up.encode);
+    this.#replicationCalls.add(call);
+    void call.closed.then(() => this.#replicationCalls.delete(call));
     return stream;
   }
 

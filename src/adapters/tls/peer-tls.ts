@@ -12,7 +12,6 @@ import type { BrokerId, ClusterId } from "../../core/model/ids.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
 import { TlsAcceptor } from "./acceptor.ts";
 import type { TlsCredentials, TlsPorts } from "./credentials.ts";
-import type { PinnedPeer } from "./pinned-peer.ts";
 
 const BROKER_URI = /^urn:ottla:([\w-]+):broker:(\d{1,10})$/;
 /** A broker reconnects several times a second. */
@@ -125,17 +124,6 @@ export class PeerTls {
         this.#logFailure({ host, port }, error);
     });
     return secure.setNoDelay(true);
-  }
-
-  /** Lets a thread connect to the broker behind `socket`, which `connect` has verified. */
-  pin(socket: TLSSocket): PinnedPeer {
-    const fingerprint = socket.getPeerCertificate()?.fingerprint256 ?? "";
-    return { options: this.#options.credentials.context.options, fingerprint };
-  }
-
-  /** False after a reload of the TLS files, which may have ended the trust in that broker. */
-  isCurrent({ options }: PinnedPeer): boolean {
-    return options === this.#options.credentials.context.options;
   }
 
   /** For a grpc-js client. Each of its connections uses the files that are loaded at that time. */

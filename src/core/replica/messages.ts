@@ -86,9 +86,3 @@ export interface FetchRefusal {
 export type ReplicationDown =
   | { readonly type: "frame"; readonly partitions: readonly FetchedPartition[] }
   | { readonly type: "refuse"; readonly partitions: readonly FetchRefusal[] };
-
-/**
- * The reason with which the network ends a follower's healthy stream, to serve it from another
- * thread. The follower must open the next stream in the same turn.
- */
-export const STREAM_MOVED = "the stream moves to another thread";

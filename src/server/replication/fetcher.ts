@@ -7,12 +7,11 @@
 import type { OttlaError } from "../../core/model/errors.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, ClusterId, Offset } from "../../core/model/ids.ts";
-import {
-  type FetchProgress,
-  type FetchRefusal,
-  type ReplicationDown,
-  type ReplicationUp,
-  STREAM_MOVED,
+import type {
+  FetchProgress,
+  FetchRefusal,
+  ReplicationDown,
+  ReplicationUp,
 } from "../../core/replica/messages.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerAddress, PeerStream } from "../../ports/peer-network.ts";
@@ -154,12 +153,8 @@ export class ReplicationFetcher {
 
   #onEnd(reason: string): void {
     this.#stream = undefined;
-    for (const fetch of this.#fetches.values()) this.#halt(fetch);
-    if (reason === STREAM_MOVED) {
-      this.#open();
-      return;
-    }
     this.#brokenSinceMs ??= this.#ports.clock.monotonicMs();
+    for (const fetch of this.#fetches.values()) this.#halt(fetch);
     this.#ports.logger.debug("replication stream ended", { leader: this.leaderId, reason });
     this.#reconnect = this.#ports.timers.after(this.#reconnectMs, () => this.#open());
     this.#reconnectMs = Math.min(this.#reconnectMs * 2, RETRY_LONGEST_MS);

@@ -1,11 +1,10 @@
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { ErrorCode } from "../../../../src/core/model/errors.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
 import type { ReplicationDown, ReplicationUp } from "../../../../src/core/replica/messages.ts";
-import { STREAM_MOVED } from "../../../../src/core/replica/messages.ts";
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { image, partition } from "./cluster-image.ts";
@@ -63,22 +62,6 @@ describe("a compacted log", () => {
 });
 
 describe("a leader and its followers", () => {
-  test("a stream that changes threads is reopened at once, and its batches are sent again", async () => {
-    const open = vi.spyOn(cluster.member(2).memory.ports.network, "open");
-    await cluster.begin(image([partition()]));
-    await cluster.run(100);
-    for (let count = 1; count <= 3; count++) {
-      cluster.append(1, "a");
-      const stream = open.mock.results.at(-1)?.value;
-      open.mockClear();
-      stream.close();
-      stream.onEnd(STREAM_MOVED);
-      expect(open).toHaveBeenCalledOnce();
-      await cluster.until(() => cluster.leader(1)?.highWatermark === count);
-      expect(cluster.log(2).logEndOffset).toBe(count);
-    }
-  });
-
   test("a high watermark is sent with the next batch of any partition", async () => {
     await cluster.begin(image([partition(), partition()]));
     await cluster.run(100);

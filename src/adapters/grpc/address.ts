@@ -1,8 +1,0 @@
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
-}
-
-export function formatAddress({ host, port }: HostPort): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-}

@@ -1,4 +1,4 @@
-/** What a simulated process logs goes to whoever watches its machine. */
+/** A simulated process's log lines go to the observers of its machine. */
 import type { LogFields, Logger } from "../../ports/logger.ts";
 import type { Incarnation, LogLevel } from "./sim-node.ts";
 

@@ -21,7 +21,7 @@ export interface Scheduled {
   cancel(): void;
 }
 
-/** Whoever an event belongs to decides when it runs: a paused process holds it back. */
+/** An event's owner decides when it runs: a paused process holds it back. */
 export interface EventOwner {
   /** Mixed into the trace; a number that is the same in every run of the seed. */
   readonly traceId: number;
@@ -89,7 +89,7 @@ export interface TimelineLine {
 }
 
 const TIMELINE_LINES = 600;
-/** Events between two returns to Node's loop, which serves signals and whoever watches. */
+/** Events between two returns to Node's loop, which serves signals and observers. */
 const BURST_EVENTS = 1_000;
 /** Whose hashes are kept: a label may contain a number. */
 const LABELS_MAX = 4_096;

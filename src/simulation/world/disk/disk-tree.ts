@@ -15,7 +15,7 @@ export interface SlotNode {
   before: Uint8Array | undefined;
   /** Neither slot is whole. */
   damaged: boolean;
-  /** A write whose sync failed: whoever opens the file next finds it. */
+  /** A write whose sync failed: the next opening of the file finds it. */
   failed?: Uint8Array | undefined;
 }
 

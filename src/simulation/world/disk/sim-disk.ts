@@ -69,7 +69,7 @@ interface PendingOperation {
   readonly applyHalf?: ((prng: Prng) => void) | undefined;
 }
 
-/** What was damaged, and how; for whoever keeps the books. */
+/** Tells observers what was damaged, and how. */
 export interface Damage {
   readonly path: string;
   /** Of the store's entry. */

@@ -232,7 +232,7 @@ export class StoreState {
         if (this.#valuesSynced.has(operations)) continue;
         this.#entries[at] = { key, value: damaged };
         this.#sizeBytes += damaged.length - value.length;
-        // Whoever watches what the disk has of a log: this is not there any more.
+        // Tells the observers of the log that the disk no longer has this.
         this.onChange(key, value, undefined);
       }
     }

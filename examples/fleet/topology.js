@@ -1,5 +1,5 @@
 // From the reports of trucks: the last position of each, its speeds per minute, and speeding alerts
-// with the driver's name. docs/streams-tutorial.md explains each step.
+// with the driver's name. docs/streams.md explains each step.
 import { codecs, Topology, topic } from "ottla/streams";
 import { z } from "zod";
 

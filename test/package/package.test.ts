@@ -263,7 +263,7 @@ describe("an application with the package", () => {
       });`,
     );
     write(join(project, "jest/codecs.test.js"), codecs);
-    const page = readFileSync(join(project, "node_modules/ottla/docs/sdk-install.md"), "utf8");
+    const page = readFileSync(join(project, "node_modules/ottla/docs/sdk.md"), "utf8");
     const snippet = /## Jest.*?```js\n(.*?)```/s.exec(page)?.[1] as string;
     write(join(project, "jest/docs.test.js"), snippet);
     const jest = [join(tools, "node_modules/.bin/jest"), "--json", "--testTimeout=120000"];

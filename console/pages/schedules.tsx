@@ -32,6 +32,7 @@ function dueIn({ deliverAt }: Schedule): string {
 const COLUMNS: readonly Column<Schedule>[] = [
   {
     title: "Id",
+    wrap: true,
     cell: ({ scheduleId }) => (
       <span class={scheduleId.startsWith("@") ? "soft" : undefined} title={scheduleId}>
         {printable(scheduleId)}
@@ -40,6 +41,7 @@ const COLUMNS: readonly Column<Schedule>[] = [
   },
   {
     title: "Topic",
+    wrap: true,
     cell: ({ topic, partition }) => (
       <a href={topicHref(topic)} title={`Partition ${partition} of ${topic}`}>
         {topic}

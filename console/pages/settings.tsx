@@ -31,15 +31,17 @@ export function readable(key: string, value: string): string | undefined {
 const COLUMNS: readonly Column<Setting>[] = [
   {
     title: "Setting",
+    wrap: true,
     sort: (row) => row.key,
     cell: ({ key, documentation }) => (
-      <span class="mono two-lines" title={`${key}: ${documentation}`}>
+      <span class="mono" title={`${key}: ${documentation}`}>
         {key.split(/(?<=\.)/).map((part) => [part, <wbr key="break" class="narrow-only" />])}
       </span>
     ),
   },
   {
     title: "Value",
+    wrap: true,
     cell: ({ key, value }) => (
       <>
         <span class="mono" title={value}>

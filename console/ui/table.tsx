@@ -23,6 +23,8 @@ export interface Column<T> {
   readonly sort?: (row: T) => SortValue;
   /** Never cuts the column's text. If a table is too narrow, the widest other columns give way. */
   readonly whole?: boolean;
+  /** Wraps text that does not fit. A long list has rows of one height, and shows two lines. */
+  readonly wrap?: boolean;
   /** Aligns to the right, and implies `whole`. */
   readonly number?: boolean;
   /** Leaves the column out on a phone. */
@@ -90,7 +92,7 @@ export function Table<T>(props: {
             >
               {columns.map((column) => (
                 <td key={column.title} class={classOf(column)}>
-                  {column.cell(row)}
+                  {column.wrap ? <div class="wrapped">{column.cell(row)}</div> : column.cell(row)}
                 </td>
               ))}
             </tr>

@@ -58,12 +58,16 @@ const column = (index: number): Promise<string[]> =>
   page.locator(`main tbody tr:not(.spacer) td:nth-child(${index})`).allTextContents();
 const [OFFSET, KEY, VALUE] = [3, 4, 5];
 
-/** The text of the elements that are too narrow for it. */
+/** The text of the elements that are too small for it. */
 const clipped = (selector: string): Promise<string[]> =>
   page
     .locator(selector)
     .evaluateAll((all) =>
-      all.filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent),
+      all
+        .filter(
+          (each) => each.scrollWidth > each.clientWidth || each.scrollHeight > each.clientHeight,
+        )
+        .map((each) => each.textContent),
     );
 
 async function expectAccessible(): Promise<void> {
@@ -113,6 +117,7 @@ describe("the shell", () => {
     expect(sizes.length).toBeGreaterThan(3);
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(100_000);
     await expect.poll(() => column(2)).toEqual(["Alive", "Alive", "Alive"]);
+    await shows(/User topics\s*3\s*All partitions/);
     await expect
       .poll(async () => {
         await producer.send({ topic: "customers", key: "alice", value: "{}" });
@@ -627,6 +632,10 @@ describe("the other pages", () => {
     await page.getByLabel("Search settings").fill("node.id");
     await expect.poll(() => column(2)).toEqual([expect.stringMatching(/^2 *$/)]);
     await expectAccessible();
+    await page.setViewportSize(PHONE);
+    await page.getByLabel("Search settings").fill("controller.quorum.voters");
+    await expect.poll(() => column(2)).toEqual([expect.stringContaining(",3@")]);
+    expect(await clipped("td, .wrapped")).toEqual([]);
   });
 
   it("lists an open transaction and aborts it", async () => {

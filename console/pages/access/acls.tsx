@@ -32,7 +32,8 @@ const COLUMNS: readonly Column<Acl>[] = [
   {
     title: "Principal",
     sort: (row) => row.principal,
-    cell: ({ principal }) => <span class="two-lines">{principal}</span>,
+    wrap: true,
+    cell: ({ principal }) => principal,
   },
   {
     title: "Permission",
@@ -52,10 +53,11 @@ const COLUMNS: readonly Column<Acl>[] = [
   },
   {
     title: "Resource",
+    wrap: true,
     narrowTitle: "Rule",
     sort: (row) => resourceOf(row),
     cell: (acl) => (
-      <span class="two-lines">
+      <span>
         <strong class="narrow-only">{`${acl.permission} ${acl.operation} `}</strong>
         {resourceOf(acl)}
       </span>

@@ -41,6 +41,7 @@ export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
       columns={[
         {
           title: "Broker",
+          wrap: true,
           sort: (row) => row.id,
           cell: (broker) => (
             <>

@@ -99,9 +99,9 @@ function Totals({ cluster: { brokers, counts, stale } }: { cluster: ClusterState
           unit: `of ${brokers.length}`,
           tone: !stale && alive < brokers.length ? "warn" : undefined,
         },
-        { label: "Topics", value: number(counts.topics) },
+        { label: "User topics", value: number(counts.topics) },
         {
-          label: "Partitions",
+          label: "All partitions",
           value: number(counts.partitions),
           hint: "Includes the partitions of internal topics",
         },

@@ -25,6 +25,7 @@ const SUMMARY =
 const COLUMNS: readonly Column<SubjectSummary>[] = [
   {
     title: "Subject",
+    wrap: true,
     sort: (row) => row.name,
     cell: ({ name, latest }) => (
       <>

@@ -19,10 +19,11 @@ import { TopicHealth, TopicView } from "./topic.tsx";
 const COLUMNS: readonly Column<Topic>[] = [
   {
     title: "Topic",
+    wrap: true,
     sort: (row) => row.name,
     cell: ({ name, internal, cleanupPolicy }) => (
       <>
-        <a class="with-badge two-lines" href={topicHref(name)} title={name}>
+        <a class="with-badge" href={topicHref(name)} title={name}>
           {name}
         </a>
         <span class="wide-only">

@@ -9,19 +9,13 @@ import type { ObservabilityOptions } from "./observability/options.ts";
 import type { SecurityOptions } from "./security.ts";
 
 export interface ClientOptions extends ObservabilityOptions, SecurityOptions {
-  /**
-   * gRPC addresses of brokers, as `host:port` in an array or separated by commas. One is enough:
-   * the client discovers the others.
-   */
+  /** gRPC addresses of brokers, as `host:port` in an array or separated by commas. One is enough. */
   readonly bootstrapServers: string | readonly string[];
-  /** Names the application to brokers. In a group it is the prefix of the member id. Default "ottla". */
+  /** Names the application to brokers. It prefixes a group's member id. Default "ottla". */
   readonly clientId?: string | undefined;
   /** Timeout of one request, in ms. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
-  /**
-   * How long to try to reach the first broker before failing with NO_BROKER_REACHABLE, in ms. After
-   * the first connection, the other timeouts apply. Default 5,000.
-   */
+  /** Timeout of the first connection only, in ms. It causes NO_BROKER_REACHABLE. Default 5,000. */
   readonly connectTimeoutMs?: number | undefined;
   /** Replaces the clock, timers, network and codecs. Intended for simulations. */
   readonly environment?: Partial<ClientEnvironment> | undefined;

@@ -87,9 +87,8 @@ export const deserializers = {
   json: (bytes: Uint8Array | null): unknown =>
     bytes === null ? null : (JSON.parse(jsonDecoder.decode(bytes)) as unknown),
   /**
-   * Returns a deserializer that parses JSON and validates it with a Standard Schema, such as one of
-   * zod or valibot. A tombstone reaches the schema as null, so make the schema nullable to accept
-   * tombstones. A mismatch throws INVALID_RECORD, whose `cause` is the list of issues.
+   * Makes a JSON deserializer from a Standard Schema, such as zod's. Tombstones need a nullable
+   * schema. A mismatch throws INVALID_RECORD, whose `cause` is the list of issues.
    */
   validatedJson,
 } as const;

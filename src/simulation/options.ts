@@ -27,7 +27,7 @@ export interface SimulateOptions {
   readonly faults?: readonly FaultClass[] | undefined;
   /** Number of brokers, 1 to 9. Default 3. */
   readonly brokers?: number | undefined;
-  /** Topics to create, each a name or an argument of `Admin.createTopics`. */
+  /** Topics to create. */
   readonly topics?: readonly (string | NewTopic)[] | undefined;
   /** Settings for every broker, by their Kafka names. */
   readonly properties?: Readonly<Record<string, string | number | boolean>> | undefined;

@@ -77,9 +77,7 @@ export class Cluster implements AsyncDisposable {
     }
   };
 
-  /**
-   * Resolves once every broker is unfenced, so that a write to three replicas can be acknowledged.
-   */
+  /** Resolves once every broker is unfenced. A write to three replicas can then be acknowledged. */
   static async start(given: StartClusterOptions = {}): Promise<Cluster> {
     const options = parseStartOptions(given);
     for (let tries = 1; ; tries++) {
@@ -216,7 +214,7 @@ export class Cluster implements AsyncDisposable {
     return this.#member(id).process?.running === true;
   }
 
-  /** The broker's process id; undefined if it is not running. */
+  /** The running broker's process id. */
   pidOf(id: BrokerId): number | undefined {
     const { process } = this.#member(id);
     return process?.running === true ? process.pid : undefined;

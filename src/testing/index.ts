@@ -10,7 +10,7 @@ import type { StartClusterOptions } from "./options.ts";
 
 /**
  * Starts brokers as child processes, on free ports and in a temporary directory. Resolves once a
- * write can be acknowledged. Rejects with the reason and the end of the broker's log.
+ * write can be acknowledged. A rejection quotes the broker's log.
  */
 export function startCluster(options: StartClusterOptions = {}): Promise<Cluster> {
   return Cluster.start(options);

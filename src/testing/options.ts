@@ -28,16 +28,13 @@ export interface StartClusterOptions {
    * voters, and their ids follow the brokers'. Default 0.
    */
   readonly controllers?: number | undefined;
-  /**
-   * Topics to create, each a name or an argument of `Admin.createTopics`. Every broker knows them
-   * when `startCluster` resolves.
-   */
+  /** Topics to create. Every broker knows them when `startCluster` resolves. */
   readonly topics?: readonly (string | NewTopic)[] | undefined;
-  /** Creates a missing topic when a client sends to it (`auto.create.topics.enable`). Default false. */
+  /** Sets `auto.create.topics.enable`. Default false. */
   readonly autoCreateTopics?: boolean | undefined;
   /**
-   * Requires TLS and a login on every listener, and enforces ACLs. `cluster.security` has the
-   * credentials of the super user. Default false.
+   * Requires TLS and a login on every listener, and enforces ACLs. See `cluster.security`. Default
+   * false.
    */
   readonly secure?: boolean | undefined;
   /**
@@ -52,8 +49,8 @@ export interface StartClusterOptions {
     | Readonly<Record<number, Readonly<Record<string, string | number | boolean>>>>
     | undefined;
   /**
-   * Directory for data, configuration and logs, kept after the cluster stops. If unset, a temporary
-   * directory is used and removed.
+   * Directory for data, configuration and logs, kept after the cluster stops. Default: a temporary
+   * one.
    */
   readonly directory?: string | undefined;
   /**
@@ -66,10 +63,7 @@ export interface StartClusterOptions {
 }
 
 export interface StopOptions {
-  /**
-   * If true, brokers get SIGTERM so that they flush and close their logs, then SIGKILL after
-   * `timeoutMs`. Default: true if `directory` was set, false for a temporary directory.
-   */
+  /** Sends SIGTERM, then SIGKILL after `timeoutMs`. Default: true only if `directory` was set. */
   readonly graceful?: boolean | undefined;
   /** How long a graceful shutdown may take, in ms. Default 45,000. */
   readonly timeoutMs?: number | undefined;

@@ -8,52 +8,48 @@ export interface KnownMetric {
   readonly name: string;
   readonly type: MetricType;
   readonly labels: readonly string[];
+}
+
+export interface OwnMetric extends KnownMetric {
   readonly help: string;
 }
 
 /** The library's, whose names and labels are its own; a test holds this table against it. */
 export const NODE_METRICS: readonly KnownMetric[] = [
-  node("process_cpu_user_seconds_total", "counter", "User CPU time."),
-  node("process_cpu_system_seconds_total", "counter", "System CPU time."),
-  node("process_cpu_seconds_total", "counter", "User and system CPU time."),
-  node("process_start_time_seconds", "gauge", "Start of the process, in seconds since 1970."),
-  node("process_resident_memory_bytes", "gauge", "Resident memory."),
-  node("process_virtual_memory_bytes", "gauge", "Virtual memory."),
-  node("process_heap_bytes", "gauge", "Size of the data segment."),
-  node("process_open_fds", "gauge", "Open file descriptors."),
-  node("process_max_fds", "gauge", "File descriptors that the process may open."),
-  node("nodejs_eventloop_lag_seconds", "gauge", "Event loop lag at the time of the scrape."),
-  node("nodejs_eventloop_lag_min_seconds", "gauge", "Shortest delay since the last scrape."),
-  node("nodejs_eventloop_lag_max_seconds", "gauge", "Longest delay since the last scrape."),
-  node("nodejs_eventloop_lag_mean_seconds", "gauge", "Mean delay since the last scrape."),
-  node("nodejs_eventloop_lag_stddev_seconds", "gauge", "Standard deviation of the delay."),
-  node("nodejs_eventloop_lag_p50_seconds", "gauge", "Median delay since the last scrape."),
-  node("nodejs_eventloop_lag_p90_seconds", "gauge", "90th percentile of the delay."),
-  node("nodejs_eventloop_lag_p99_seconds", "gauge", "99th percentile of the delay."),
-  node("nodejs_active_resources", "gauge", "Resources keeping the event loop alive.", ["type"]),
-  node("nodejs_active_resources_total", "gauge", "Active resources of all types."),
-  node("nodejs_active_handles", "gauge", "Active libuv handles.", ["type"]),
-  node("nodejs_active_handles_total", "gauge", "Active libuv handles of all types."),
-  node("nodejs_active_requests", "gauge", "In-flight libuv requests.", ["type"]),
-  node("nodejs_active_requests_total", "gauge", "In-flight libuv requests of all types."),
-  node("nodejs_heap_size_total_bytes", "gauge", "Heap allocated by V8."),
-  node("nodejs_heap_size_used_bytes", "gauge", "Heap in use."),
-  node("nodejs_external_memory_bytes", "gauge", "Memory outside the heap, such as buffers."),
-  node("nodejs_heap_space_size_total_bytes", "gauge", "Heap allocated, by space.", ["space"]),
-  node("nodejs_heap_space_size_used_bytes", "gauge", "Heap in use, by space.", ["space"]),
-  node("nodejs_heap_space_size_available_bytes", "gauge", "Heap that is free, by space.", [
-    "space",
-  ]),
-  node("nodejs_version_info", "gauge", "Always 1; the labels give the Node version.", [
-    "version",
-    "major",
-    "minor",
-    "patch",
-  ]),
-  node("nodejs_gc_duration_seconds", "histogram", "Pauses of the garbage collector.", ["kind"]),
+  node("process_cpu_user_seconds_total", "counter"),
+  node("process_cpu_system_seconds_total", "counter"),
+  node("process_cpu_seconds_total", "counter"),
+  node("process_start_time_seconds", "gauge"),
+  node("process_resident_memory_bytes", "gauge"),
+  node("process_virtual_memory_bytes", "gauge"),
+  node("process_heap_bytes", "gauge"),
+  node("process_open_fds", "gauge"),
+  node("process_max_fds", "gauge"),
+  node("nodejs_eventloop_lag_seconds", "gauge"),
+  node("nodejs_eventloop_lag_min_seconds", "gauge"),
+  node("nodejs_eventloop_lag_max_seconds", "gauge"),
+  node("nodejs_eventloop_lag_mean_seconds", "gauge"),
+  node("nodejs_eventloop_lag_stddev_seconds", "gauge"),
+  node("nodejs_eventloop_lag_p50_seconds", "gauge"),
+  node("nodejs_eventloop_lag_p90_seconds", "gauge"),
+  node("nodejs_eventloop_lag_p99_seconds", "gauge"),
+  node("nodejs_active_resources", "gauge", ["type"]),
+  node("nodejs_active_resources_total", "gauge"),
+  node("nodejs_active_handles", "gauge", ["type"]),
+  node("nodejs_active_handles_total", "gauge"),
+  node("nodejs_active_requests", "gauge", ["type"]),
+  node("nodejs_active_requests_total", "gauge"),
+  node("nodejs_heap_size_total_bytes", "gauge"),
+  node("nodejs_heap_size_used_bytes", "gauge"),
+  node("nodejs_external_memory_bytes", "gauge"),
+  node("nodejs_heap_space_size_total_bytes", "gauge", ["space"]),
+  node("nodejs_heap_space_size_used_bytes", "gauge", ["space"]),
+  node("nodejs_heap_space_size_available_bytes", "gauge", ["space"]),
+  node("nodejs_version_info", "gauge", ["version", "major", "minor", "patch"]),
+  node("nodejs_gc_duration_seconds", "histogram", ["kind"]),
 ];
 
-export const CATALOGUE: readonly KnownMetric[] = [
+export const CATALOGUE: readonly OwnMetric[] = [
   ...rows("counter", COUNTERS),
   ...rows("gauge", GAUGES),
   ...rows("histogram", HISTOGRAMS),
@@ -95,15 +91,10 @@ export function samplesOf(text: string): ReadonlyMap<string, readonly string[]> 
 function rows(
   type: MetricType,
   table: Readonly<Record<string, { readonly help: string; readonly labels: readonly string[] }>>,
-): readonly KnownMetric[] {
+): readonly OwnMetric[] {
   return Object.entries(table).map(([name, { help, labels }]) => ({ name, type, labels, help }));
 }
 
-function node(
-  name: string,
-  type: MetricType,
-  help: string,
-  labels: readonly string[] = [],
-): KnownMetric {
-  return { name, type, labels, help };
+function node(name: string, type: MetricType, labels: readonly string[] = []): KnownMetric {
+  return { name, type, labels };
 }

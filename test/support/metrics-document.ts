@@ -1,10 +1,10 @@
 /** docs/metrics.md, made from the catalogue. */
 import { LIMITS } from "../../src/core/model/limits.ts";
-import { CATALOGUE, type KnownMetric, NODE_METRICS } from "./metric-catalogue.ts";
+import { CATALOGUE, type KnownMetric, NODE_METRICS, type OwnMetric } from "./metric-catalogue.ts";
 
 interface Section {
   readonly title: string;
-  readonly intro: string;
+  readonly intro?: string;
   readonly holds: (name: string) => boolean;
 }
 
@@ -18,13 +18,12 @@ const SECTIONS: readonly Section[] = [
   {
     title: "Cluster, topics and partitions",
     intro:
-      "kafka_exporter's names. A partition's leader exports its series. A topic's series come from the leader of its first online partition. No series is exported twice, so sums across brokers are correct. `kafka_brokers` is each broker's own view: take the maximum, not the sum.",
+      "A partition's leader exports its series, so sums across brokers are correct. `kafka_brokers` is each broker's own view: take the maximum, not the sum.",
     holds: begins("kafka_brokers", "kafka_broker_info", "kafka_topic_", "kafka_cluster_partition_"),
   },
   {
     title: "Consumer groups",
-    intro:
-      "Only the group's coordinator exports these. The names follow kafka_exporter, and kafka-lag-exporter for consumer lag in seconds.",
+    intro: "Only the group's coordinator exports these.",
     holds: begins(
       "kafka_consumergroup_",
       "ottla_consumergroup_",
@@ -50,13 +49,13 @@ const SECTIONS: readonly Section[] = [
   {
     title: "Object store",
     intro:
-      "Backups and tiered storage; only with `remote.log.storage.url`. A partition's leader exports its uploads, and the active controller the deletions. Unlike the traffic metrics, these have no broker total.",
+      "A partition's leader exports its uploads, and the active controller the deletions. Unlike the traffic metrics, these have no broker total.",
     holds: begins("kafka_server_brokertopicmetrics_remote", "ottla_remote_", "ottla_backup"),
   },
   {
     title: "Traffic",
     intro:
-      'One series per topic, plus the broker total with an empty `topic` label, as in Kafka. Filter `topic!=""` or `topic=""`; a sum over both counts twice. A deleted topic disappears at the next scrape.',
+      'An empty `topic` label marks the broker total, as in Kafka. Filter `topic!=""` or `topic=""`; a sum over both counts twice.',
     holds: begins(
       "kafka_server_brokertopicmetrics_",
       "ottla_follower_",
@@ -65,7 +64,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: "Replicas of a broker, and replication",
-    intro: "jmx_exporter's names. The leader also exports each follower's lag.",
+
     holds: begins(
       "kafka_server_replica",
       "kafka_server_delayedoperationpurgatory_",
@@ -77,7 +76,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: "Controller and metadata quorum",
     intro:
-      "Only the active controller exports cluster-wide metrics (`offlinepartitionscount`, `globaltopiccount`, ...). The other brokers report that they are not active.",
+      "Only the active controller exports cluster-wide metrics (`offlinepartitionscount`, `globaltopiccount`, ...).",
     holds: begins(
       "kafka_controller_",
       "ottla_controller_",
@@ -89,8 +88,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: "Requests and connections",
-    intro:
-      "One event loop handles all requests, so there are no queue times between threads. Its idle ratio is exported under both of Kafka's idle metrics.",
+
     holds: begins(
       "kafka_network_",
       "ottla_authorization_",
@@ -107,12 +105,12 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: "Storage",
-    intro: "Logs, the disk below them, and the log cleaner.",
+
     holds: begins("kafka_log_", "ottla_log_", "ottla_storage_", "kafka_server_kafkaserver_linux_"),
   },
   {
     title: "The broker itself",
-    intro: "State and build.",
+
     holds: begins("kafka_server_kafkaserver_", "ottla_build_"),
   },
 ];
@@ -120,34 +118,26 @@ const SECTIONS: readonly Section[] = [
 const PREAMBLE = `# Metrics
 
 Every broker serves these metrics at \`/metrics\` on its HTTP listener, in the Prometheus text format. They
-use the names of kafka_exporter and jmx_exporter where those have one. All other names start with
-\`ottla_\`. Histograms measure durations in seconds. This page is generated from the broker's metric definitions.
+use the names of kafka_exporter, kafka-lag-exporter and jmx_exporter where those have one. Labels follow the name in
+parentheses. Unless marked otherwise, a name that ends in \`_total\` is a counter, and any other is a gauge.
 
-[Operations](operations.md#monitoring) describes the scrape configuration and the dashboards, and the
-[runbook](runbook.md) covers each alert. Dashboards for kafka_exporter work unchanged, because the scrape
-configuration gives cluster-wide series one \`instance\` label: the cluster's name.
+Dashboards for kafka_exporter work unchanged, because the [scrape configuration](operations.md#monitoring) gives
+cluster-wide series the cluster's name as their \`instance\`.
 
 ## How many series
 
-| What | Series | Bound |
-|---|---|---|
-| each replica | 4 | \`partitionSeriesCount\` |
-| each partition, on its leader | 10, 2 for each follower, and 3 if it has transactions | \`partitionSeriesCount\` |
-| each topic with traffic | 10 | existing topics |
-| each group, on its coordinator | 5, 2 for each topic, 3 for each partition with an offset | \`groupSeriesCount\` |
-| each kind of request | 27 | the supported request types |
-| each listener | 3 | \`listeners\` |
-| everything else | about 250 | fixed |
+| For | Series |
+|---|---|
+| each replica | 4 |
+| each partition, on its leader | 10, 2 for each follower, and 3 if it has transactions |
+| each topic with traffic | 10 |
+| each group, on its coordinator | 5, 2 for each topic, 3 for each partition with an offset |
+| each kind of request | 27 |
+| each listener | 3 |
+| everything else | about 250 |
 
-\`partitionSeriesCount\` is ${LIMITS.partitionSeriesCount.toLocaleString("en")} and \`groupSeriesCount\` ${LIMITS.groupSeriesCount.toLocaleString("en")}, per broker. Series beyond these limits
-are dropped and counted in \`ottla_partition_series_dropped\` and \`ottla_consumergroup_series_dropped\`. The
-only client-supplied label values are the names of existing topics and groups.
-
-## Cost of a scrape
-
-A scrape yields to the event loop every 2 ms or 250 replicas, so it does not block requests. A broker that
-leads 1,000 partitions with two followers each exports about 19,400 lines. Counters are updated per batch
-and per request, never per record.
+A broker exports at most ${LIMITS.partitionSeriesCount.toLocaleString("en")} series for partitions and replicas, and ${LIMITS.groupSeriesCount.toLocaleString("en")} for groups. The only client-supplied
+label values are the names of existing topics and groups. A scrape does not block requests.
 `;
 
 const ABSENT = `## Kafka metrics that Ottla does not export
@@ -169,7 +159,7 @@ export function renderMetricsDocument(): string {
   for (const { holds, intro, title } of SECTIONS) {
     const rows = [...left].filter(({ name }) => holds(name));
     for (const row of rows) left.delete(row);
-    parts.push(`## ${title}\n\n${intro}\n\n${table(rows)}`);
+    parts.push([`## ${title}`, intro, table(rows)].filter(Boolean).join("\n\n"));
   }
   if (left.size > 0) {
     throw new Error(
@@ -177,16 +167,19 @@ export function renderMetricsDocument(): string {
     );
   }
   parts.push(
-    `## Node and the process\n\nThese are prom-client's standard metrics. Event loop delays cover the time since the last scrape, so two\nPrometheus servers each see only part of them.\n\n${table(NODE_METRICS)}`,
+    `## Node and the process\n\nThese are prom-client's standard metrics. Event loop delays cover the time since the last scrape, so two\nPrometheus servers each see only part of them.\n\n${NODE_METRICS.map((each) => `- ${titleOf(each)}\n`).join("")}`,
   );
   parts.push(ABSENT);
   return parts.join("\n");
 }
 
-function table(rows: readonly KnownMetric[]): string {
-  const lines = rows.map(({ help, labels, name, type }) => {
-    const shown = labels.map((label) => `\`${label}\``).join(", ");
-    return `| \`${name}\` | ${type} | ${shown} | ${help.replaceAll("|", "\\|")} |`;
-  });
-  return `| Metric | Type | Labels | Description |\n|---|---|---|---|\n${lines.join("\n")}\n`;
+function titleOf({ labels, name, type }: KnownMetric): string {
+  const shown = labels.map((label) => `\`${label}\``).join(", ");
+  const implied = name.endsWith("_total") ? "counter" : "gauge";
+  return `\`${name}\`${shown && ` (${shown})`}${type === implied ? "" : `, ${type}`}`;
+}
+
+function table(rows: readonly OwnMetric[]): string {
+  const lines = rows.map((row) => `| ${titleOf(row)} | ${row.help.replaceAll("|", "\\|")} |`);
+  return `| Metric | Description |\n|---|---|\n${lines.join("\n")}\n`;
 }

@@ -24,8 +24,7 @@ const SUBJECTS: Readonly<Record<string, RegExp>> = {
   Compaction: /^log\.clean/,
   "Storage and retention": /^log\.|\.log\.dirs\./,
   Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
-  "Share groups": /^group\.share\./,
-  "Consumer groups and offsets": /^(?:group|offsets?)\./,
+  "Groups and offsets": /^(?:group|offsets?)\./,
   Transactions: /^(?:internal\.)?transaction/,
   TLS: /^(?:inter\.broker|security|ssl)\./,
   Logins: /^(?:admin|connections?|sasl)\./,
@@ -36,7 +35,14 @@ export function renderConfigDocument(): string {
   const topics = [...TOPIC_CONFIG_KEYS.values()].filter(({ name }) => name !== DORMANT_TIERING);
   const groups = [...GROUP_CONFIG_KEYS.values()];
   const brokers = [...BROKER_CONFIG_KEYS.values()];
-  const ofTopic = ({ synonyms }: ConfigDefinition) => listOf(synonyms.map(({ key }) => key));
+  const bounds = groups
+    .filter(isUsed)
+    .map(boundsOf)
+    .filter((keys) => keys.length > 0);
+  const inherited = [...topics, ...groups].flatMap(({ synonyms }) =>
+    synonyms.map(({ key }) => key),
+  );
+  const listedAbove = new Set([...inherited, ...namesOf(bounds.flat())]);
   const refused = [...PROTECTION_KEYS].map(
     ([key, { feature, neutral }]) =>
       `| \`${key}\` | ${feature} | ${neutral === undefined ? "empty" : `\`${neutral}\``} |`,
@@ -45,30 +51,34 @@ export function renderConfigDocument(): string {
 
 Brokers recognize every setting of Kafka 4.3. The [topic](#topic-settings), [group](#group-settings) and
 [broker](#broker-settings) settings below take effect. The others are [refused](#refused) or [ignored](#ignored).
-[Deployment](deployment.md#settings) says how a broker gets its settings. Lists are separated by commas.
+[Deployment](deployment.md#settings) says how a broker gets its settings. [\`ottla config\`](command.md#settings),
+\`kafka-configs\` and the SDK's \`Admin\` change them at run time. A default is followed by the allowed
+values, if they are limited. Lists are separated by commas.
 
 These defaults differ from Kafka's, and their descriptions give the reason:
 ${listOf(namesOf(brokers.filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
 
 ## Topic settings
 
-Set these with \`--config\` in \`ottla topic create\` or \`ottla topic alter\`. A topic without its own value uses the
+A topic without its own value uses the
 first of the listed broker keys that is set.
 
-${tableOf("Broker keys", topics.filter(isUsed), ofTopic)}
+${tableOf(["Key", "Default", "Broker keys", "Description"], topics.filter(isUsed).map(inheritingRow))}
 ## Group settings
 
-Set these with \`ottla config alter --group\`, \`kafka-configs\` or the SDK's \`alterGroupConfigs\`.
-The group need not exist, and its settings stay when it is deleted. A group without its own value uses the listed broker
-key. That key's \`min\` and \`max\` keys bound the group's value. Naming a dead-letter topic needs Write on that topic.
+A group need not exist, and its settings stay when it is deleted. A group without its own value uses the listed broker
+key. Naming a dead-letter topic needs Write on that topic.
 
-${tableOf("Broker key", groups.filter(isUsed), ofTopic)}
+${tableOf(["Key", "Default", "Broker key", "Description"], groups.filter(isUsed).map(inheritingRow))}
+These broker keys bound the values that a group may choose:
+
+${tableOf(["Minimum", "Default", "Maximum", "Default"], bounds.map(boundsRow))}
 ## Broker settings
 
-Dynamic settings can be changed at run time, for one broker or for all, with
-[\`ottla config alter\`](command.md#settings), \`kafka-configs\` or the SDK's \`alterConfigs\`. The others need a restart.
+Dynamic settings can be changed for one broker or for all. The others need a restart.
+The defaults for [topics](#topic-settings) and [groups](#group-settings) are listed above.
 
-${bySubject(brokers.filter(isUsed))}
+${bySubject(brokers.filter((each) => isUsed(each) && !listedAbove.has(each.name)))}
 ## Refused
 
 These keys demand protection that Ottla does not provide. A broker refuses to start if one of them is set, also
@@ -80,17 +90,9 @@ ${refused.join("\n")}
 
 ## Ignored
 
-When one of these keys differs from its default, the broker logs its name and the consequence.
+When one of these topic, group or broker keys differs from its default, the broker logs its name and the consequence.
 
-### Ignored topic keys
-
-${ignoredOf(topics)}
-### Ignored group keys
-
-${ignoredOf(groups)}
-### Ignored broker keys
-
-${ignoredOf(brokers.filter(({ name }) => !PROTECTION_KEYS.has(name)))}`;
+${ignoredOf([...topics, ...groups, ...brokers].filter(({ name }) => !PROTECTION_KEYS.has(name)))}`;
 }
 
 function subjectOf({ name }: ConfigDefinition): string {
@@ -99,32 +101,42 @@ function subjectOf({ name }: ConfigDefinition): string {
   return subject;
 }
 
-/** A broker key that only gives a topic or group key its default is described at that key. */
-function withoutRepeats(definition: ConfigDefinition): ConfigDefinition {
-  const scopes = { topic: TOPIC_CONFIG_KEYS, group: GROUP_CONFIG_KEYS };
-  for (const [scope, keys] of Object.entries(scopes)) {
-    const heir = [...keys.values()].find(({ synonyms }) => synonyms[0]?.key === definition.name);
-    if (heir === undefined) continue;
-    const documentation = `Default for each ${scope}'s [\`${heir.name}\`](#${scope}-settings).`;
-    return { ...definition, documentation };
-  }
-  return definition;
+function inheritingRow(definition: ConfigDefinition): string[] {
+  const keys = definition.synonyms.flatMap(({ key }) => BROKER_CONFIG_KEYS.get(key) ?? []);
+  const { documentation, name } = definition;
+  return [listOf([name]), valuesOf(definition), keys.map(brokerKeyOf).join(", "), documentation];
+}
+
+/** The broker keys with the minimum and the maximum of a group key, if it has them. */
+function boundsOf({ name }: ConfigDefinition): ConfigDefinition[] {
+  return ["min", "max"].flatMap(
+    (end) => BROKER_CONFIG_KEYS.get(`group.${name.replace(".", `.${end}.`)}`) ?? [],
+  );
+}
+
+function boundsRow(keys: readonly ConfigDefinition[]): string[] {
+  return keys.flatMap((each) => {
+    const difference = /\. Kafka's default.*/.exec(each.documentation)?.[0] ?? "";
+    return [brokerKeyOf(each), valuesOf(each) + difference];
+  });
+}
+
+function brokerKeyOf({ name, update }: ConfigDefinition): string {
+  return `\`${name}\`${update === "read-only" ? "" : " (dynamic)"}`;
 }
 
 function bySubject(definitions: readonly ConfigDefinition[]): string {
-  const isDynamic = ({ update }: ConfigDefinition) => (update === "read-only" ? "" : "yes");
-  const sorted = definitions
-    .map(withoutRepeats)
-    .sort((left, right) => (left.name < right.name ? -1 : 1));
+  const sorted = definitions.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   const sections = Object.keys(SUBJECTS).map((subject) => {
     const own = sorted.filter((each) => subjectOf(each) === subject);
-    return `### ${subject}\n\n${tableOf("Dynamic", own, isDynamic)}`;
+    const rows = own.map((each) => [brokerKeyOf(each), valuesOf(each), each.documentation]);
+    return `### ${subject}\n\n${tableOf(["Key", "Default", "Description"], rows)}`;
   });
   return sections.join("\n");
 }
 
 function ignoredOf(definitions: readonly ConfigDefinition[]): string {
-  const names = namesOf(definitions.filter((each) => !isUsed(each)));
+  const names = [...new Set(namesOf(definitions.filter((each) => !isUsed(each))))];
   const rows = [...new Set(names.map(consequenceOf))].flatMap((consequence) => {
     if (consequence === undefined) return [];
     const keys = names.filter((name) => consequenceOf(name) === consequence);
@@ -132,25 +144,33 @@ function ignoredOf(definitions: readonly ConfigDefinition[]): string {
   });
   const harmless = names.filter((name) => consequenceOf(name) === undefined);
   const table = `| Consequence | Keys |\n|---|---|\n${rows.join("\n")}\n`;
-  if (harmless.length === 0) return table;
   return `${table}\nHarmless, because they tune parts of Kafka that Ottla does not have: ${listOf(harmless)}.\n`;
 }
 
 export function renderErrorDocument(): string {
-  const rows = Object.entries(ERRORS).map(([code, { action, kafka, retriable }]) => {
-    const number = kafka === -1 && code !== "UNKNOWN_SERVER_ERROR" ? "" : kafka;
-    return `| \`${code}\` | ${number} | ${retriable ? "yes" : ""} | ${cell(action)} |`;
-  });
+  const table = (isRetriable: boolean): string => {
+    const rows = Object.entries(ERRORS)
+      .filter(([, { retriable }]) => retriable === isRetriable)
+      .sort(([left], [right]) => (left < right ? -1 : 1))
+      .map(([code, { action, kafka }]) => {
+        const number = kafka === -1 && code !== "UNKNOWN_SERVER_ERROR" ? "" : ` (${kafka})`;
+        return [`\`${code}\`${number}`, action];
+      });
+    return tableOf(["Code", "What to do"], rows);
+  };
   return `# Error codes
 
 The SDK reports these codes as the \`code\` of an \`OttlaError\`, and the \`ottla\` command prints them. Kafka clients
-receive the number. Codes without a number are specific to Ottla, and map to the closest Kafka error. After a
-retriable error, the same call may succeed later.
+receive the number. Codes without a number are specific to Ottla, and map to the closest Kafka error.
 
-| Code | Kafka's number | Retriable | What to do |
-|---|---|---|---|
-${rows.join("\n")}
-`;
+## Retriable
+
+The same call may succeed later.
+
+${table(true)}
+## Not retriable
+
+${table(false)}`;
 }
 
 function isUsed({ effect }: ConfigDefinition): boolean {
@@ -165,25 +185,20 @@ function listOf(names: readonly string[]): string {
   return names.map((name) => `\`${name}\``).join(", ");
 }
 
-function tableOf(
-  title: string,
-  definitions: readonly ConfigDefinition[],
-  tell: (definition: ConfigDefinition) => string,
-): string {
-  const rows = definitions.map((each) => {
-    const { documentation, name } = each;
-    return `| \`${name}\` | ${defaultOf(each)} | ${cell(valuesOf(each))} | ${tell(each)} | ${cell(documentation)} |`;
-  });
-  return `| Key | Default | Value | ${title} | Description |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
+function tableOf(titles: readonly string[], rows: readonly string[][]): string {
+  const line = (cells: readonly string[]): string => `| ${cells.map(cell).join(" | ")} |\n`;
+  return `${line(titles)}|${"---|".repeat(titles.length)}\n${rows.map(line).join("")}`;
 }
 
-/** The wording of error messages, shortened for a table. */
+/** The default, and the allowed values as error messages word them, without the name of the type. */
 function valuesOf(definition: ConfigDefinition): string {
-  if (definition.type === "boolean") return "boolean";
-  return describeAllowed(definition)
+  const { defaultValue, type } = definition;
+  const allowed = describeAllowed(definition)
     .replace(/^(?:one of|an?) (?:comma-separated )?/, "")
-    .replace(" of ", ", ")
+    .replace(/^(?:int|long|short|double|string|password)(?: of | that is |$)/, "")
     .replace("at least ", "≥");
+  const isEvident = allowed === "" || (type === "boolean" && defaultValue !== null);
+  return defaultOf(definition) + (isEvident ? "" : ` (${allowed})`);
 }
 
 function defaultOf({ defaultValue }: ConfigDefinition): string {

@@ -5,8 +5,15 @@ import { type Declared, Source } from "./declarations.ts";
 
 const PREAMBLE = `# SDK reference
 
-This page is generated from the types. It lists the classes, functions and options of each entry point. Your editor
-also shows the fields of arguments and results. [Node SDK](sdk.md) is the guide.`;
+This page is generated from the types, and [Node SDK](sdk.md) is the guide. Your editor also shows type parameters, and the
+types of arguments. Names that end in \`Ms\` are milliseconds, and booleans default to false unless stated.
+An \`options?\` without a type is [CallOptions](#calloptions).`;
+
+/** A parameter that is neither options, a callback, an object literal nor a union. */
+const PLAIN_PARAMETER = /^(?!options)(\w+\??): [\w.]+(?<!Options)(?:<.*>|\[\])?$/;
+
+/** Words that tell a reader nothing beyond a member's signature. */
+const FILLER = "a an the of this that its s to for all each and add return match call";
 
 /** One line of a list. */
 interface Member {
@@ -68,7 +75,8 @@ function classSection({ name, node, source }: Declared, options: readonly Declar
   if (!body.some(({ type }) => type.includes("Method"))) return [];
   const members = body
     .flatMap((each) => memberOf(each, source))
-    .map((each) => ({ ...each, comment: each.comment.replace(/(?<=\.) .*/, "") }));
+    .filter((each) => !(name.endsWith("Error") && each.name === "constructor"))
+    .map((each) => ({ ...each, comment: summaryOf(each, name) }));
   const words = new Set(members.flatMap(({ code }) => code.split(/\W+/)));
   const links = [...words].flatMap((word) => linkTo(source.find(word), options) ?? []);
   const base = node.type === "ClassDeclaration" ? node.superClass : node.extends[0];
@@ -77,6 +85,17 @@ function classSection({ name, node, source }: Declared, options: readonly Declar
     links.length > 0 && `Takes ${links.join(", ")}.`,
   ];
   return [`### ${name}`, notes.filter(Boolean).join(" "), listOf(members)];
+}
+
+/** The comment's first sentence, unless it only restates the signature. */
+function summaryOf({ code, comment }: Member, owner: string): string {
+  const stemsOf = (text: string): string[] =>
+    (text.match(/[A-Z]+s?(?![a-z])|[A-Z]?[a-z]+|\d+/g) ?? []).map((word) =>
+      word.toLowerCase().replace(/s$/, ""),
+    );
+  const sentence = comment.replace(/(?<=\.) .*/, "");
+  const known = new Set(stemsOf(`${FILLER} ${owner} ${code}`));
+  return stemsOf(sentence).every((stem) => known.has(stem)) ? "" : sentence;
 }
 
 /** Links to the bases that have a section of their own, and lists the members of the others. */
@@ -154,15 +173,33 @@ function signatureOf(
   const parameters = params.map((each) => {
     const isOptional = each.type === "AssignmentPattern";
     const code = source.code(isOptional ? each.left : each).replace(/^\{.*?\}/, "options");
-    return isOptional ? code.replace(/^\w+/, "$&?") : code;
+    const shown = simplified(code).replace(PLAIN_PARAMETER, "$1").replace(": CallOptions", "");
+    return isOptional ? shown.replace(/^\w+/, "$&?") : shown;
   });
   return `(${parameters.join(", ")})${returnType ? source.code(returnType) : ""}`;
 }
 
+/** `Promise<Message<Key, Value>>` becomes `Promise<Message>`, and `(value: Value)` becomes `(value)`. */
+function simplified(code: string): string {
+  const shorter = code
+    .replace(/\b(\w+): \1(?=[,)])/gi, "$1")
+    .replace(/(\?: \w+) \| undefined/g, "$1")
+    .replace(/(?:NoInfer|NonNullable|Readonly)<([^<>]*(?:<[^<>]*>)?)>/g, "$1")
+    .replace(/<(?:Out|New)?Key(?:, (?:Out)?Value(?:, \w+)*| \| null)?>/g, "");
+  return shorter === code ? code : simplified(shorter);
+}
+
+/** Members with the same comment share an entry. */
 function listOf(members: readonly Member[]): string {
-  const lines = members.map(
-    ({ code, comment }) => `- \`${code}\`${comment && `<br>\n  ${comment}`}`,
-  );
+  const lines = members.map((member) => {
+    const alike = members.filter(
+      (each) => each === member || (each.comment !== "" && each.comment === member.comment),
+    );
+    const codes = new Set(alike.map(({ code }) => `\`${simplified(code)}\``));
+    const text = member.comment.replace(" Default false.", "");
+    const comment = member.name.endsWith("Ms") ? text.replace(", in ms.", ".") : text;
+    return `- ${[...codes].join(", ")}${comment && `<br>\n  ${comment}`}`;
+  });
   return [...new Set(lines)].join("\n");
 }
 

@@ -61,6 +61,11 @@ it.each([
   expect(existsSync(join(ROOT, file)) ? textOf(file) : "").toBe(text);
 });
 
+it("docs/configuration.md names every broker setting", () => {
+  const text = textOf("docs/configuration.md");
+  expect([...BROKER_CONFIG_KEYS.keys()].filter((key) => !text.includes(`\`${key}\``))).toEqual([]);
+});
+
 it("links lead to files, and to headings in them", () => {
   const links = found(ALL, /\]\(([^)\s]+)\)/g).filter(([, target]) => !/^https?:/.test(target));
   expect(links.length).toBeGreaterThan(30);

@@ -194,7 +194,7 @@ export class Admin implements AsyncDisposable {
     throwFirst(response.topics, ifExists ? "UNKNOWN_TOPIC_OR_PARTITION" : undefined);
   }
 
-  /** Returns all topics, sorted by name. */
+  /** Returns all topics. They are sorted by name. */
   async listTopics(options: CallOptions = {}): Promise<readonly TopicDescription[]> {
     const request = { topics: [], noTopics: false, allowAutoTopicCreation: false };
     const { topics } = await this.#read("Metadata", request, parse.callOptions(options));
@@ -204,7 +204,10 @@ export class Admin implements AsyncDisposable {
       .sort((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0));
   }
 
-  /** Describes topics in the order of `names`. Rejects with UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Describes topics. The results are in the order of `names`. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION.
+   */
   async describeTopics(
     names: readonly string[],
     options: CallOptions = {},
@@ -241,7 +244,7 @@ export class Admin implements AsyncDisposable {
     return describedConfigs(response);
   }
 
-  /** Changes the named settings and leaves all others as they are (KIP-339). */
+  /** Changes only the named settings (KIP-339). */
   async alterConfigs(
     alterations: readonly ConfigAlteration[],
     options: ChangeOptions = {},
@@ -328,9 +331,9 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Unregisters a broker that has been stopped permanently, so that no new topic is placed on it.
-   * Its replicas stay assigned to it until they are moved. Rejects with BROKER_ID_NOT_REGISTERED,
-   * or with INVALID_REQUEST while the broker is running.
+   * Unregisters a permanently stopped broker. No new topic is then placed on it. Its replicas stay
+   * assigned to it until they are moved. Rejects with BROKER_ID_NOT_REGISTERED, or with
+   * INVALID_REQUEST while the broker is running.
    */
   async unregisterBroker(brokerId: BrokerId, options: CallOptions = {}): Promise<void> {
     const request = { brokerId: int32(brokerId, "brokerId") };
@@ -338,8 +341,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Starts or cancels reassignments at once, as Kafka's AlterPartitionReassignments does: without a
-   * throttle, and without the checks of `planReassignment`.
+   * Starts or cancels reassignments without a throttle or the checks of `planReassignment`. This is
+   * Kafka's AlterPartitionReassignments.
    */
   async alterPartitionReassignments(
     reassignments: readonly NewPartitionReassignment[],
@@ -371,7 +374,7 @@ export class Admin implements AsyncDisposable {
     return planRebalance(await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call)));
   }
 
-  /** Plans to move every replica off a broker, which may be running or down. */
+  /** Plans to move every replica off a broker. It may be running or down. */
   async planDecommission(brokerId: BrokerId, options: PlanOptions = {}): Promise<ReassignmentPlan> {
     const id = parseJob.id(brokerId, "brokerId");
     const { allowFewerRacks = false, ...checked } = parseJob.planOptions(options);
@@ -393,7 +396,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Checks a plan again and hands it to the controller, which carries it out without this client.
+   * Hands a plan to the controller. The plan is checked again, and runs without this client.
    * Resolves when the job has started. Rejects with INVALID_REPLICA_ASSIGNMENT if the plan is
    * refused or out of date, and with REASSIGNMENT_IN_PROGRESS while another job is active.
    */
@@ -457,8 +460,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Describes one broker's data directories and the size of each replica in them. Rejects with
-   * UNSUPPORTED_VERSION if the broker runs release 0.1.0.
+   * Describes one broker's data directories and replica sizes. Rejects with UNSUPPORTED_VERSION if
+   * the broker runs release 0.1.0.
    */
   async describeLogDirs(
     brokerId: BrokerId,
@@ -525,8 +528,9 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Creates a user for PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and Basic logins. The password travels to
-   * the broker, so use TLS. Rejects with DUPLICATE_RESOURCE if the user exists.
+   * Creates a user. The password works for PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and Basic logins.
+   * The password travels to the broker, so use TLS. Rejects with DUPLICATE_RESOURCE if the user
+   * exists.
    */
   async createUser(name: string, password: string, options: CallOptions = {}): Promise<void> {
     await this.#setPassword(name, password, true, options);
@@ -558,7 +562,7 @@ export class Admin implements AsyncDisposable {
     security.throwFirstResult(results, "names");
   }
 
-  /** Returns the users in the cluster's metadata, sorted by name. */
+  /** Returns the users in the cluster's metadata. They are sorted by name. */
   async listUsers(options: CallOptions = {}): Promise<readonly UserDescription[]> {
     const { users } = await this.#read("ListUsers", {}, parse.callOptions(options));
     return users.map(security.describedUser);
@@ -595,9 +599,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Lists the groups of all coordinators, sorted by id and optionally filtered by `states`. Rejects
-   * if a coordinator does not answer before the timeout. Use `listReachableGroups` for a partial
-   * list.
+   * Lists all groups. They are sorted by id, and optionally filtered by `states`. Rejects if a
+   * coordinator does not answer before the timeout. Use `listReachableGroups` for a partial list.
    */
   async listGroups(options: ListGroupsOptions = {}): Promise<readonly GroupListing[]> {
     const { states = [], ...checked } = parse.listGroupsOptions(options);
@@ -605,9 +608,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Like `listGroups`, but returns a partial list if some partitions of `__consumer_offsets` have
-   * no leader or their leader does not answer. It retries those for `patienceMs`. The default of
-   * 5,000 is longer than a failover.
+   * Like `listGroups`, but skips coordinators that are missing or do not answer. It retries those
+   * for `patienceMs`. The default of 5,000 is longer than a failover.
    */
   async listReachableGroups(options: ListReachableGroupsOptions = {}): Promise<GroupListings> {
     const {
@@ -621,7 +623,10 @@ export class Admin implements AsyncDisposable {
     });
   }
 
-  /** Describes groups of any type, in the order of `groupIds`. Rejects with GROUP_ID_NOT_FOUND. */
+  /**
+   * Describes groups of any type. The results are in the order of `groupIds`. Rejects with
+   * GROUP_ID_NOT_FOUND.
+   */
   async describeGroups(
     groupIds: readonly string[],
     options: CallOptions = {},
@@ -690,7 +695,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Returns the start offset and the lag of each partition that a share group has. */
+  /** Returns each partition's start offset and lag. */
   async listShareGroupOffsets(
     groupId: string,
     options: CallOptions = {},
@@ -730,7 +735,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Lists scheduled records that have not been delivered, the earliest first. */
+  /** Lists pending scheduled records, the earliest first. */
   async listSchedules(
     options: schedules.ListSchedulesOptions = {},
   ): Promise<schedules.SchedulePage> {
@@ -740,7 +745,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Schedules a record as `Producer.send` does, and replaces the topic's pending record with that id. */
+  /** Schedules a record, or replaces the topic's pending one with that id. */
   async createSchedule(schedule: schedules.NewSchedule, options: CallOptions = {}): Promise<void> {
     schedules.scheduleName(schedule, "schedule");
     await this.#run(parse.callOptions(options), ({ signal, timeoutMs }) => {
@@ -764,7 +769,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Lists the transactional ids of all coordinators, sorted by id. */
+  /** Lists all transactional ids, sorted. */
   async listTransactions(
     options: ListTransactionsOptions = {},
   ): Promise<readonly TransactionListing[]> {
@@ -774,7 +779,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Describes transactional ids in the given order. Rejects with TRANSACTIONAL_ID_NOT_FOUND. */
+  /**
+   * Describes transactional ids. The results are in the given order. Rejects with
+   * TRANSACTIONAL_ID_NOT_FOUND.
+   */
   async describeTransactions(
     transactionalIds: readonly string[],
     options: CallOptions = {},
@@ -786,7 +794,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Aborts the id's open transaction in all of its partitions, as its timeout would. `aborted` is
+   * Aborts the id's open transaction in all partitions. Its timeout would do the same. `aborted` is
    * false if none was open. Rejects with TRANSACTIONAL_ID_NOT_FOUND.
    */
   async abortTransaction(
@@ -831,14 +839,14 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Starts a backup unless one is running, and does not wait for it. */
+  /** Starts a backup unless one is running. It does not wait for the backup. */
   async startBackup(options: CallOptions = {}): Promise<BackupStatus> {
     return await this.#run(parse.callOptions(options), (call) =>
       backups.startBackup(this.#cluster, call),
     );
   }
 
-  /** Returns the schedule and the last backup, without a call to the store. */
+  /** Returns the schedule and the last backup. It does not call the store. */
   async describeBackups(options: CallOptions = {}): Promise<BackupStatus> {
     return await this.#run(parse.callOptions(options), (call) =>
       backups.describeBackups(this.#cluster, call),
@@ -881,7 +889,7 @@ export class Admin implements AsyncDisposable {
     return this.#cluster.observer.on(name, listener);
   }
 
-  /** Returns the client's health, without waiting for a broker. */
+  /** Returns the client's health. It does not wait for a broker. */
   status(options?: StatusOptions): ClientStatus {
     return this.#cluster.status(options);
   }

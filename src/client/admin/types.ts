@@ -14,7 +14,7 @@ export interface CallOptions {
 }
 
 export interface ChangeOptions extends CallOptions {
-  /** Validates the request and returns its result without changing anything. Default false. */
+  /** Returns the result without changing anything. Default false. */
   readonly validateOnly?: boolean | undefined;
 }
 
@@ -49,10 +49,7 @@ export interface ListGroupOffsetsOptions extends CallOptions {
 }
 
 export interface AdminCloseOptions {
-  /**
-   * How long to wait for calls in progress, in ms. Those that are still pending then reject with
-   * CLOSED. If unset, `close` does not wait.
-   */
+  /** How long to wait for calls in progress, in ms. They then reject with CLOSED. Default: no wait. */
   readonly timeoutMs?: number | undefined;
 }
 

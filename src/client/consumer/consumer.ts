@@ -221,7 +221,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return assigned;
   }
 
-  /** Returns the assigned partitions, in assignment order. */
+  /** Returns the assignment. The partitions keep their order. */
   assignment(): readonly TopicPartition[] {
     return this.#driver.core.states().map(({ partition, topic }) => ({ topic, partition }));
   }
@@ -264,7 +264,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return states.map(({ partition, topic }) => ({ topic, partition }));
   }
 
-  /** Returns the offset of the partition's next message; undefined until it is known. */
+  /** Returns the next message's offset, once it is known. */
   position(partition: TopicPartition): Offset | undefined {
     checkTopicPartition("partition", partition);
     return this.#state(partition).position;
@@ -275,10 +275,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return this.#listOffsets(partitions, () => -2);
   }
 
-  /**
-   * Returns the offset after each partition's last readable record: the high watermark, or with
-   * "read_committed" the last stable offset.
-   */
+  /** Returns each partition's high watermark, or with "read_committed" the last stable offset. */
   endOffsets(partitions: readonly TopicPartition[]): Promise<readonly PartitionOffset[]> {
     return this.#listOffsets(partitions, () => -1);
   }
@@ -348,7 +345,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     }));
   }
 
-  /** Returns the group, member id and generation; undefined while the consumer is not in a group. */
+  /** Returns the group, member id and generation; undefined outside a group. */
   groupMetadata(): GroupMetadata | undefined {
     const group = this.#group;
     if (group === undefined || group.core.member.generationId === NONE) return undefined;
@@ -411,9 +408,9 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /**
-   * Ends all iterations, waits for running handlers, commits processed offsets (with
-   * `enableAutoCommit`), leaves the group and closes all connections. Idempotent. A handler may
-   * call it but should not await it, because it would wait for itself until the timeout.
+   * Ends iterations, waits for handlers, auto-commits, leaves the group and disconnects.
+   * Idempotent. A handler may call it but should not await it, because it would wait for itself
+   * until the timeout.
    */
   close(options: ConsumerCloseOptions = {}): Promise<void> {
     try {
@@ -432,7 +429,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return this.#cluster.observer.on(name, listener);
   }
 
-  /** Returns the consumer's health and lag, without waiting for a broker. */
+  /** Returns the consumer's health and lag. It does not wait for a broker. */
   status(options?: StatusOptions): ConsumerStatus {
     return this.#driver.status(this.#group?.core.member.failure, options);
   }

@@ -10,10 +10,7 @@ export interface WithHeaders {
   readonly headers: readonly MessageHeader[];
 }
 
-/**
- * Returns the value of the last header with this name, as Kafka's `lastHeader` does. It is undefined
- * if there is no such header, and null if the header has no value.
- */
+/** Returns the last header with this name: undefined if there is none, null if it has no value. */
 export function headerBytes(message: WithHeaders, name: string): Buffer | null | undefined {
   checkArray("message.headers", message?.headers, "a message's list of headers");
   checkString("name", name);

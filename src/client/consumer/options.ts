@@ -29,13 +29,13 @@ export type IsolationLevel = "read_committed" | "read_uncommitted";
 
 interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
   /**
-   * Converts bytes to a key, and may be async. Without one, the key is a Buffer that shares the receive buffer's
-   * memory.
+   * Decodes bytes, and may be async. Without one, the result is a Buffer that shares the receive
+   * buffer's memory.
    */
   readonly keyDeserializer?: AsyncDeserializer<Key> | undefined;
   /**
-   * Converts bytes to a value, and may be async. Without one, the value is a Buffer that shares the receive buffer's
-   * memory.
+   * Decodes bytes, and may be async. Without one, the result is a Buffer that shares the receive
+   * buffer's memory.
    */
   readonly valueDeserializer?: AsyncDeserializer<Value> | undefined;
   /** Memory for prefetched batches across all brokers, in bytes. Default 33,554,432. */
@@ -48,20 +48,18 @@ interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
    */
   readonly maxPartitionFetchBytes?: number | undefined;
   /**
-   * Where to start when the group has no committed offset or the offset is out of range. "none"
-   * reports an error instead. Default "latest".
+   * Where to start if the offset is missing or out of range. "none" reports an error instead.
+   * Default "latest".
    */
   readonly autoOffsetReset?: "earliest" | "latest" | "none" | undefined;
   /**
-   * "read_committed" delivers a transaction's records once it has committed, and waits at the first
-   * open one. "read_uncommitted" delivers all records, also aborted ones. Default "read_committed",
-   * unlike in Kafka's Java client.
+   * "read_committed" skips aborted transactions and waits at open ones. "read_uncommitted" delivers
+   * everything. Default "read_committed", unlike in Kafka's Java client.
    */
   readonly isolationLevel?: IsolationLevel | undefined;
   /**
-   * Enables follower fetching (KIP-392): the consumer reads from a replica whose `broker.rack` has
-   * this value. The brokers must set `replica.selector.class`. Records arrive slightly later than
-   * from the leader.
+   * Enables follower fetching (KIP-392) from replicas with this `broker.rack`. The brokers must set
+   * `replica.selector.class`. Records arrive slightly later than from the leader.
    */
   readonly clientRack?: string | undefined;
   /** Verifies the CRC-32C of each batch. Default true. */

@@ -41,9 +41,9 @@ export interface IterationOptions {
 
 export interface MessagesOptions extends IterationOptions {
   /**
-   * Called for a record that a deserializer failed on. The partition is paused there unless the
-   * record is skipped. If this function throws or rejects, the iteration throws that error. Without
-   * it, the iteration throws a `DeserializationError`.
+   * Called when a deserializer fails. The partition is paused there unless the record is skipped.
+   * If this function throws or rejects, the iteration throws that error. Without it, the iteration
+   * throws a `DeserializationError`.
    */
   readonly onError?: ErrorHandler | undefined;
 }
@@ -114,7 +114,7 @@ export interface MessageFailure extends HandlerFailure {
 export type ErrorHandler = (failure: MessageFailure) => void;
 
 export interface RetryOptions {
-  /** How often the handler is called for a message, including the first call. Default 3. */
+  /** Handler calls per message, including the first. Default 3. */
   readonly attempts?: number | undefined;
   /** Wait before the second attempt, in ms. It doubles with each attempt. Default 300. */
   readonly backoffMs?: number | undefined;
@@ -127,7 +127,7 @@ export interface RetryOptions {
 }
 
 export interface DeadLetterOptions {
-  /** The dead-letter topic, or a function that derives it from the record's topic. */
+  /** A function gets the record's topic. */
   readonly topic: string | ((topic: string) => string);
   /** Called when a dead letter is acknowledged. If it throws or rejects, the run ends. */
   readonly onSent?: ((deadLetter: DeadLetter) => void) | undefined;
@@ -149,7 +149,7 @@ export interface KeyOrderOptions {
    * `eachMessage`, and the other options here need it. Default: one at a time for each partition.
    */
   readonly orderBy?: "key" | undefined;
-  /** How many handlers run at the same time across all partitions, 1 to 10,000. Default 1. */
+  /** How many handlers run concurrently across all partitions, 1 to 10,000. Default 1. */
   readonly concurrency?: number | undefined;
   /**
    * How many messages of a partition are read from its oldest unfinished one on. Default 10,000.
@@ -161,11 +161,9 @@ export interface KeyOrderOptions {
 
 interface RunBase extends IterationOptions, BatchSizeOptions, KeyOrderOptions {
   /**
-   * How many partitions are handled at the same time, 1 to 1,000. Messages of one partition are
-   * then handled one at a time, in order. A rebalance waits up to `maxPollIntervalMs` for the
-   * handler of a revoked partition. A slower handler makes the consumer leave its group, as it does
-   * without concurrency. `commit()` without offsets skips messages that handlers are still
-   * processing. Default 1.
+   * How many partitions are handled concurrently, 1 to 1,000. Each partition stays in order, and
+   * `maxPollIntervalMs` limits each handler. `commit()` without offsets skips messages that
+   * handlers are still processing. Default 1.
    */
   readonly partitionsConsumedConcurrently?: number | undefined;
   /** Calls a handler that threw again, with backoff. Default: no retries. */

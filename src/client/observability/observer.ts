@@ -65,7 +65,7 @@ export class Observer {
     this.metrics = new ClientMetrics(this.#metricsOptions, this.#identity, status);
   }
 
-  /** Adds a listener, and returns a function that removes it. Throws INVALID_ARGUMENT. */
+  /** Adds an event listener. Returns a function that removes it. Throws INVALID_ARGUMENT. */
   on(name: EventName, listener: Listener): () => void {
     const names = EVENT_NAMES[this.#identity.client];
     if (!names.includes(name)) throw invalidArgument("event", name, `one of ${names.join(", ")}`);

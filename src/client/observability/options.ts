@@ -55,13 +55,13 @@ export interface OpenTelemetryApi {
 }
 
 export interface ObservabilityOptions {
-  /** Receives a line for each event. A pino logger or `console` fits. Default: no logging. */
+  /** Receives a line for each event. A pino logger or `console` fits. */
   readonly logger?: ClientLogger | undefined;
-  /** Registers the client's Prometheus metrics until it is closed. Default: no metrics. */
+  /** Registers the client's Prometheus metrics until it is closed. */
   readonly metrics?: MetricsOptions | undefined;
   /**
    * The `@opentelemetry/api` module. The client then creates spans and carries trace context in
-   * record headers. Default: no tracing.
+   * record headers.
    */
   readonly openTelemetry?: OpenTelemetryApi | undefined;
 }

@@ -30,19 +30,18 @@ export type AsyncProducerOptions<Key = Bytes, Value = Bytes> = ProducerSettings<
 
 interface ProducerSettings<Key, Value> extends ClientOptions {
   /**
-   * Which replicas must store a record before it is acknowledged: "all" (or -1) for all in-sync
-   * replicas, 1 for the leader, 0 for none. With 0, a send resolves without an offset once the
-   * record is handed to the network. Default "all".
+   * "all" (or -1) waits for all in-sync replicas, and 1 for the leader. With 0, a send resolves
+   * with offset -1 once the record is handed to the network. Default "all".
    */
   readonly acks?: "all" | -1 | 0 | 1 | undefined;
   /**
-   * Lets brokers detect retries, so that a retry neither duplicates nor reorders records. Requires
-   * acks "all". Default true with acks "all", otherwise false.
+   * Keeps retries from duplicating or reordering records. Requires acks "all", and is then the
+   * default.
    */
   readonly enableIdempotence?: boolean | undefined;
   /**
-   * Makes the producer transactional: it then sends only inside `transaction`. A new producer with
-   * the same id fences this one, so each running instance needs its own, stable id.
+   * Makes the producer send only inside `transaction`. A new producer with the same id fences this
+   * one, so each running instance needs its own, stable id.
    */
   readonly transactionalId?: string | undefined;
   /**
@@ -60,7 +59,7 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
    * is above Kafka's 16,384 because each batch costs every replica an fsync. Default 524,288.
    */
   readonly batchSize?: number | undefined;
-  /** Compression codec: "none", "gzip", "snappy", "lz4" or "zstd". Default "none". */
+  /** "none", "gzip", "snappy", "lz4" or "zstd". Default "none". */
   readonly compressionType?: Compression | undefined;
   /**
    * Memory for unacknowledged records, in bytes. When it is full, sends wait (backpressure).
@@ -68,8 +67,8 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
    */
   readonly bufferMemory?: number | undefined;
   /**
-   * How long a send waits for an async serializer, and how long for topic metadata or buffer memory,
-   * in ms. A full buffer then fails the send with BUFFER_EXHAUSTED. Default 60,000.
+   * How long a send waits for an async serializer, and again for metadata or buffer memory, in ms.
+   * A full buffer then causes BUFFER_EXHAUSTED. Default 60,000.
    */
   readonly maxBlockMs?: number | undefined;
   /**
@@ -81,21 +80,21 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly maxRequestSize?: number | undefined;
   /** Maximum in-flight batches per partition, 1 to 5. Default 5. */
   readonly maxInFlightRequests?: number | undefined;
-  /** Metadata refresh interval, in ms. A refresh discovers new partitions. Default 300,000. */
+  /** Interval of the metadata refresh that discovers new partitions. Default 300,000. */
   readonly metadataMaxAgeMs?: number | undefined;
   /**
-   * Whether a send may create a missing topic. It does so only if the brokers also set
-   * `auto.create.topics.enable`. Default true.
+   * Lets a send create a missing topic, if the brokers set `auto.create.topics.enable`. Default
+   * true.
    */
   readonly allowAutoTopicCreation?: boolean | undefined;
   /**
-   * Chooses the partition: "default", "round-robin" or a function. "default" hashes the key with
-   * murmur2 and uses sticky partitioning for records without a key. Default "default".
+   * "default", "round-robin" or a function. The default hashes keys with murmur2, and is sticky
+   * without a key.
    */
   readonly partitioner?: Partitioner | undefined;
-  /** Converts a key to bytes. Without one, bytes are sent unchanged and strings as UTF-8. */
+  /** Encodes to bytes. Without one, bytes are sent unchanged and strings as UTF-8. */
   readonly keySerializer?: AsyncSerializer<Key> | undefined;
-  /** Converts a value to bytes. Without one, bytes are sent unchanged and strings as UTF-8. */
+  /** Encodes to bytes. Without one, bytes are sent unchanged and strings as UTF-8. */
   readonly valueSerializer?: AsyncSerializer<Value> | undefined;
 }
 

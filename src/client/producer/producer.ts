@@ -128,10 +128,10 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   }
 
   /**
-   * Sends many records to one topic with one promise, which is cheaper than a `send` for each.
-   * Resolves with their metadata, in order, once all are acknowledged. Rejects with the first
-   * failure. The other records may have been written, unless a record failed validation before any
-   * was sent. As with `send`, the array and its buffers can be reused at once.
+   * Sends many records with one promise, which is cheaper than `send`. Resolves with their
+   * metadata, in order, once all are acknowledged. Rejects with the first failure. The other
+   * records may have been written, unless a record failed validation before any was sent. As with
+   * `send`, the array and its buffers can be reused at once.
    */
   sendBatch(
     topic: string,
@@ -170,8 +170,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   }
 
   /**
-   * Fences earlier producers with this `transactionalId` and aborts their open transaction, which
-   * may be holding consumers back. The first transaction does this if the application has not.
+   * Fences earlier producers with this `transactionalId` and aborts their open transaction. That
+   * transaction may be holding consumers back. The first transaction does this if the application
+   * has not.
    */
   async initTransactions(): Promise<void> {
     await this.#transactional("initTransactions").init();
@@ -210,7 +211,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     return this.#cluster.observer.on(name, listener);
   }
 
-  /** Returns the producer's health and backlog, without waiting for a broker. */
+  /** Returns the producer's health and backlog. It does not wait for a broker. */
   status(options?: StatusOptions): ProducerStatus {
     return this.#driver.status(options);
   }

@@ -35,12 +35,12 @@ export type QueueConsumerOptions<Key = Buffer | null, Value = Buffer | null> = Q
 export interface QueueGroupOptions {
   /**
    * Where the group starts in a partition that it has never read. With "latest", the brokers'
-   * default, records that were produced before the first worker started are never delivered.
+   * default, earlier records are never delivered.
    */
   readonly autoOffsetReset?: "earliest" | "latest" | undefined;
   /**
-   * Receives the records that are rejected or reach `deliveryCountLimit`. It is created if it does
-   * not exist. Without one, such records are dropped.
+   * Receives the records that are rejected or reach `deliveryCountLimit`. It is auto-created.
+   * Without one, such records are dropped.
    */
   readonly deadLetterTopic?: string | undefined;
   /** How often a record is delivered at most. The brokers' default is 5. */
@@ -52,16 +52,16 @@ export interface QueueGroupOptions {
 }
 
 interface QueueSettings<Key, Value> extends ClientOptions, QueueGroupOptions {
-  /** The share group. Its members divide the records among them. */
+  /** The share group. */
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** Converts bytes to a key, and may be async. A record that it throws for is rejected. */
+  /** Decodes bytes, and may be async. A record that it throws for is rejected. */
   readonly keyDeserializer?: AsyncDeserializer<Key> | undefined;
-  /** Converts bytes to a value, and may be async. A record that it throws for is rejected. */
+  /** Decodes bytes, and may be async. A record that it throws for is rejected. */
   readonly valueDeserializer?: AsyncDeserializer<Value> | undefined;
   /**
-   * How many records to acquire before a handler is free for them. Other workers cannot get these
-   * records, so raise it only for handlers that take less than a round trip. Default 0.
+   * How many records to acquire before a handler is free for them. Other workers cannot get them,
+   * so raise it only for handlers faster than a round trip. Default 0.
    */
   readonly prefetch?: number | undefined;
   /**
@@ -77,8 +77,8 @@ export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
   /** How many handlers run at a time, whatever the number of partitions. Default 1. */
   readonly concurrency?: number | undefined;
   /**
-   * How long a message is held back after its handler threw, in ms. The delay doubles with each
-   * delivery, up to 32 times this value. Default 1,000.
+   * Delay after a handler threw, in ms. It doubles with each delivery, up to 32-fold. Default
+   * 1,000.
    */
   readonly retryDelayMs?: number | undefined;
   /**
@@ -86,9 +86,9 @@ export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
    * the message. `attempts` is the group's `deliveryCountLimit`, and keeps its value if left out.
    */
   readonly retry?: RetryOptions | undefined;
-  /** The same as `deadLetterTopic`. The broker writes the dead letters, so the topic is a name. */
+  /** The same as `deadLetterTopic`. */
   readonly deadLetter?: { readonly topic: string } | undefined;
-  /** Limits how many handlers of this run start. Other workers have their own limits. */
+  /** Limits how many handlers start, in this run only. */
   readonly rateLimit?: RateLimit | undefined;
   /** Stops taking messages. `run` rejects with ABORTED when the running handlers have finished. */
   readonly signal?: AbortSignal | undefined;

@@ -170,7 +170,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     return traceMessage(this.#cluster.observer.tracing, message, handler);
   }
 
-  /** Adds a listener, and returns a function that removes it. */
+  /** Adds an event listener. Returns a function that removes it. */
   on<Name extends keyof QueueEvents>(
     name: Name,
     listener: Listener<QueueEvents[Name]>,

@@ -9,11 +9,11 @@ import type { HttpSettings } from "./http-client.ts";
 type TlsFiles = Pick<TlsOptions, "caFile" | "certFile" | "keyFile">;
 
 export interface SchemaRegistryOptions {
-  /** One URL or several, as a list or separated by commas. On Ottla, the brokers' HTTP ports. */
+  /** Commas may separate several URLs. On Ottla, the brokers' HTTP ports. */
   readonly url: string | readonly string[];
   /** HTTP basic authentication, or a bearer token. A token needs `https` or a loopback address. */
   readonly auth?: AuthOptions | undefined;
-  /** Sent with every request, such as `authorization` with a bearer token. */
+  /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** For `https` URLs: the other clients' `tls` option, and Node's TLS options. */
   readonly tls?: boolean | TlsOptions | (AgentOptions & TlsFiles) | undefined;

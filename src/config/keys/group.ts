@@ -5,14 +5,14 @@
  */
 export const GROUP_CONFIGS = `
 consumer.assignment.interval.ms | int | 1000 | 0.. | group.consumer.assignment.interval.ms | yes | Minimum interval between assignments of the consumer group.
-consumer.heartbeat.interval.ms | int | 5000 | 1.. | group.consumer.heartbeat.interval.ms | yes | Heartbeat interval given to members of the consumer group.
-consumer.session.timeout.ms | int | 45000 | 1.. | group.consumer.session.timeout.ms | yes | A member of the consumer group is removed after this long without a heartbeat.
-errors.deadletterqueue.copy.record.enable | boolean | true | * |  | yes | Whether a dead letter holds the record's key and value, besides the headers that say where it came from.
+consumer.heartbeat.interval.ms | int | 5000 | 1.. | group.consumer.heartbeat.interval.ms | yes | Interval between a member's heartbeats.
+consumer.session.timeout.ms | int | 45000 | 1.. | group.consumer.session.timeout.ms | yes | A member is removed after this long without a heartbeat.
+errors.deadletterqueue.copy.record.enable | boolean | true | * |  | yes | Whether a dead letter holds the record's key and value, besides its origin.
 errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records that are rejected or reach the delivery limit. Without one they are skipped.
 share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | no | Minimum interval between assignments of the share group.
 share.auto.offset.reset | string | latest | * |  | yes | Where the share group starts in a partition that is new to it: earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H.
 share.delivery.count.limit | int | 5 | 1.. | group.share.delivery.count.limit | yes | Delivery attempts for a record before it is abandoned.
-share.heartbeat.interval.ms | int | 5000 | 1.. | group.share.heartbeat.interval.ms | yes | Heartbeat interval given to members of the share group.
+share.heartbeat.interval.ms | int | 5000 | 1.. | group.share.heartbeat.interval.ms | yes | Interval between a member's heartbeats.
 share.isolation.level | string | read_uncommitted | read_committed,read_uncommitted |  | yes | With read_committed, records of open and aborted transactions are not delivered.
 share.partition.max.record.locks | int | 2000 | 100.. | group.share.partition.max.record.locks | yes | Records of one partition that may be in flight at a time.
 share.paused | boolean | false | * |  | yes | Stops deliveries to the share group. Members can still settle the records that they hold.
@@ -20,7 +20,7 @@ share.record.lock.duration.ms | int | 30000 | 1000.. | group.share.record.lock.d
 share.renew.acknowledge.enable | boolean | true | * |  | yes | Whether members may renew their locks.
 share.retry.backoff.max.ms | int | 60000 | 0.. |  | yes | The longest delay to which share.retry.backoff.ms doubles.
 share.retry.backoff.ms | int | 0 | 0.. |  | yes | How long a record is withheld after a release that names no delay. It doubles with each delivery.
-share.session.timeout.ms | int | 45000 | 1.. | group.share.session.timeout.ms | yes | A member of the share group is removed after this long without a heartbeat.
+share.session.timeout.ms | int | 45000 | 1.. | group.share.session.timeout.ms | yes | A member is removed after this long without a heartbeat.
 streams.assignment.interval.ms | int | 1000 | 0.. | group.streams.assignment.interval.ms | no | Minimum interval between assignments of the streams group.
 streams.heartbeat.interval.ms | int | 5000 | 1.. | group.streams.heartbeat.interval.ms | no | Heartbeat interval given to members of the streams group.
 streams.initial.rebalance.delay.ms | int | 3000 | 0.. | group.streams.initial.rebalance.delay.ms | no | How long the new streams group waits for more members.

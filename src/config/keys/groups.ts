@@ -23,9 +23,9 @@ group.coordinator.cached.buffer.max.bytes | int | 1048588 | 524288.. | cluster-w
 group.coordinator.rebalance.protocols | list | classic,consumer,streams | consumer,classic,share,streams | read-only | no | Group protocols that are offered.
 group.coordinator.threads | int | 4 | 1.. | read-only | no | Threads of the group coordinator.
 group.initial.rebalance.delay.ms | int | 3000 | * | read-only | yes | How long a new classic group waits for more members.
-group.max.session.timeout.ms | int | 1800000 | * | read-only | yes | Maximum session timeout that a classic member may request.
+group.max.session.timeout.ms | int | 1800000 | * | read-only | yes | A classic member's maximum session timeout.
 group.max.size | int | 2147483647 | 1.. | read-only | yes | Maximum members per classic group.
-group.min.session.timeout.ms | int | 6000 | * | read-only | yes | Minimum session timeout that a classic member may request.
+group.min.session.timeout.ms | int | 6000 | * | read-only | yes | A classic member's minimum session timeout.
 group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a share group.
 group.share.assignors | list | simple | * | read-only | no | Server-side assignors for share groups.
 group.share.delivery.count.limit | int | 5 | 1..50 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
@@ -64,7 +64,7 @@ group.streams.num.standby.replicas | int | 0 | 0.. | read-only | no | Standby re
 group.streams.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a streams group is removed after this long without a heartbeat.
 offset.metadata.max.bytes | int | 4096 | * | read-only | yes | Maximum size of the metadata stored with a committed offset.
 offsets.commit.timeout.ms | int | 5000 | 1.. | read-only | yes | Timeout for replicating an offset commit.
-offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Bytes read at a time while offsets are loaded.
+offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Read size for loading offsets.
 offsets.retention.check.interval.ms | long | 600000 | 1.. | read-only | yes | Interval between checks for expired offsets.
 offsets.retention.minutes | int | 10080 | 1.. | read-only | yes | How long offsets are kept once their group is empty, or no longer subscribes to their topic.
 offsets.topic.compression.codec | int | 0 | * | read-only | yes | Compression of the offsets topic, as a number.
@@ -89,7 +89,7 @@ transaction.abort.timed.out.transaction.cleanup.interval.ms | int | 10000 | 1.. 
 transaction.max.timeout.ms | int | 900000 | 1.. | read-only | yes | Maximum timeout that a transaction may request.
 transaction.partition.verification.enable | boolean | true | * | cluster-wide | no | Whether a partition verifies a transaction with the coordinator before accepting its first batch.
 transaction.remove.expired.transaction.cleanup.interval.ms | int | 3600000 | 1.. | read-only | yes | Interval between checks for expired transactional ids.
-transaction.state.log.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Bytes read at a time while transaction state is loaded.
+transaction.state.log.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Read size for loading transactions.
 transaction.state.log.min.isr | int | 2 | 1.. | read-only | yes | The min.insync.replicas of the transaction topic.
 transaction.state.log.num.partitions | int | 50 | 1.. | read-only | yes | Partitions of the transaction topic.
 transaction.state.log.replication.factor | short | 3 | 1.. | read-only | yes | Replication factor of the transaction topic.

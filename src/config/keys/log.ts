@@ -2,10 +2,10 @@
  * Broker keys of Kafka 4.3: logs, replication, tiered storage. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_LOG = `
-compression.gzip.level | int | -1 | -1,1..9 | cluster-wide | yes | Compression level when the broker compresses with gzip.
+compression.gzip.level | int | -1 | -1,1..9 | cluster-wide | yes | The broker's gzip level.
 compression.lz4.level | int | 9 | 1..17 | cluster-wide | no | Ignored: the broker's lz4 encoder has one level, so batches that it recompresses may be larger than on Kafka.
-compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | cluster-wide | yes | Codec of stored batches: producer keeps the producer's codec; with any other value the leader recompresses batches that use another codec.
-compression.zstd.level | int | 3 | -131072..22 | cluster-wide | yes | Compression level when the broker compresses with zstd.
+compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | cluster-wide | yes | Codec that the leader recompresses batches to; producer keeps them unchanged.
+compression.zstd.level | int | 3 | -131072..22 | cluster-wide | yes | The broker's zstd level.
 cordoned.log.dirs | list |  | * | per-broker | no | Directories that get no new replicas.
 default.replication.factor | int | 1 | * | read-only | yes | Default replication factor for new topics.
 delete.records.purgatory.purge.interval.requests | int | 1 | * | read-only | no | Number of completed delete-records requests between purges.
@@ -15,13 +15,13 @@ fetch.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Numb
 follower.fetch.last.tiered.offset.enable | boolean | false | * | cluster-wide | yes | Whether a new follower starts at the last tiered offset.
 follower.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined fetch limit, in bytes per second, for the replicas in follower.replication.throttled.replicas.
 leader.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined send limit, in bytes per second, for the replicas in leader.replication.throttled.replicas.
-log.cleaner.backoff.ms | long | 15000 | 0.. | cluster-wide | yes | How long the log cleaner sleeps when there is nothing to clean.
+log.cleaner.backoff.ms | long | 15000 | 0.. | cluster-wide | yes | How long an idle log cleaner sleeps.
 log.cleaner.dedupe.buffer.size | long | 134217728 | * | cluster-wide | yes | Memory for the log cleaner's key map.
 log.cleaner.delete.retention.ms | long | 86400000 | 0.. | cluster-wide | yes | How long tombstones of compacted topics are kept.
 log.cleaner.enable | boolean | true | * | read-only | yes | Whether compaction runs.
 log.cleaner.io.buffer.load.factor | double | 0.9 | * | cluster-wide | yes | Maximum load factor of the log cleaner's key map.
 log.cleaner.io.buffer.size | int | 524288 | 0.. | cluster-wide | no | Input and output buffers of the log cleaner.
-log.cleaner.io.max.bytes.per.second | double | 1.7976931348623157e308 | * | cluster-wide | yes | Maximum bytes that the log cleaner reads and writes per second.
+log.cleaner.io.max.bytes.per.second | double | 1.7976931348623157e308 | * | cluster-wide | yes | Limits the log cleaner's reads and writes.
 log.cleaner.max.compaction.lag.ms | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum time that a record of a compacted topic stays uncompacted.
 log.cleaner.min.cleanable.ratio | double | 0.5 | 0..1 | cluster-wide | yes | Fraction of a log that must be uncompacted before it is compacted.
 log.cleaner.min.compaction.lag.ms | long | 0 | 0.. | cluster-wide | yes | Minimum time that a record of a compacted topic stays uncompacted.
@@ -38,11 +38,11 @@ log.flush.start.offset.checkpoint.interval.ms | int | 60000 | 0.. | read-only | 
 log.index.interval.bytes | int | 4096 | 0.. | cluster-wide | no | Bytes of a log between two entries of its offset index.
 log.index.size.max.bytes | int | 10485760 | 4.. | cluster-wide | no | Maximum size of an offset index of a segment.
 log.initial.task.delay.ms | long | 30000 | 0.. | read-only | no | Wait after the start before the log's periodic tasks run.
-log.local.retention.bytes | long | -2 | -2.. | cluster-wide | yes | Bytes of a tiered partition that stay local; -2 means the same as log.retention.bytes.
-log.local.retention.ms | long | -2 | -2.. | cluster-wide | yes | How long segments of a tiered partition stay local; -2 means the same as log.retention.ms.
+log.local.retention.bytes | long | -2 | -2.. | cluster-wide | yes | Bytes of a tiered partition that stay local; -2 means log.retention.bytes.
+log.local.retention.ms | long | -2 | -2.. | cluster-wide | yes | How long segments of a tiered partition stay local; -2 means log.retention.ms.
 log.message.timestamp.after.max.ms | long | 3600000 | 0.. | cluster-wide | yes | How far a record's timestamp may be ahead of the broker's clock.
 log.message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | cluster-wide | yes | How far a record's timestamp may be behind the broker's clock.
-log.message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | cluster-wide | yes | Whether a record's timestamp is set by the producer (CreateTime) or by the leader (LogAppendTime).
+log.message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | cluster-wide | yes | Whether the producer or the leader sets timestamps.
 log.preallocate | boolean | false | * | cluster-wide | no | Whether segment files are allocated at full size.
 log.retention.bytes | long | -1 | -1.. | cluster-wide | yes | Retention size per partition; -1 means unlimited.
 log.retention.check.interval.ms | long | 300000 | 1.. | read-only | yes | Interval between checks for segments past their retention.
@@ -56,7 +56,7 @@ log.roll.ms | long | ~ | * | cluster-wide | yes | A segment is rolled after this
 log.segment.bytes | int | 1073741824 | 1048576.. | cluster-wide | yes | A segment is rolled at this size.
 log.segment.delete.delay.ms | long | 60000 | 0.. | cluster-wide | no | How long a removed segment stays on disk.
 message.max.bytes | int | 1048588 | 0..15728640 | cluster-wide | yes | Maximum size of a record batch; it must fit in one replication message.
-min.insync.replicas | int | 1 | 1.. | cluster-wide | yes | Minimum number of in-sync replicas for an acks=all write to succeed; capped at the replication factor.
+min.insync.replicas | int | 1 | 1.. | cluster-wide | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
 num.partitions | int | 1 | 1.. | read-only | yes | Default number of partitions for new topics.
 num.recovery.threads.per.data.dir | int | 2 | 1.. | cluster-wide | no | Threads per directory that open logs at start.
 num.replica.alter.log.dirs.threads | int | ~ | * | read-only | no | Threads that move replicas between directories.
@@ -66,11 +66,11 @@ remote.list.offsets.request.timeout.ms | long | 30000 | 1.. | cluster-wide | yes
 remote.log.index.file.cache.total.size.bytes | long | 1073741824 | 1.. | cluster-wide | no | Local disk space for indexes of tiered segments.
 remote.log.index.file.cache.ttl.ms | long | 900000 | -1.. | read-only | no | How long an unused index of a tiered segment stays cached.
 remote.log.manager.copier.thread.pool.size | int | 10 | 1.. | cluster-wide | no | Threads that copy segments to the remote tier.
-remote.log.manager.copy.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum bytes per second that a broker uploads to the object store.
+remote.log.manager.copy.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | A broker's upload limit.
 remote.log.manager.copy.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on copying to the remote tier.
 remote.log.manager.copy.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on copying to the remote tier.
 remote.log.manager.expiration.thread.pool.size | int | 10 | 1.. | cluster-wide | no | Threads that remove expired tiered segments.
-remote.log.manager.fetch.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum bytes per second that a broker reads from the object store for consumers.
+remote.log.manager.fetch.max.bytes.per.second | long | 9223372036854775807 | 1.. | cluster-wide | yes | A broker's download limit for consumers.
 remote.log.manager.fetch.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on fetching from the remote tier.
 remote.log.manager.fetch.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on fetching from the remote tier.
 remote.log.manager.follower.thread.pool.size | int | 2 | 1.. | cluster-wide | no | Threads that follow the remote tier on followers.
@@ -98,7 +98,7 @@ replica.fetch.response.max.bytes | int | 10485760 | 0.. | read-only | no | Maxim
 replica.fetch.wait.max.ms | int | 500 | * | read-only | no | Maximum wait time of a follower's fetch.
 replica.high.watermark.checkpoint.interval.ms | long | 5000 | * | read-only | no | Interval between checkpoints of high watermarks.
 replica.lag.time.max.ms | long | 30000 | * | read-only | yes | A follower that has not caught up for this long is removed from the ISR.
-replica.selector.class | string | ~ | org.apache.kafka.common.replica.LeaderSelector,org.apache.kafka.common.replica.RackAwareReplicaSelector | read-only | yes | Selects the replica that a consumer reads from: always the leader, or a replica in the consumer's rack (follower fetching, KIP-392).
+replica.selector.class | string | ~ | org.apache.kafka.common.replica.LeaderSelector,org.apache.kafka.common.replica.RackAwareReplicaSelector | read-only | yes | Whether consumers read from the leader or within their rack (follower fetching, KIP-392).
 replica.socket.receive.buffer.bytes | int | 65536 | * | read-only | no | Receive buffer of a follower's socket.
 replica.socket.timeout.ms | int | 30000 | * | read-only | no | Timeout of a follower's socket.
 replication.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for replication quotas.

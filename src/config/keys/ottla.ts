@@ -4,13 +4,13 @@ backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between schedule
 backup.retention.ms | long | 604800000 | -1.. | cluster-wide | yes | How long a restore point is kept, and with it the deleted records and topics that it holds; -1 means unlimited.
 broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A broker does not start if its clock differs from most voters' clocks by more than this; 0 disables the check.
 broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time.
-cluster.id | string | ~ | non-empty | read-only | yes | Id of the broker's cluster. A new cluster is created with this id, and the broker refuses to join a cluster with another. Random if not set.
+cluster.id | string | ~ | non-empty | read-only | yes | The broker creates or joins only a cluster with this id. Random if not set.
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
-log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If it is not set, the limit grows to 24 KiB for each replica in the directory, up to 256 MiB. Used from metadata.version 3 on.
-log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Time between the starts of two background checks of all sealed segments. The first starts 30 s after the broker, or after this time if that is shorter.
-log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Maximum bytes per second that the background check of sealed segments reads; 0 turns it off.
-remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads an object when this many bytes of a partition are waiting. An object is held in memory while it is uploaded.
+log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If unset, the limit grows to 24 KiB per replica, up to 256 MiB.
+log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Interval between background checks of all sealed segments. The first starts within 30 s.
+log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Read limit of the background check; 0 turns it off.
+remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads once this many bytes of a partition are waiting, and holds them in memory meanwhile.
 remote.log.storage.url | string | ~ | * | read-only | yes | The object store for backups and tiered storage: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or file:///DIRECTORY for a directory that all nodes share. Set the same store on every node.
 `;

@@ -48,8 +48,8 @@ sasl.oauthbearer.clock.skew.seconds | int | 30 | * | read-only | yes | Clock ske
 sasl.oauthbearer.expected.audience | list |  | * | read-only | yes | Audiences that an OAuth token may name.
 sasl.oauthbearer.expected.issuer | string | ~ | * | read-only | yes | Issuer that an OAuth token must name.
 sasl.oauthbearer.jwks.endpoint.refresh.ms | long | 3600000 | * | read-only | yes | Interval between fetches of the OAuth provider's keys.
-sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms | long | 10000 | * | read-only | yes | Maximum wait before the OAuth provider's keys are fetched again.
-sasl.oauthbearer.jwks.endpoint.retry.backoff.ms | long | 100 | * | read-only | yes | Initial wait before the OAuth provider's keys are fetched again.
+sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms | long | 10000 | * | read-only | yes | Maximum backoff for fetching the OAuth keys.
+sasl.oauthbearer.jwks.endpoint.retry.backoff.ms | long | 100 | * | read-only | yes | Initial backoff for fetching the OAuth keys.
 sasl.oauthbearer.jwks.endpoint.url | string | ~ | * | read-only | yes | URL of the OAuth provider's keys.
 sasl.oauthbearer.jwt.retriever.class | class | org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever | * | read-only | no | Class that fetches OAuth tokens.
 sasl.oauthbearer.jwt.validator.class | class | org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator | * | read-only | no | Class that checks OAuth tokens.
@@ -58,7 +58,7 @@ sasl.oauthbearer.scope.claim.name | string | scope | * | read-only | no | Name o
 sasl.oauthbearer.sub.claim.name | string | sub | * | read-only | yes | Name of the subject claim.
 sasl.oauthbearer.token.endpoint.url | string | ~ | * | read-only | no | URL of the OAuth provider's token endpoint.
 sasl.server.callback.handler.class | class | ~ | * | read-only | no | Class that handles SASL callbacks of a server.
-sasl.server.max.receive.size | int | 524288 | * | read-only | yes | Maximum size of a SASL message that is accepted before authentication.
+sasl.server.max.receive.size | int | 524288 | * | read-only | yes | Maximum SASL message size before authentication.
 security.inter.broker.protocol | string | PLAINTEXT | PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL | read-only | yes | Any value but PLAINTEXT stops the start unless the internal listener has TLS or inter.broker.tls is set.
 security.providers | string | ~ | * | read-only | no | Classes that provide security algorithms.
 ssl.allow.dn.changes | boolean | false | * | read-only | no | Whether a new certificate may have another distinguished name.
@@ -97,12 +97,12 @@ inter.broker.principals | string | ~ | * | read-only | yes | Principals that cou
 inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off. Must be set if ACLs are enforced and that listener reaches beyond loopback without TLS.
 ssl.ca.location | string | ~ | * | read-only | yes | PEM file with the trusted certificates, in place of a trust store.
 ssl.certificate.location | string | ~ | * | read-only | yes | PEM file with the broker's certificate chain, in place of a key store.
-ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Time that a new connection has for its TLS handshake.
+ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Timeout of a TLS handshake.
 ssl.key.location | string | ~ | * | read-only | yes | PEM file with the private key of ssl.certificate.location.
-ssl.key.password.file | string | ~ | * | read-only | yes | File with the value of ssl.key.password.
-ssl.keystore.password.file | string | ~ | * | read-only | yes | File with the value of ssl.keystore.password.
+ssl.key.password.file | string | ~ | * | read-only | yes | File with ssl.key.password.
+ssl.keystore.password.file | string | ~ | * | read-only | yes | File with ssl.keystore.password.
 ssl.max.pending.handshakes | int | 1024 | 1.. | read-only | yes | Maximum unfinished TLS handshakes on a listener. Beyond it, the oldest one of the address that has the most is closed.
 ssl.reload.interval.ms | int | 5000 | 10.. | read-only | yes | Interval between checks for changed certificates, keys and trust stores.
-ssl.truststore.password.file | string | ~ | * | read-only | yes | File with the value of ssl.truststore.password.
+ssl.truststore.password.file | string | ~ | * | read-only | yes | File with ssl.truststore.password.
 super.users | string | ~ | * | read-only | yes | Principals that may do everything, separated by semicolons, such as User:alice;User:bob.
 `;

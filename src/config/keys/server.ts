@@ -11,26 +11,26 @@ auto.leader.rebalance.enable | boolean | true | * | read-only | yes | Whether th
 background.threads | int | 10 | 1.. | cluster-wide | no | Threads for background work.
 broker.heartbeat.interval.ms | int | 2000 | * | read-only | yes | Time between a broker's heartbeats to the controller.
 broker.id | int | -1 | * | read-only | yes | Older name of node.id.
-broker.rack | string | ~ | * | read-only | yes | Failure domain of this broker; placement spreads the replicas of a partition over racks.
+broker.rack | string | ~ | * | read-only | yes | Failure domain; a partition's replicas are spread over racks.
 broker.session.timeout.ms | int | 9000 | * | read-only | yes | A broker that sends no heartbeat for this long is fenced.
 client.quota.callback.class | class | ~ | * | read-only | no | Class that computes client quotas.
 config.providers | list |  | * | cluster-wide | no | Names of providers that resolve references inside configuration values.
 connections.max.idle.ms | long | 600000 | * | read-only | yes | An idle client connection is closed after this time.
 controlled.shutdown.enable | boolean | true | * | read-only | yes | Whether a broker transfers its leaderships before it stops (graceful shutdown).
-controller.listener.names | list | ~ | * | read-only | yes | The controller listener. In Ottla it carries all inter-broker traffic, in place of inter.broker.listener.name.
+controller.listener.names | list | ~ | * | read-only | yes | The listener for all inter-broker traffic, in place of inter.broker.listener.name.
 controller.performance.always.log.threshold.ms | long | 2000 | 0.. | read-only | no | A controller event that takes longer than this is always logged.
 controller.performance.sample.period.ms | long | 60000 | 100.. | read-only | no | Interval between reports about the slowest controller events.
 controller.quorum.append.linger.ms | int | 25 | 0.. | read-only | no | How long the metadata leader batches records before writing them.
 controller.quorum.auto.join.enable | boolean | false | * | read-only | no | Whether a new controller joins the quorum automatically.
-controller.quorum.bootstrap.servers | list |  | * | read-only | yes | The controller listeners of all voters, as host:port, separated by commas; used if controller.quorum.voters is not set.
+controller.quorum.bootstrap.servers | list |  | * | read-only | yes | The controller listeners of all voters, as host:port; used if controller.quorum.voters is not set.
 controller.quorum.election.backoff.max.ms | int | 1000 | 0.. | read-only | no | Maximum wait before another election after a lost one.
-controller.quorum.election.timeout.ms | int | 1000 | 0.. | read-only | yes | A voter starts an election after hearing nothing from the metadata leader for a random time between this and twice this.
+controller.quorum.election.timeout.ms | int | 1000 | 0.. | read-only | yes | A voter starts an election once the leader is silent for one to two times this.
 controller.quorum.fetch.max.bytes | int | 1048576 | 1.. | read-only | no | Maximum bytes of one fetch of the metadata log.
 controller.quorum.fetch.snapshot.max.bytes | int | 1048576 | 1.. | read-only | no | Maximum bytes of one fetch of a metadata snapshot.
 controller.quorum.fetch.timeout.ms | int | 2000 | 0.. | read-only | no | A metadata follower starts an election if it cannot fetch for this long.
 controller.quorum.request.timeout.ms | int | 2000 | 0.. | read-only | no | Timeout for quorum requests.
 controller.quorum.retry.backoff.ms | int | 20 | 0.. | read-only | no | Wait before a failed quorum request is sent again.
-controller.quorum.voters | list |  | * | read-only | yes | The voters of the metadata quorum, as id@host:port, separated by commas.
+controller.quorum.voters | list |  | * | read-only | yes | The voters of the metadata quorum, as id@host:port.
 controller.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on topic mutations.
 controller.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on topic mutations.
 controller.socket.timeout.ms | int | 30000 | * | read-only | no | Timeout of a connection to the controller.
@@ -43,9 +43,9 @@ internal.metadata.log.segment.bytes | int | ~ | * | read-only | no | Size of a m
 internal.metadata.max.batch.size.in.bytes | int | 8388608 | * | read-only | no | Maximum size of a batch of metadata records.
 kafka.metrics.polling.interval.secs | int | 10 | 1.. | read-only | no | Interval between polls of metrics reporters.
 kafka.metrics.reporters | list |  | * | read-only | no | Classes that report the older kind of metrics.
-leader.imbalance.check.interval.seconds | long | 300 | 1.. | read-only | yes | Interval between checks for partitions that are not led by their preferred replica.
+leader.imbalance.check.interval.seconds | long | 300 | 1.. | read-only | yes | Interval between checks for non-preferred leaders.
 listener.security.protocol.map | string | SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT | * | read-only | yes | The protocol of each listener, as NAME:PROTOCOL, separated by commas.
-listeners | list | PLAINTEXT://:9092 | * | read-only | yes | Addresses on which the broker listens, as NAME://host:port, separated by commas.
+listeners | list | PLAINTEXT://:9092 | * | read-only | yes | Addresses on which the broker listens, as NAME://host:port.
 max.connection.creation.rate | int | 2147483647 | 0.. | cluster-wide | no | Maximum new connections per second on a broker.
 max.connections | int | 2147483647 | 0.. | read-only | yes | Maximum connections per broker.
 max.connections.per.ip | int | 2147483647 | 0.. | read-only | yes | Maximum connections per IP address.

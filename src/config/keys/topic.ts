@@ -4,30 +4,30 @@
  */
 export const TOPIC_CONFIGS = `
 backup.enable | boolean | true | * |  | yes | Whether backups include the topic's records.
-cleanup.policy | list | delete | compact,delete | log.cleanup.policy | yes | What happens to old segments: delete drops them; compact keeps the last record of each key.
-compression.gzip.level | int | -1 | -1,1..9 | compression.gzip.level | yes | Compression level when the broker compresses with gzip.
+cleanup.policy | list | delete | compact,delete | log.cleanup.policy | yes | The policy delete drops old segments; compact keeps the last record of each key.
+compression.gzip.level | int | -1 | -1,1..9 | compression.gzip.level | yes | The broker's gzip level.
 compression.lz4.level | int | 9 | 1..17 | compression.lz4.level | no | Ignored: the broker's lz4 encoder has one level, so batches that it recompresses may be larger than on Kafka.
-compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | compression.type | yes | Codec of stored batches: producer keeps the producer's codec; with any other value the leader recompresses batches that use another codec.
-compression.zstd.level | int | 3 | -131072..22 | compression.zstd.level | yes | Compression level when the broker compresses with zstd.
+compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | compression.type | yes | Codec that the leader recompresses batches to; producer keeps them unchanged.
+compression.zstd.level | int | 3 | -131072..22 | compression.zstd.level | yes | The broker's zstd level.
 delete.retention.ms | long | 86400000 | 0.. | log.cleaner.delete.retention.ms | yes | How long tombstones of a compacted topic are kept.
 file.delete.delay.ms | long | 60000 | 0.. | log.segment.delete.delay.ms | no | How long a removed segment stays on disk.
-flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages | yes | Maximum unflushed records. 1 fsyncs before each acknowledgement; with any other value, records are acknowledged before they are fsynced.
+flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages | yes | Maximum unflushed records. 1 fsyncs before each acknowledgement; other values acknowledge first.
 flush.ms | long | 9223372036854775807 | 0.. | log.flush.interval.ms log.flush.scheduler.interval.ms | yes | Maximum time that a record stays unflushed if flush.messages is not 1.
-follower.replication.throttled.replicas | list |  | * |  | yes | Replicas whose fetching is throttled, as partition:broker, separated by commas, or *.
+follower.replication.throttled.replicas | list |  | * |  | yes | Replicas whose fetching is throttled, as partition:broker or *.
 index.interval.bytes | int | 4096 | 0.. | log.index.interval.bytes | no | Bytes of a log between two entries of its offset index.
 internal.remote.storage.dormant | boolean | false | * |  | yes | Set by the controller if remote.storage.enable=true was stored while it had no effect. It is not described.
 internal.segment.bytes | int | ~ | * |  | yes | Segment size without a lower bound, for tests; overrides segment.bytes.
-leader.replication.throttled.replicas | list |  | * |  | yes | Replicas whose serving is throttled, as partition:broker, separated by commas, or *.
-local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | yes | Bytes of a tiered partition that stay on the brokers' disks; -2 means the same as retention.bytes.
-local.retention.ms | long | -2 | -2.. | log.local.retention.ms | yes | How long records of a tiered partition stay on the brokers' disks; -2 means the same as retention.ms.
+leader.replication.throttled.replicas | list |  | * |  | yes | Replicas whose serving is throttled, as partition:broker or *.
+local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | yes | Bytes of a tiered partition that stay on the brokers' disks; -2 means retention.bytes.
+local.retention.ms | long | -2 | -2.. | log.local.retention.ms | yes | How long records of a tiered partition stay on the brokers' disks; -2 means retention.ms.
 max.compaction.lag.ms | long | 9223372036854775807 | 1.. | log.cleaner.max.compaction.lag.ms | yes | Maximum time that a record stays uncompacted.
 max.message.bytes | int | 1048588 | 0..15728640 | message.max.bytes | yes | Maximum size of a record batch; it must fit in one replication message.
 message.timestamp.after.max.ms | long | 3600000 | 0.. | log.message.timestamp.after.max.ms | yes | How far a record's timestamp may be ahead of the broker's clock.
 message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | log.message.timestamp.before.max.ms | yes | How far a record's timestamp may be behind the broker's clock.
-message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | log.message.timestamp.type | yes | Whether a record's timestamp is set by the producer (CreateTime) or by the leader (LogAppendTime).
+message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | log.message.timestamp.type | yes | Whether the producer or the leader sets timestamps.
 min.cleanable.dirty.ratio | double | 0.5 | 0..1 | log.cleaner.min.cleanable.ratio | yes | Fraction of a log that must be uncompacted before it is compacted.
 min.compaction.lag.ms | long | 0 | 0.. | log.cleaner.min.compaction.lag.ms | yes | Minimum time that a record stays uncompacted.
-min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | Minimum number of in-sync replicas for an acks=all write to succeed; capped at the replication factor.
+min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
 preallocate | boolean | false | * | log.preallocate | no | Whether segment files are allocated at full size.
 remote.log.copy.disable | boolean | false | * |  | yes | Whether a tiered topic stops moving records to the object store. Records that were moved stay readable.
 remote.log.delete.on.disable | boolean | false | * |  | yes | Must be true to turn remote.storage.enable off, which deletes the records that are only in the object store.

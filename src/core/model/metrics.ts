@@ -23,31 +23,31 @@ export const COUNTERS = {
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_bytesin_total: {
-    help: "Bytes of batches appended by producers.",
+    help: "Bytes appended by producers.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_bytesout_total: {
-    help: "Bytes of batches sent to consumers.",
+    help: "Bytes sent to consumers.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_remotecopybytes_total: {
-    help: "Bytes of log objects stored in the object store, for tiering and backups.",
+    help: "Bytes uploaded for tiering and backups.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_remotecopyrequests_total: {
-    help: "Log objects that were sent to the object store.",
+    help: "Log objects uploaded.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_remotecopyerrors_total: {
-    help: "Failed attempts to bring a partition in the object store up to date.",
+    help: "Failed uploads of a partition.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_remotedeleterequests_total: {
-    help: "Unused objects that the active controller deleted from the object store.",
+    help: "Unused objects deleted.",
     labels: [],
   },
   kafka_server_brokertopicmetrics_remotedeleteerrors_total: {
-    help: "Failed attempts to delete unused objects from the object store.",
+    help: "Failed deletions of unused objects.",
     labels: [],
   },
   kafka_server_brokertopicmetrics_remotefetchbytes_total: {
@@ -67,7 +67,7 @@ export const COUNTERS = {
     labels: [],
   },
   ottla_follower_bytesout_total: {
-    help: "Bytes of batches sent to consumers by followers (follower fetching, KIP-392); also counted in bytesout.",
+    help: "Bytes sent to consumers by followers (follower fetching, KIP-392); also counted in bytesout.",
     labels: ["topic"],
   },
   ottla_preferred_read_replica_total: {
@@ -79,15 +79,15 @@ export const COUNTERS = {
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_replicationbytesin_total: {
-    help: "Bytes of batches received from leaders.",
+    help: "Bytes received from leaders.",
     labels: [],
   },
   kafka_server_brokertopicmetrics_replicationbytesout_total: {
-    help: "Bytes of batches sent to followers.",
+    help: "Bytes sent to followers.",
     labels: [],
   },
   ottla_replica_throttled_bytesout_total: {
-    help: "Bytes of batches sent to followers under a replication throttle (KIP-73).",
+    help: "Bytes sent to followers under a replication throttle (KIP-73).",
     labels: [],
   },
   kafka_server_brokertopicmetrics_totalproducerequests_total: {
@@ -115,7 +115,7 @@ export const COUNTERS = {
     labels: [],
   },
   kafka_server_replicamanager_failedisrupdates_total: {
-    help: "ISR changes proposed by this broker that the controller rejected or did not respond to.",
+    help: "Proposed ISR changes that were rejected or not answered.",
     labels: [],
   },
   kafka_controller_controllerstats_uncleanleaderelections_total: {
@@ -131,7 +131,7 @@ export const COUNTERS = {
     labels: ["kind"],
   },
   kafka_server_group_coordinator_metrics_offset_commit_count: {
-    help: "Offsets committed by groups that this broker coordinates, counted once per partition.",
+    help: "Offset commits, counted once per partition.",
     labels: [],
   },
   kafka_server_group_coordinator_metrics_group_completed_rebalance_count: {
@@ -152,27 +152,27 @@ export const COUNTERS = {
     labels: ["request", "error"],
   },
   kafka_server_socket_server_metrics_connection_creation_total: {
-    help: "Connections accepted, by listener.",
+    help: "Connections accepted.",
     labels: ["listener"],
   },
   kafka_server_socket_server_metrics_connection_close_total: {
-    help: "Connections closed, by listener.",
+    help: "Connections closed.",
     labels: ["listener"],
   },
   kafka_server_raftchannelmetrics_incoming_byte_total: {
-    help: "Bytes of messages received over streams of the metadata quorum.",
+    help: "Bytes received in the metadata quorum.",
     labels: [],
   },
   kafka_server_raftchannelmetrics_outgoing_byte_total: {
-    help: "Bytes of messages sent over streams of the metadata quorum.",
+    help: "Bytes sent in the metadata quorum.",
     labels: [],
   },
   kafka_server_raftchannelmetrics_request_total: {
-    help: "Requests sent over streams of the metadata quorum.",
+    help: "Requests sent in the metadata quorum.",
     labels: [],
   },
   kafka_server_raftchannelmetrics_response_total: {
-    help: "Responses received over streams of the metadata quorum.",
+    help: "Responses received in the metadata quorum.",
     labels: [],
   },
   ottla_raft_leader_changes_total: {
@@ -196,7 +196,7 @@ export const COUNTERS = {
     labels: ["group"],
   },
   ottla_registry_requests_total: {
-    help: "Requests to the schema registry, by operation.",
+    help: "Requests to the schema registry.",
     labels: ["operation"],
   },
   ottla_registry_changes_total: {
@@ -208,11 +208,11 @@ export const COUNTERS = {
     labels: [],
   },
   ottla_http_requests_total: {
-    help: "Requests to the HTTP APIs, by route and response status. Metrics and health checks are not counted.",
+    help: "Requests to the HTTP APIs, except metrics and health checks.",
     labels: ["route", "status"],
   },
   ottla_connections_refused_total: {
-    help: "Client connections closed by the broker, by reason.",
+    help: "Client connections closed by the broker.",
     labels: ["listener", "reason"],
   },
   ottla_tls_handshake_failures_total: {
@@ -249,7 +249,7 @@ export const COUNTERS = {
     labels: [],
   },
   ottla_storage_recoveries_total: {
-    help: "Logs verified when opened, by result.",
+    help: "Logs verified when opened.",
     labels: ["result"],
   },
   ottla_scheduled_delivered_total: {
@@ -264,19 +264,19 @@ export const COUNTERS = {
 
 export const GAUGES = {
   kafka_server_brokertopicmetrics_remotelogsizebytes: {
-    help: "Bytes of batches in the object store, of the partitions that this broker leads. Objects that only older restore points need are not counted.",
+    help: "Bytes in the object store, excluding those that only older restore points need.",
     labels: ["topic"],
   },
   kafka_server_brokertopicmetrics_remotecopylagbytes: {
-    help: "Estimated bytes that are not in the object store yet, of tiered topics and of those with scheduled backups.",
+    help: "Estimated bytes awaiting upload for tiering or scheduled backups.",
     labels: ["topic"],
   },
   ottla_remote_log_size_bytes: {
-    help: "Bytes of a partition's batches in the object store, exported by its leader.",
+    help: "A partition's bytes in the object store.",
     labels: ["topic", "partition"],
   },
   ottla_remote_upload_pending_seconds: {
-    help: "For how long the oldest pending upload of this broker has been due.",
+    help: "How long the oldest pending upload has been due.",
     labels: [],
   },
   ottla_remote_deletion_stopped: {
@@ -292,7 +292,7 @@ export const GAUGES = {
     labels: [],
   },
   ottla_backup_last_complete_timestamp_seconds: {
-    help: "The time of the newest complete restore point, in Unix time, or 0. Exported by the active controller.",
+    help: "Unix time of the newest complete restore point, or 0. Exported by the active controller.",
     labels: [],
   },
   ottla_backup_size_bytes: {
@@ -312,7 +312,7 @@ export const GAUGES = {
     labels: [],
   },
   kafka_broker_info: {
-    help: "Always 1; the labels give this broker's id and client address.",
+    help: "This broker's id and client address.",
     labels: ["id", "address"],
   },
   kafka_server_kafkaserver_brokerstate: {
@@ -320,31 +320,31 @@ export const GAUGES = {
     labels: [],
   },
   ottla_build_info: {
-    help: "Always 1; the labels give the Ottla and Node versions.",
+    help: "The Ottla and Node versions.",
     labels: ["version", "node"],
   },
   kafka_topic_partitions: {
-    help: "Number of partitions in the topic. Reported by the leader of its first online partition.",
+    help: "Partition count, from the leader of its first online partition.",
     labels: ["topic"],
   },
   kafka_topic_partition_current_offset: {
-    help: "High watermark of the partition.",
+    help: "High watermark.",
     labels: ["topic", "partition"],
   },
   kafka_topic_partition_oldest_offset: {
-    help: "Log start offset of the partition.",
+    help: "Log start offset.",
     labels: ["topic", "partition"],
   },
   kafka_topic_partition_leader: {
-    help: "Id of the partition's leader, or -1 if there is none.",
+    help: "The leader's id, or -1.",
     labels: ["topic", "partition"],
   },
   kafka_topic_partition_replicas: {
-    help: "Number of replicas of the partition.",
+    help: "Number of replicas.",
     labels: ["topic", "partition"],
   },
   kafka_topic_partition_in_sync_replica: {
-    help: "Number of in-sync replicas of the partition.",
+    help: "Size of the ISR.",
     labels: ["topic", "partition"],
   },
   kafka_topic_partition_leader_is_preferred: {
@@ -356,7 +356,7 @@ export const GAUGES = {
     labels: ["topic", "partition"],
   },
   kafka_cluster_partition_replicascount: {
-    help: "Number of replicas of the partition, reported by its leader.",
+    help: "Number of replicas.",
     labels: ["topic", "partition"],
   },
   kafka_cluster_partition_atminisr: {
@@ -377,7 +377,7 @@ export const GAUGES = {
     labels: [],
   },
   kafka_server_replicamanager_underminisrpartitioncount: {
-    help: "Partitions led by this broker with fewer in-sync replicas than min.insync.replicas.",
+    help: "Partitions led by this broker that are below min.insync.replicas.",
     labels: [],
   },
   kafka_server_replicamanager_atminisrpartitioncount: {
@@ -413,11 +413,11 @@ export const GAUGES = {
     labels: [],
   },
   kafka_controller_kafkacontroller_fencedbrokercount: {
-    help: "Registered brokers that are fenced.",
+    help: "Fenced brokers.",
     labels: [],
   },
   kafka_controller_kafkacontroller_activebrokercount: {
-    help: "Registered brokers that are not fenced.",
+    help: "Unfenced brokers.",
     labels: [],
   },
   kafka_controller_kafkacontroller_globaltopiccount: { help: "Topics in the cluster.", labels: [] },
@@ -430,7 +430,7 @@ export const GAUGES = {
     labels: [],
   },
   kafka_controller_kafkacontroller_lastcommittedrecordoffset: {
-    help: "Last index of the metadata log that is known to be committed.",
+    help: "Last metadata index known to be committed.",
     labels: [],
   },
   kafka_server_metadataloader_currentmetadataversion: {
@@ -438,7 +438,7 @@ export const GAUGES = {
     labels: [],
   },
   kafka_controller_kafkacontroller_lastappliedrecordoffset: {
-    help: "Last index of the metadata log that this controller has applied.",
+    help: "Last metadata index that this controller has applied.",
     labels: [],
   },
   ottla_controller_pending_requests: {
@@ -446,11 +446,11 @@ export const GAUGES = {
     labels: [],
   },
   ottla_controller_reassignment_remaining_moves: {
-    help: "Moves of the reassignment job that are waiting or in progress.",
+    help: "The reassignment job's unfinished moves.",
     labels: [],
   },
   ottla_controller_reassignment_remaining_bytes: {
-    help: "Bytes of the reassignment job's moves that are waiting or in progress.",
+    help: "Bytes of the reassignment job's unfinished moves.",
     labels: [],
   },
   kafka_log_log_logendoffset: {
@@ -470,7 +470,7 @@ export const GAUGES = {
     labels: ["topic", "partition"],
   },
   kafka_log_logmanager_offlinelogdirectorycount: {
-    help: "Log directories that are offline, or have a replica that is offline because of a storage error.",
+    help: "Log directories that are offline or have a failed replica.",
     labels: [],
   },
   kafka_log_logcleaner_cleaner_recopy_percent: {
@@ -522,11 +522,11 @@ export const GAUGES = {
     labels: ["topic", "partition"],
   },
   ottla_partition_open_transaction_age_seconds: {
-    help: "Age of the oldest open transaction; 0 if there is none. Only for partitions with transactions.",
+    help: "Age of the oldest open transaction, or 0. Only for partitions with transactions.",
     labels: ["topic", "partition"],
   },
   ottla_partition_open_transaction_max_age_seconds: {
-    help: "Age of the oldest open transaction in the partitions that this broker leads; 0 if there is none.",
+    help: "Age of the oldest open transaction in the partitions that this broker leads, or 0.",
     labels: [],
   },
   ottla_partition_series_dropped: {
@@ -551,7 +551,7 @@ export const GAUGES = {
     labels: [],
   },
   ottla_share_locked_records: {
-    help: "Records that members of share groups have acquired and not yet acknowledged.",
+    help: "Records acquired and not yet acknowledged.",
     labels: [],
   },
   ottla_share_queue_records: {
@@ -567,7 +567,7 @@ export const GAUGES = {
     labels: [],
   },
   ottla_transaction_oldest_open_seconds: {
-    help: "Age of the oldest open transaction that this broker coordinates; 0 if there is none.",
+    help: "Age of this coordinator's oldest open transaction, or 0.",
     labels: [],
   },
   ottla_transaction_markers_pending: {
@@ -580,7 +580,7 @@ export const GAUGES = {
     labels: ["consumergroup", "topic", "partition"],
   },
   kafka_consumergroup_current_offset_sum: {
-    help: "Committed offsets of the group, summed over the topic's partitions.",
+    help: "Committed offsets, summed over partitions.",
     labels: ["consumergroup", "topic"],
   },
   kafka_consumergroup_lag: {
@@ -588,11 +588,11 @@ export const GAUGES = {
     labels: ["consumergroup", "topic", "partition"],
   },
   kafka_consumergroup_lag_sum: {
-    help: "Lag of the group, summed over the topic's partitions.",
+    help: "Consumer lag, summed over partitions.",
     labels: ["consumergroup", "topic"],
   },
   kafka_consumergroup_group_lag_seconds: {
-    help: "Age of the oldest record that the group has not committed; 0 if there is none.",
+    help: "Age of the oldest uncommitted record, or 0.",
     labels: ["group", "topic", "partition"],
   },
   kafka_consumergroup_group_max_lag: {
@@ -604,11 +604,11 @@ export const GAUGES = {
     labels: ["group"],
   },
   ottla_consumergroup_state: {
-    help: "Always 1; the label gives the group's state.",
+    help: "1 for the group's state.",
     labels: ["consumergroup", "state"],
   },
   ottla_consumergroup_generation: {
-    help: "Generation of the group. It increases with each rebalance, also across coordinator changes.",
+    help: "Increases with each rebalance, also across coordinator changes.",
     labels: ["consumergroup"],
   },
   ottla_consumergroup_retention_used_ratio: {
@@ -630,19 +630,19 @@ export const GAUGES = {
   },
   kafka_server_raftmetrics_log_end_offset: { help: "End of the local metadata log.", labels: [] },
   kafka_server_raftmetrics_current_vote: {
-    help: "Id of the node that this node voted for in the current term, or -1 if none.",
+    help: "The node voted for in this term, or -1.",
     labels: [],
   },
   kafka_server_raftmetrics_current_state: {
-    help: "Always 1; the label gives this node's role in the metadata quorum.",
+    help: "1 for this node's role in the metadata quorum.",
     labels: ["current_state"],
   },
   kafka_server_raftmetrics_append_records_rate: {
-    help: "Recent rate of entries per second appended by this node as leader of the metadata quorum.",
+    help: "Metadata entries per second appended as leader.",
     labels: [],
   },
   kafka_server_raftmetrics_fetch_records_rate: {
-    help: "Recent rate of entries per second received from the leader of the metadata quorum.",
+    help: "Metadata entries per second received from the leader.",
     labels: [],
   },
   kafka_server_raftmetrics_commit_latency_avg: {
@@ -654,7 +654,7 @@ export const GAUGES = {
     labels: ["follower"],
   },
   kafka_server_broker_metadata_metrics_last_applied_record_offset: {
-    help: "Last index of the metadata log that this broker has applied.",
+    help: "Last metadata index that this broker has applied.",
     labels: [],
   },
   kafka_network_requestmetrics_totaltimems: {
@@ -662,11 +662,11 @@ export const GAUGES = {
     labels: ["request", "quantile"],
   },
   ottla_registry_subjects: {
-    help: "Subjects in this broker's copy of the schema registry, including soft-deleted ones.",
+    help: "Subjects in this broker's registry, including soft-deleted ones.",
     labels: [],
   },
   ottla_registry_versions: {
-    help: "Schema versions in this broker's copy of the schema registry, including soft-deleted ones.",
+    help: "Schema versions in this broker's registry, including soft-deleted ones.",
     labels: [],
   },
   ottla_http_event_streams: { help: "Open HTTP event streams, such as live tails.", labels: [] },
@@ -675,19 +675,19 @@ export const GAUGES = {
     labels: [],
   },
   kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent: {
-    help: "Recent fraction of time that the event loop was idle. One event loop does the work of Kafka's network and request handler threads.",
+    help: "Recent fraction of time that the event loop was idle. There are no handler threads.",
     labels: [],
   },
   kafka_server_socket_server_metrics_connection_count: {
-    help: "Open connections, by listener.",
+    help: "Open connections.",
     labels: ["listener"],
   },
   kafka_server_kafkaserver_linux_disk_read_bytes: {
-    help: "Bytes that this process has read from disk.",
+    help: "Bytes read from disk.",
     labels: [],
   },
   kafka_server_kafkaserver_linux_disk_write_bytes: {
-    help: "Bytes that this process has written to disk.",
+    help: "Bytes written to disk.",
     labels: [],
   },
   ottla_storage_open_databases: { help: "LevelDB databases that are open.", labels: [] },
@@ -708,23 +708,23 @@ export const GAUGES = {
     labels: ["directory"],
   },
   ottla_storage_queued_bytes: {
-    help: "Bytes of batches queued for writing to disk.",
+    help: "Bytes queued for writing to disk.",
     labels: [],
   },
   ottla_storage_oldest_operation_seconds: {
-    help: "Age of the oldest in-flight storage operation; 0 if there is none.",
+    help: "Age of the oldest in-flight storage operation, or 0.",
     labels: [],
   },
   ottla_storage_total_bytes: {
-    help: "Size of the file system of a log directory.",
+    help: "Size of a log directory's file system.",
     labels: ["directory"],
   },
   ottla_storage_free_bytes: {
-    help: "Free bytes of the file system of a log directory, including the broker's reserve.",
+    help: "Free bytes of a log directory's file system, including the broker's reserve.",
     labels: ["directory"],
   },
   ottla_scheduled_records: {
-    help: "Pending scheduled records for a topic, in the partitions of `__scheduled` that this broker leads.",
+    help: "Pending scheduled records for a topic.",
     labels: ["topic"],
   },
   ottla_scheduled_overdue_seconds: {
@@ -735,12 +735,12 @@ export const GAUGES = {
 
 export const HISTOGRAMS = {
   ottla_http_request_duration_seconds: {
-    help: "Time from the arrival of an HTTP API request to the end of its response. Event streams are not measured.",
+    help: "HTTP API latency until the response ends, except for event streams.",
     labels: ["route"],
     buckets: LATENCY_SECONDS,
   },
   ottla_request_duration_seconds: {
-    help: "Time from the arrival of a request to its response. Produce is measured per partition.",
+    help: "Request latency. Produce is measured per partition.",
     labels: ["request"],
     buckets: LATENCY_SECONDS,
   },

@@ -14,8 +14,8 @@ type ConnectionOptions = Omit<ClientOptions, "openTelemetry">;
 
 export interface GlobalTableOptions extends ConnectionOptions {
   /**
-   * Keeps the table in LevelDB below this directory, so that it can exceed memory and a restart
-   * reads only new records. Default: the table is in memory.
+   * Keeps the table on disk here, so that it can exceed memory and survive restarts. Default: in
+   * memory.
    */
   readonly stateDir?: string | undefined;
 }
@@ -29,12 +29,9 @@ export type QueryFetch = (
 export interface StreamsOptions extends ConnectionOptions {
   /** Names the consumer group, and is the prefix of internal topics and transactional ids. */
   readonly applicationId: string;
-  /** The directory for local state. Each instance needs its own, and should keep it across restarts. */
+  /** Each instance needs its own directory, and should keep it across restarts. */
   readonly stateDir: string;
-  /**
-   * The URL at which other instances reach this one's `handler`. Default: they cannot query this
-   * instance's keys.
-   */
+  /** The URL of `handler`. Other instances need it to query this one's keys. */
   readonly advertisedUrl?: string | undefined;
   /** Forwards a query to another instance. Wrap `fetch` to add credentials. Default `fetch`. */
   readonly fetch?: QueryFetch | undefined;

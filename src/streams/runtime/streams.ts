@@ -91,7 +91,7 @@ export class Streams implements AsyncDisposable {
     return { get: (key, range) => this.#queries.get(store, key, range) as Promise<Result> };
   }
 
-  /** Returns the instance's tasks, lag and record counts, without waiting for a broker. */
+  /** Returns the instance's tasks, lag and record counts. It does not wait for a broker. */
   status(): StreamsStatus {
     const status = this.#instance?.status() ?? {
       state: "starting",

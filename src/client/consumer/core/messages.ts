@@ -47,7 +47,7 @@ export class DeserializationError extends OttlaError {
     this.#raw = raw;
   }
 
-  /** A getter, so that logging the error does not log the record's bytes. */
+  /** The undecoded record. It is a getter, so that logging the error does not log its bytes. */
   get raw(): RawRecord {
     return this.#raw;
   }

@@ -13,7 +13,7 @@ export type AssignorName = "range" | "roundrobin" | "sticky" | "cooperative-stic
 export type GroupProtocol = "classic" | "consumer";
 
 export interface GroupOptions {
-  /** The consumer group to join and to commit offsets for. */
+  /** The group to join and commit for. */
   readonly groupId?: string | undefined;
   /**
    * "consumer" (KIP-848): the broker assigns partitions, and a rebalance pauses only those that
@@ -31,28 +31,22 @@ export interface GroupOptions {
    * partitions. Must be unique in the group.
    */
   readonly groupInstanceId?: string | undefined;
-  /** Client name that brokers report, and the prefix of the member id. Default "ottla". */
+  /** See `ClientOptions`. */
   readonly clientId?: string | undefined;
-  /**
-   * The coordinator removes a member that sends no heartbeat for this long, in ms. Default 45,000.
-   */
+  /** A member is removed after this long without heartbeats, in ms. Default 45,000. */
   readonly sessionTimeoutMs?: number | undefined;
-  /**
-   * Heartbeat interval, in ms. Must be less than `sessionTimeoutMs`. Default 3,000, or a third of
-   * `sessionTimeoutMs` if that is less.
-   */
+  /** Must be less than `sessionTimeoutMs`. Default: a third of it, at most 3,000. */
   readonly heartbeatIntervalMs?: number | undefined;
   /**
    * Maximum time between two requests for a message, in ms. A slower consumer leaves its group and
-   * rejoins at its next request. It also limits how long a rebalance waits for a message in
-   * progress; the partition's next owner then receives that message again. Default 300,000.
+   * rejoins at its next request. A rebalance waits this long for a message in progress, which is
+   * then redelivered. Default 300,000.
    */
   readonly maxPollIntervalMs?: number | undefined;
   /**
    * Assignors in order of preference: "range", "roundrobin", "sticky" or "cooperative-sticky". All
-   * members must share one. With "cooperative-sticky" alone, a rebalance pauses only the partitions
-   * that move. With any other in the list, it revokes all partitions first. Default ["range",
-   * "cooperative-sticky"].
+   * members must share one. A rebalance revokes all partitions first, unless "cooperative-sticky"
+   * stands alone. Default ["range", "cooperative-sticky"].
    */
   readonly partitionAssignmentStrategy?: readonly AssignorName[] | undefined;
   /**
@@ -62,10 +56,7 @@ export interface GroupOptions {
   readonly enableAutoCommit?: boolean | undefined;
   /** Auto-commit interval, in ms. Default 5,000. */
   readonly autoCommitIntervalMs?: number | undefined;
-  /**
-   * Metadata refresh interval, in ms. A refresh discovers new topics and partitions. Default
-   * 300,000.
-   */
+  /** Interval of the metadata refresh that discovers new topics and partitions. Default 300,000. */
   readonly metadataMaxAgeMs?: number | undefined;
 }
 

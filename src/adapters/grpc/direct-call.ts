@@ -6,9 +6,10 @@
  * are the same, so the other side of a call may use grpc-js.
  */
 import { Buffer } from "node:buffer";
-import { connect, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
+import { connect, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectSocket, type Socket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
+import { DataFrames } from "./data-frames.ts";
 import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
 import { formatAddress, type HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
@@ -16,7 +17,7 @@ import { useReadBuffers } from "./read-buffers.ts";
 
 /** A connection is given up after this many checks without data or a ping from the server. */
 const SILENT_CHECKS_COUNT = 3;
-/** All streams read into this buffer, except for the rest of a large message. Each read is copied out. */
+/** All served calls read into this buffer. */
 const SHARED_BUFFER = Buffer.alloc(16 * 1024);
 
 export interface ReadOptions<In> {
@@ -53,11 +54,10 @@ export interface Call {
 export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call {
   const { path, windowBytes, onEnd } = options;
   const socket = options.socket ?? connectSocket({ host: to.host, port: to.port, noDelay: true });
+  const frames = new DataFrames(socket, windowBytes);
   const session = connect("http://peer", {
-    createConnection: () => socket,
+    createConnection: () => frames,
     settings: { initialWindowSize: windowBytes },
-    // As in grpc-js: the windows bound the memory, and Node resets streams at its own limit.
-    maxSessionMemory: Number.MAX_SAFE_INTEGER,
   });
   const stream = session.request({
     ":method": "POST",
@@ -77,7 +77,7 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
   const onError = (error: Error): void => onEnd(`UNAVAILABLE: ${error.message}`);
   const cancel = (): void => {
     session.destroy();
-    // The session would wait until an unresponsive peer has read what is queued.
+    frames.destroy();
     socket.destroy();
   };
   const checks = setInterval(() => {
@@ -88,9 +88,17 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
   session.on("connect", () => {
     if (!session.destroyed) session.setLocalWindowSize(windowBytes);
   });
+  // By the time the server confirms the settings, the request's headers have left.
+  session.once("localSettings", () => {
+    const allow = (): void => frames.allow(session.remoteSettings.initialWindowSize ?? 0);
+    session.on("remoteSettings", allow);
+    allow();
+  });
+  socket.on("error", onError).on("close", cancel);
   session.on("ping", onHeard).on("error", onError);
   stream.on("response", onHeaders).on("trailers", onHeaders);
   stream.on("error", onError).on("end", () => onEnd(reason));
+  stream.resume();
   const closed = new Promise<void>((resolve) => {
     stream.on("close", () => {
       clearInterval(checks);
@@ -99,12 +107,18 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
       resolve();
     });
   });
-  readMessages(stream, options, (details) => onEnd(`INTERNAL: ${details}`), onHeard);
+  const read = messageReader(options, (details) => onEnd(`INTERNAL: ${details}`));
+  frames.onPayload = (bytes) => {
+    onHeard();
+    read(bytes);
+  };
   return {
     write(message, onWritten) {
-      if (stream.writable) stream.write(prefixed(message), onWritten);
+      if (stream.writable) frames.send(prefixed(message), onWritten);
     },
-    end: () => stream.end(),
+    end() {
+      if (stream.writable) frames.send(Buffer.alloc(0), () => stream.end());
+    },
     cancel,
     closed,
   };
@@ -124,28 +138,32 @@ export function readServedCall<In>(
     return;
   }
   stream.removeAllListeners("data");
-  readMessages(stream, options, (details) =>
+  const read = messageReader(options, (details) =>
     call.emit("error", { code: status.INTERNAL, details, message: details }),
   );
+  stream.on("data", read);
+  useReadBuffers(stream, {
+    buffer: () => SHARED_BUFFER,
+    callback(bytesCount) {
+      read(SHARED_BUFFER.subarray(0, bytesCount));
+      return true;
+    },
+  });
   call.resume();
 }
 
-function readMessages<In>(
-  stream: Http2Stream,
+/** Returns the function that takes a stream's bytes. Their buffer may be reused afterwards. */
+function messageReader<In>(
   { decode, maxMessageBytes, onMessage }: ReadOptions<In>,
   onMalformed: (details: string) => void,
-  onHeard?: () => void,
-): void {
+): (chunk: Buffer) => void {
   const splitter = new MessageSplitter(maxMessageBytes);
   let isMalformed = false;
-  /** `read` is a chunk, or the count of bytes that were received in place. */
-  const onRead = (read: Buffer | number): void => {
-    onHeard?.();
+  return (chunk) => {
     if (isMalformed) return;
     let messages: In[];
     try {
-      const taken = typeof read === "number" ? splitter.takeInPlace(read) : splitter.take(read);
-      messages = taken.map((bytes) => decode(bytes));
+      messages = splitter.take(chunk).map((bytes) => decode(bytes));
     } catch (thrown) {
       isMalformed = true;
       onMalformed(thrown instanceof Error ? thrown.message : String(thrown));
@@ -153,24 +171,6 @@ function readMessages<In>(
     }
     for (const message of messages) onMessage(message);
   };
-  const receiveInPlace = (): void => {
-    useReadBuffers(stream, {
-      buffer: () => splitter.space ?? SHARED_BUFFER,
-      callback(bytesCount, buffer) {
-        onRead(buffer === SHARED_BUFFER ? copyOfShared(bytesCount) : bytesCount);
-        return true;
-      },
-    });
-  };
-  stream.on("data", onRead);
-  if (stream.pending) stream.once("ready", receiveInPlace);
-  else receiveInPlace();
-}
-
-function copyOfShared(bytesCount: number): Buffer {
-  const copy = Buffer.allocUnsafe(bytesCount);
-  SHARED_BUFFER.copy(copy, 0, 0, bytesCount);
-  return copy;
 }
 
 function reasonOf(headers: IncomingHttpHeaders): string | undefined {

@@ -13,31 +13,17 @@ export function prefixed(message: OutgoingMessage): Buffer {
   return bytes;
 }
 
-/** Splits a stream into messages. A message that lies within one chunk is a view of that chunk. */
+/** Splits a stream into messages, which it copies out of the chunks. */
 export class MessageSplitter {
   readonly #maxBytes: number;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #prefixBytes = 0;
-  /** A message that spans chunks, and how much of it has arrived. */
+  /** The current message, and how much of it has arrived. */
   #partial: Buffer | undefined;
   #partialBytes = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
-  }
-
-  /** The place of the bytes that an incomplete message lacks. They may be received there. */
-  get space(): Buffer | undefined {
-    return this.#partial?.subarray(this.#partialBytes);
-  }
-
-  /** Takes bytes that were received into `space`. Returns the message if they complete it. */
-  takeInPlace(bytesCount: number): Buffer[] {
-    const message = this.#partial as Buffer;
-    this.#partialBytes += bytesCount;
-    if (this.#partialBytes < message.length) return [];
-    this.#partial = undefined;
-    return [message];
   }
 
   /** Returns the messages that end in `chunk`. Throws at a compressed or oversized message. */
@@ -50,13 +36,7 @@ export class MessageSplitter {
         }
         if (this.#prefixBytes < PREFIX_BYTES) break;
         this.#prefixBytes = 0;
-        const length = this.#length();
-        if (at + length <= chunk.length) {
-          messages.push(chunk.subarray(at, at + length));
-          at += length;
-          continue;
-        }
-        this.#partial = Buffer.allocUnsafeSlow(length);
+        this.#partial = Buffer.allocUnsafe(this.#length());
         this.#partialBytes = 0;
       }
       const copied = chunk.copy(this.#partial, this.#partialBytes, at);

@@ -72,7 +72,7 @@ describe("MessageSplitter", () => {
 describe("connectCall", () => {
   test("exchanges messages with grpc-js, and closes after both sides have ended", async () => {
     const { call, received, ended } = open(await serve((served) => served.pipe(served)));
-    const sent = [0, 1, 300_000, 7].map((size) => Buffer.alloc(size, size));
+    const sent = [0, 1, 300_000, MAX_BYTES, MAX_BYTES, 7].map((size) => Buffer.alloc(size, size));
     for (const message of sent) call.write(message, () => {});
     call.end();
     expect(await ended).toBe("the peer ended the stream");
@@ -88,6 +88,30 @@ describe("connectCall", () => {
     );
     expect(await open(port).ended).toBe("UNAVAILABLE: stopping");
   });
+
+  test("closes, whichever side breaks the connection and whenever it does", async () => {
+    let turnsCount = 0;
+    const later = async (action: () => void) => {
+      for (let turn = turnsCount; turn > 0; turn--) await new Promise(setImmediate);
+      action();
+    };
+    let breakServed: ((socket: Socket) => void) | undefined;
+    const server = createHttp2Server()
+      .on("connection", (socket) => later(() => breakServed?.(socket)))
+      .on("stream", (stream) => stream.on("error", () => {}).pipe(stream));
+    await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
+    onTestFinished(() => void server.close());
+    for (; turnsCount < 16; turnsCount++) {
+      for (const how of ["destroy", "resetAndDestroy", undefined]) {
+        breakServed = how && ((socket) => socket[how]());
+        const { call, ended } = open((server.address() as AddressInfo).port, 60_000);
+        call.write(Buffer.alloc(300_000), () => {});
+        if (how === undefined) await later(call.cancel);
+        await call.closed;
+        expect(await ended).toMatch(/UNAVAILABLE|the connection broke/);
+      }
+    }
+  }, 30_000);
 
   test("ends at an oversized message", async () => {
     const port = await serve((served) => served.write(Buffer.alloc(MAX_BYTES + 1)));

@@ -52,7 +52,7 @@ export async function throughput(runs: number): Promise<Figure[]> {
   ];
 }
 
-/** The default `batchSize` against a smaller and the largest one, in samples of about 15 s. */
+/** The default `batchSize` against smaller ones, in samples of about 15 s. */
 export async function batchSizes(runs: number): Promise<Figure[]> {
   await using cluster = await startCluster({ brokers: 3 });
   await using admin = new Admin(cluster.clientOptions);
@@ -65,7 +65,7 @@ export async function batchSizes(runs: number): Promise<Figure[]> {
     return rate;
   };
   const records = Math.ceil(SAMPLE_SECONDS * (await rateOf(KILO.records)));
-  const sizes = [undefined, 131_072, 1_000_000].map((size) => ({ size, values: [] as number[] }));
+  const sizes = [undefined, 131_072, 524_288].map((size) => ({ size, values: [] as number[] }));
   for (let run = 1; run <= runs; run++) {
     for (const { size, values } of orderOf(sizes, run)) {
       values.push(((await rateOf(records, size)) * KILO.valueBytes) / 1e6);

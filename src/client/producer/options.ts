@@ -56,7 +56,7 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly lingerMs?: number | undefined;
   /**
    * Target batch size, in bytes before compression. A larger record gets its own batch. The default
-   * is above Kafka's 16,384 because each batch costs every replica an fsync. Default 524,288.
+   * is above Kafka's 16,384 because each batch costs every replica an fsync. Default 1,000,000.
    */
   readonly batchSize?: number | undefined;
   /** "none", "gzip", "snappy", "lz4" or "zstd". Default "none". */
@@ -181,7 +181,7 @@ export function producerOptions<Key, Value>(
   const deliveryTimeoutMs = integerOption("deliveryTimeoutMs", options.deliveryTimeoutMs, 120_000, {
     min: lingerMs + 1,
   });
-  const batchSize = integerOption("batchSize", options.batchSize, 524_288, {
+  const batchSize = integerOption("batchSize", options.batchSize, 1_000_000, {
     min: 1_024,
     max: LIMITS.grpcMessageBytes,
   });

@@ -25,8 +25,6 @@ export interface NodePortsOptions {
   readonly brokerId: BrokerId;
   /** Level and destination of the log. Default: "info", standard output. */
   readonly log?: Omit<PinoLoggerOptions, "fields">;
-  /** See `KeyValueStores.extraOpenCount`. */
-  readonly extraOpenCount?: number;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -56,15 +54,12 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     timers: systemTimers,
     turns: TURNS,
     random: systemRandom,
-    stores: {
-      extraOpenCount: options.extraOpenCount ?? 0,
-      ...unmappedLevelStores((reason) =>
-        logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
-          reason,
-          action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
-        }),
-      ),
-    },
+    stores: unmappedLevelStores((reason) =>
+      logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
+        reason,
+        action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
+      }),
+    ),
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,

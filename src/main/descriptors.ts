@@ -7,10 +7,6 @@ import type { Socket } from "node:net";
 const RESERVED_COUNT = 4_096;
 /** LevelDB keeps tables open with up to this share of the limit. */
 const TABLES_SHARE = 1 / 5;
-/** An open segment has its lock, info log, manifest, write-ahead log and value file. */
-const PER_SEGMENT_COUNT = 5;
-/** Of a limit above `fromCount`, this share is for more open segments. */
-const EXTRA_SEGMENTS = { fromCount: 65_536, share: 1 / 2, mostCount: 9_000 } as const;
 
 /** "Max open files" from `/proc/self/limits`; undefined if unlimited or unknown. */
 export function openFilesLimit(limits: string): number | undefined {
@@ -25,15 +21,7 @@ export function openFilesLimit(limits: string): number | undefined {
 export function connectionsBound(limits = ownLimits()): number {
   const files = openFilesLimit(limits);
   if (files === undefined) return Number.POSITIVE_INFINITY;
-  const reserved = Math.ceil(Math.min(RESERVED_COUNT + TABLES_SHARE * files, files / 2));
-  return files - reserved - PER_SEGMENT_COUNT * extraSegmentsCount(limits);
-}
-
-/** See `KeyValueStores.extraOpenCount`. */
-export function extraSegmentsCount(limits = ownLimits()): number {
-  const { fromCount, share, mostCount } = EXTRA_SEGMENTS;
-  const spare = Math.max(0, (openFilesLimit(limits) ?? 0) - fromCount);
-  return Math.min(mostCount, Math.floor((share * spare) / PER_SEGMENT_COUNT));
+  return files - Math.ceil(Math.min(RESERVED_COUNT + TABLES_SHARE * files, files / 2));
 }
 
 const SERVER_SOCKETS = "net.server.socket";

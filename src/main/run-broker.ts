@@ -8,6 +8,7 @@ import { probeFastPaths } from "../adapters/grpc/fast-paths-probe.ts";
 import { auditFile } from "../adapters/logging/audit-file.ts";
 import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
+import { optionalSendfile } from "../adapters/network/sendfile.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
@@ -20,7 +21,7 @@ import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
 import { auditSettingsOf } from "../config/security/access-config.ts";
 import { aclBypassOf, checkPeerAuthentication } from "../config/security/peer-authentication.ts";
-import { configNumber } from "../config/values.ts";
+import { configBoolean, configNumber } from "../config/values.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
@@ -29,7 +30,7 @@ import { type Authenticator, loginOf } from "../server/broker/login/authenticato
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { openCheckedStore } from "./check-store.ts";
-import { boundConnections, connectionsBound, extraSegmentsCount } from "./descriptors.ts";
+import { boundConnections, connectionsBound } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
 import { JAVA_OPTIONS } from "./jaas-file.ts";
@@ -67,11 +68,7 @@ const EXIT_AT_ONCE = 143;
  * with the cause. A second signal ends the process immediately.
  */
 export async function runBroker(config: BrokerConfig, options: RunBrokerOptions): Promise<number> {
-  const ports = createNodePorts({
-    brokerId: config.nodeId,
-    onFatal: endOf,
-    extraOpenCount: extraSegmentsCount(),
-  });
+  const ports = createNodePorts({ brokerId: config.nodeId, onFatal: endOf });
   const { logger } = ports;
   const failure = await probeFastPaths();
   if (failure !== undefined) {
@@ -138,7 +135,10 @@ class RunningBroker {
     try {
       const sources = { properties: config.properties };
       const backlogCount = configNumber("broker", "socket.listen.backlog.size", sources);
-      const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors });
+      const sendfile = configBoolean("broker", "socket.sendfile.enable", sources)
+        ? optionalSendfile(ports.logger)
+        : undefined;
+      const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors, sendfile });
       leaveFilesToLogs(ports, config);
       const authenticator = await openAuthenticator(
         config,

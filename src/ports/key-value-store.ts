@@ -57,6 +57,15 @@ export interface StoreIndex {
   readonly lastKey: Uint8Array;
   readonly memoryBytes: number;
   iterate(range: { readonly gte: Uint8Array }): EntryIterator;
+  /**
+   * Where the wanted values after the key `after` lie, as far as they fit `maxBytes` and follow that
+   * key's value in one file without a gap. A gap may be a lost entry.
+   */
+  locate?(
+    keys: { readonly after: Uint8Array; readonly lt: Uint8Array },
+    maxBytes: number,
+    isWanted: (key: Uint8Array) => boolean,
+  ): { readonly path: string; readonly at: number; readonly length: number } | undefined;
 }
 
 export interface KeyValueStore {
@@ -78,6 +87,12 @@ export interface KeyValueStore {
   close(): Promise<void>;
 }
 
+/** Writes to an append-only store with the same guarantees, but holds no file and almost no memory. */
+export interface StoreAppender extends Pick<KeyValueStore, "write" | "close"> {
+  /** The store should be opened before it gets more writes. */
+  readonly isFull?: boolean;
+}
+
 export interface StoreOptions {
   /** Bytes of writes held in memory before they become a table. Default 4 MiB. */
   readonly writeBufferBytes?: number;
@@ -92,12 +107,17 @@ export interface StoreOptions {
 }
 
 export interface KeyValueStores {
-  /** How many stores beyond the usual 1,000 the process has file descriptors for. Default 0. */
-  readonly extraOpenCount?: number;
+  /** How many segments a broker keeps open. Default 1,000. */
+  readonly openCountMax?: number | undefined;
   /**
    * Opens the store in directory `path`. Rejects with DIRECTORY_LOCKED if another process has it,
    * DIRECTORY_DAMAGED if the store says that it is corrupt, DISK_FULL, or KAFKA_STORAGE_ERROR. An
    * I/O error during the opening loses nothing.
    */
   open(path: string, options?: StoreOptions): Promise<KeyValueStore>;
+  /**
+   * Undefined if the store must be opened instead. Never rejects. It takes no lock, so the caller must
+   * keep the store closed until the appender is.
+   */
+  openAppender?(path: string): Promise<StoreAppender | undefined>;
 }

@@ -5,6 +5,7 @@
  *   fragment:  masked CRC-32C u32 · length u16 · type u8 · data        (little-endian)
  */
 import { concatBytes } from "../../core/base/bytes.ts";
+import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { crc32c } from "../codecs/codec-packages.ts";
 
 const BLOCK_BYTES = 32 * 1024;
@@ -12,6 +13,7 @@ const HEADER_BYTES = 7;
 const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4];
 /** A record of a write-ahead log begins with its sequence number u64 and its count of changes u32. */
 const WRITE_HEADER_BYTES = 12;
+const CHANGE_TAGS = { delete: 0, put: 1 } as const;
 /** Far above any real sequence number, and far below almost any eight other bytes. */
 const SEQUENCE_MAX = 2 ** 40;
 
@@ -97,14 +99,41 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   };
 }
 
-/** A file of one record, which must fit one block. */
-export function encodeRecord(data: Uint8Array): Uint8Array {
-  const file = Buffer.alloc(HEADER_BYTES + data.length);
-  file.writeUInt16LE(data.length, 4);
-  file[6] = FULL;
-  file.set(data, HEADER_BYTES);
-  file.writeUInt32LE(maskedCrc(file.subarray(6)), 0);
-  return file;
+/** The record of one write (`db/write_batch.cc`). Each change takes one sequence number. */
+export function encodeWrite(sequence: number, operations: readonly WriteOperation[]): Uint8Array {
+  const header = Buffer.alloc(WRITE_HEADER_BYTES);
+  header.writeUIntLE(sequence, 0, 6);
+  header.writeUInt32LE(operations.length, 8);
+  const parts: Uint8Array[] = [header];
+  for (const each of operations) {
+    parts.push(Uint8Array.of(CHANGE_TAGS[each.type], ...varint(each.key.length)), each.key);
+    if (each.type === "put") parts.push(Uint8Array.from(varint(each.value.length)), each.value);
+  }
+  return concatBytes(parts);
+}
+
+function varint(value: number): number[] {
+  return value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)];
+}
+
+/** The bytes that add a record to a file of `fileBytes`. */
+export function encodeRecord(data: Uint8Array, fileBytes = 0): Uint8Array {
+  const parts: Uint8Array[] = [];
+  for (let at = fileBytes, rest = data; rest.length > 0; ) {
+    const paddingBytes = leftInBlock(at) < HEADER_BYTES ? leftInBlock(at) : 0;
+    const size = Math.min(rest.length, leftInBlock(at + paddingBytes) - HEADER_BYTES);
+    const part = Buffer.alloc(paddingBytes + HEADER_BYTES + size);
+    const fragment = part.subarray(paddingBytes);
+    const [ending, continued] = parts.length === 0 ? [FULL, FIRST] : [LAST, MIDDLE];
+    fragment.writeUInt16LE(size, 4);
+    fragment[6] = size === rest.length ? ending : continued;
+    fragment.set(rest.subarray(0, size), HEADER_BYTES);
+    fragment.writeUInt32LE(maskedCrc(fragment.subarray(6)), 0);
+    parts.push(part);
+    at += part.length;
+    rest = rest.subarray(size);
+  }
+  return concatBytes(parts);
 }
 
 /** The fragments of each record before the first bad byte. */

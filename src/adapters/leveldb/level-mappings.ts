@@ -33,7 +33,10 @@ export function unmappedLevelStores(onFailure: (reason: string) => void): KeyVal
   if (process.platform !== "linux") return levelStores;
   placeholder ??= takeMappings("/dev/shm").catch(() => takeMappings(tmpdir()));
   const taken = placeholder.catch((thrown: unknown) => onFailure(String(thrown)));
-  return { open: (path, options) => taken.then(() => levelStores.open(path, options)) };
+  return {
+    ...levelStores,
+    open: (path, options) => taken.then(() => levelStores.open(path, options)),
+  };
 }
 
 /** The calls are synchronous, because 2,000 asynchronous ones cost several times as much CPU. */

@@ -109,7 +109,7 @@ export class LevelRecovery {
   }
 
   async #prepare(names: readonly string[]): Promise<void> {
-    const manifest = await this.#readManifest(names);
+    const manifest = await readManifest(this.#path, names);
     const { logNumber } = manifest;
     const numbers = numbersOf(names, LOG);
     // A log is created before the manifest names it, and deleted only after it names a later one.
@@ -135,12 +135,6 @@ export class LevelRecovery {
       await this.#link(log, DAMAGED);
       this.#damaged.add(log.number);
     }
-  }
-
-  async #readManifest(names: readonly string[]): Promise<Manifest> {
-    const name = (await readFile(`${this.#path}/CURRENT`, "utf8")).trimEnd();
-    if (!names.includes(name)) throw damaged(this.#path, "CURRENT names no manifest");
-    return decodeManifest(await readFile(`${this.#path}/${name}`));
   }
 
   /**
@@ -196,6 +190,17 @@ export class LevelRecovery {
   #file(number: number, extension: string): string {
     return `${this.#path}/${fileName(number, extension)}`;
   }
+}
+
+export async function readManifest(path: string, names: readonly string[]): Promise<Manifest> {
+  const name = (await readFile(`${path}/CURRENT`, "utf8")).trimEnd();
+  if (!names.includes(name)) throw damaged(path, "CURRENT names no manifest");
+  return decodeManifest(await readFile(`${path}/${name}`));
+}
+
+/** Whether an opening has a log to read again, or a loss to report. */
+export function needsRecovery(names: readonly string[]): boolean {
+  return names.some((name) => name.endsWith(SAVED) || name.endsWith(DAMAGED));
 }
 
 /** The numbers of the write-ahead logs among `names`, or of the files with another extension. */

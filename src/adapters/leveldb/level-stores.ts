@@ -16,7 +16,7 @@
 import { open, readdir } from "node:fs/promises";
 import { Level } from "level";
 import { EMPTY_BYTES } from "../../core/base/bytes.ts";
-import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type {
   Entry,
   EntryIterator,
@@ -30,9 +30,17 @@ import type {
 } from "../../ports/key-value-store.ts";
 import { isMissing, makeDurableDirectory, syncDirectory } from "../disk/durable-directory.ts";
 import { IdleWriteBuffer } from "./idle-write-buffer.ts";
+import { openAppender } from "./level-appender.ts";
+import { levelError } from "./level-errors.ts";
 import { fileName } from "./level-format.ts";
 import { LevelRecovery, numbersOf } from "./level-recovery.ts";
-import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
+import {
+  EXTERNAL_VALUE_BYTES,
+  isPointer,
+  pointedBytes,
+  VALUES_NAME,
+  ValueFile,
+} from "./value-file.ts";
 import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -44,12 +52,6 @@ const OPEN_FILES = 64;
 const CACHE_BYTES = 512 * 1024;
 /** The most that an iterator reads ahead, plus one entry. */
 const ITERATOR_BYTES = 256 * 1024;
-/**
- * Values of at least this size go to the value file if they total `EXTERNAL_WRITE_BYTES` in one
- * write. Below that total, a second sync costs more than LevelDB's copies.
- */
-const EXTERNAL_VALUE_BYTES = 8 * 1024;
-const EXTERNAL_WRITE_BYTES = 64 * 1024;
 /** Enough for 128 large batches with their time entries, in about 9 KB. */
 const INDEX_ENTRIES_COUNT = 255;
 const RECOVERY_ATTEMPTS_COUNT = 2;
@@ -63,6 +65,7 @@ type ProtectedIterator = { _nextv(size: number): Promise<unknown> };
 
 export const levelStores: KeyValueStores = {
   open: (path, options = {}) => openStore(path, options, LevelRecovery.prepare),
+  openAppender,
 };
 
 /**
@@ -238,7 +241,7 @@ class LevelStore implements KeyValueStore {
       const entries = await this.#run(iterator.indexable());
       return entries.length === 0
         ? undefined
-        : new ValueIndex(entries, this.#values.detachedReader());
+        : new ValueIndex(entries, this.#values.detachedReader(), `${this.#path}/${VALUES_NAME}`);
     } finally {
       await iterator.close();
     }
@@ -273,7 +276,7 @@ class LevelStore implements KeyValueStore {
     await before;
     if (this.#failure !== undefined) throw this.#failure;
     try {
-      const placed = await this.#storeExternal(operations);
+      const placed = await this.#values.store(operations, this.#appendOnly);
       // The value file is synced first, so that LevelDB never points to a value that a power loss
       // could erase.
       if (sync) await this.#values.sync();
@@ -297,18 +300,6 @@ class LevelStore implements KeyValueStore {
   async #emptyBuffer(): Promise<void> {
     if (this.#closing !== undefined || this.#failure !== undefined) return;
     await this.#run(this.#level.compactRange(EMPTY_BYTES, EMPTY_BYTES)).catch(() => undefined);
-  }
-
-  /** Writes large values to the value file and returns operations that hold pointers to them. */
-  async #storeExternal(operations: readonly WriteOperation[]): Promise<readonly WriteOperation[]> {
-    const external = externalValues(operations, this.#appendOnly);
-    if (external.length === 0) return operations;
-    const pointers = await this.#values.append(external.map(({ value }) => value));
-    const placed = new Map<WriteOperation, WriteOperation>();
-    for (const [index, put] of external.entries()) {
-      placed.set(put, { ...put, value: pointers[index] as Uint8Array });
-    }
-    return operations.map((operation) => placed.get(operation) ?? operation);
   }
 
   async #close(): Promise<void> {
@@ -497,21 +488,8 @@ function iterate(level: LevelDatabase, { gte, lt, reverse, limit }: KeyRange, si
   });
 }
 
-type Put = Extract<WriteOperation, { type: "put" }>;
-
 function valueBytes(operations: readonly WriteOperation[]): number {
   return operations.reduce((sum, each) => sum + (each.type === "put" ? each.value.length : 0), 0);
-}
-
-function externalValues(
-  operations: readonly WriteOperation[],
-  appendOnly: boolean,
-): readonly Put[] {
-  const puts = operations.filter((operation) => operation.type === "put");
-  const isLarge = ({ value }: Put): boolean => value.length >= EXTERNAL_VALUE_BYTES;
-  const largeBytes = puts.reduce((sum, put) => sum + (isLarge(put) ? put.value.length : 0), 0);
-  const takesLarge = appendOnly && largeBytes >= EXTERNAL_WRITE_BYTES;
-  return puts.filter((put) => (takesLarge && isLarge(put)) || isPointer(put.value));
 }
 
 /**
@@ -558,24 +536,4 @@ function plain(bytes: Uint8Array): Uint8Array {
   return bytes.constructor === Uint8Array
     ? bytes
     : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-/**
- * LevelDB's errors have either a code or only the operating system's text. The cause is checked
- * too.
- */
-function levelError(thrown: unknown, what: string): OttlaError {
-  if (thrown instanceof OttlaError) return thrown;
-  const cause = (thrown as { readonly cause?: unknown }).cause ?? thrown;
-  const { code } = cause as { readonly code?: unknown };
-  const message = cause instanceof Error ? cause.message : String(cause);
-  return new OttlaError(errorCode(code, message), `${what}: ${message}`, { cause: thrown });
-}
-
-function errorCode(code: unknown, message: string): ErrorCode {
-  if (/no space left on device|disk quota exceeded/i.test(message)) return "DISK_FULL";
-  if (code === "ENOSPC" || code === "EDQUOT") return "DISK_FULL";
-  if (code === "LEVEL_LOCKED") return "DIRECTORY_LOCKED";
-  if (code === "LEVEL_CORRUPTION") return "DIRECTORY_DAMAGED";
-  return "KAFKA_STORAGE_ERROR";
 }

@@ -11,10 +11,17 @@ import fs, { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
-import { readInt64, readUint32 } from "../../core/base/bytes.ts";
+import { readInt64, readUint32, writeInt32, writeInt64 } from "../../core/base/bytes.ts";
+import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 
-const NAME = "values";
+export const VALUES_NAME = "values";
+/**
+ * Values of at least this size go to the value file if they total `EXTERNAL_WRITE_BYTES` in one
+ * write. Below that total, a second sync costs more than LevelDB's copies.
+ */
+export const EXTERNAL_VALUE_BYTES = 8 * 1024;
+const EXTERNAL_WRITE_BYTES = 64 * 1024;
 /** A pointer is these arbitrary bytes, followed by the value's position and length. */
 const MARK = Uint8Array.of(0x93, 0x1f, 0xc5, 0x7a, 0xe8, 0x0b, 0x5d, 0xb6);
 const OFFSET_AT = 8;
@@ -37,9 +44,43 @@ export function isPointer(value: Uint8Array): boolean {
   return value.length === POINTER_BYTES && MARK.every((byte, index) => byte === value[index]);
 }
 
+/** The position of the value that `pointer` refers to. */
+export function pointedAt(pointer: Uint8Array): number {
+  return readInt64(pointer, OFFSET_AT);
+}
+
 /** The size of the value that `pointer` refers to. */
 export function pointedBytes(pointer: Uint8Array): number {
   return readUint32(pointer, LENGTH_AT);
+}
+
+/** Picks the values that go to the file, from `endBytes` on. `placed` has pointers instead of them. */
+export function placeValues(
+  operations: readonly WriteOperation[],
+  appendOnly: boolean,
+  endBytes: number,
+): { readonly placed: readonly WriteOperation[]; readonly values: readonly Uint8Array[] } {
+  let largeBytes = 0;
+  for (const each of operations) {
+    if (each.type === "put" && isLarge(each.value)) largeBytes += each.value.length;
+  }
+  const takesLarge = appendOnly && largeBytes >= EXTERNAL_WRITE_BYTES;
+  const values: Uint8Array[] = [];
+  let at = endBytes;
+  const placed = operations.map((each): WriteOperation => {
+    if (each.type !== "put") return each;
+    const { key, value } = each;
+    if (!(takesLarge && isLarge(value)) && !isPointer(value)) return each;
+    const pointer = pointerOf(at, value.length);
+    values.push(value);
+    at += value.length;
+    return { type: "put", key, value: pointer };
+  });
+  return { placed, values };
+}
+
+function isLarge(value: Uint8Array): boolean {
+  return value.length >= EXTERNAL_VALUE_BYTES;
 }
 
 interface Place {
@@ -65,7 +106,7 @@ export class ValueFile {
    * does on opening. A crash may have left values in it that no pointer refers to.
    */
   static async open(directory: string): Promise<ValueFile> {
-    const path = `${directory}/${NAME}`;
+    const path = `${directory}/${VALUES_NAME}`;
     const file = await openExisting(path);
     if (file === undefined) return new ValueFile(path, undefined, 0);
     try {
@@ -77,21 +118,20 @@ export class ValueFile {
     }
   }
 
-  /** Appends values and returns their pointers. Calls must not overlap. */
-  async append(values: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+  /** Appends the large values, and returns operations that point to them. Calls must not overlap. */
+  async store(
+    operations: readonly WriteOperation[],
+    appendOnly: boolean,
+  ): Promise<readonly WriteOperation[]> {
+    const { placed, values } = placeValues(operations, appendOnly, this.#endBytes);
+    if (values.length === 0) return operations;
     if (this.#file === undefined) {
       this.#file = await open(this.#path, constants.O_RDWR | constants.O_CREAT);
       await syncDirectory(dirname(this.#path));
     }
-    const begin = this.#endBytes;
-    const pointers = values.map((value) => {
-      const pointer = pointerOf(this.#endBytes, value.length);
-      this.#endBytes += value.length;
-      return pointer;
-    });
     this.#hasUnsynced = true;
-    await writeAll(this.#file, values, begin);
-    return pointers;
+    this.#endBytes = await writeAll(this.#file.fd, values, this.#endBytes);
+    return placed;
   }
 
   /** Resolves once all appended values would survive a power loss. */
@@ -152,7 +192,7 @@ async function readValues(
 
 /** The pointer may be damaged too, so the place is limited to the file's real size. */
 function placeOf(pointer: Uint8Array, endBytes: number): Place {
-  const stated = readInt64(pointer, OFFSET_AT);
+  const stated = pointedAt(pointer);
   const at = stated < 0 ? endBytes : Math.min(stated, endBytes);
   return { at, size: Math.min(pointedBytes(pointer), endBytes - at) };
 }
@@ -210,23 +250,23 @@ function after(parts: readonly Uint8Array[], bytes: number): readonly Uint8Array
 function pointerOf(at: number, length: number): Uint8Array {
   const pointer = new Uint8Array(POINTER_BYTES);
   pointer.set(MARK);
-  const view = new DataView(pointer.buffer);
-  view.setBigUint64(OFFSET_AT, BigInt(at));
-  view.setUint32(LENGTH_AT, length);
+  writeInt64(pointer, OFFSET_AT, at);
+  writeInt32(pointer, LENGTH_AT, length);
   return pointer;
 }
 
-/** The system may write fewer bytes than requested when the disk is nearly full. */
-async function writeAll(
-  file: FileHandle,
+/** Returns the end. The system may write fewer bytes than requested when the disk is nearly full. */
+export async function writeAll(
+  fd: number,
   values: readonly Uint8Array[],
   begin: number,
-): Promise<void> {
+): Promise<number> {
   let at = begin;
   let left = values;
   while (left.length > 0) {
-    const { bytesWritten } = await writev(file.fd, left, at);
+    const { bytesWritten } = await writev(fd, left, at);
     at += bytesWritten;
     left = after(left, bytesWritten);
   }
+  return at;
 }

@@ -1,4 +1,5 @@
 /** Encodes responses within a size limit, and long ones over several turns of the event loop. */
+import type { Piece } from "../../core/base/file-range.ts";
 import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   encodeResponse,
@@ -10,7 +11,7 @@ import type { Turns } from "../../ports/turns.ts";
 import { Disconnect } from "./handler.ts";
 import { RESPONSE_BYTES } from "./request-limits.ts";
 
-type Chunks = readonly Uint8Array[];
+type Chunks = readonly Piece[];
 
 /** For each response with an entry for every name in the request: the list of those entries. */
 const LONG_LISTS: Partial<Record<ApiName, string>> = {

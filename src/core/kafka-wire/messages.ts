@@ -18,6 +18,7 @@ import {
   type Responses,
 } from "../../gen/kafka/messages.ts";
 import { EMPTY_BYTES, writeInt32 } from "../base/bytes.ts";
+import type { Piece } from "../base/file-range.ts";
 import { APIS, type ApiName, apiOfKey, hasVersion, isFlexible } from "./api-keys.ts";
 import { MalformedFrame, type WireLimits, WireReader, WireUsage } from "./reader.ts";
 import { WireWriter } from "./writer.ts";
@@ -101,7 +102,7 @@ export function decodeRequest<Name extends ApiName>(
 export function encodeResponse<Name extends ApiName>(
   { api, version, correlationId, body }: ResponseFrame<Name>,
   writer: WireWriter = new WireWriter(),
-): Uint8Array[] {
+): Piece[] {
   checkVersion(api, version);
   writer.beginFrame();
   writer.int32(correlationId);
@@ -113,10 +114,10 @@ export function encodeResponse<Name extends ApiName>(
 
 /** Reuses an encoded response for another request. Only the head is copied. */
 export function readdressResponse(
-  frame: readonly Uint8Array[],
+  frame: readonly Piece[],
   correlationId: number,
-): readonly Uint8Array[] {
-  const [first = EMPTY_BYTES, ...rest] = frame;
+): readonly Piece[] {
+  const [first = EMPTY_BYTES, ...rest] = frame as readonly [Uint8Array?, ...Piece[]];
   const head = first.slice(0, HEAD_BYTES);
   writeInt32(head, CORRELATION_AT, correlationId);
   return [head, first.subarray(HEAD_BYTES), ...rest];
@@ -140,7 +141,7 @@ export function encodeRequest<Name extends ApiName>({
   if (isFlexible(api, version)) writer.uvarint(0);
   REQUEST_WRITERS[api](writer, version, body);
   writer.endFrame();
-  return writer.finish();
+  return writer.finish() as Uint8Array[];
 }
 
 /** A client's side of `encodeResponse`: the correlation id says which request, and so which API. */

@@ -8,6 +8,7 @@
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
+import type { FileRange } from "../../core/base/file-range.ts";
 import type { OttlaError } from "../../core/model/errors.ts";
 import type {
   BrokerEpoch,
@@ -163,6 +164,11 @@ export interface PartitionLog {
    * batch fails its CRC, which takes the log offline.
    */
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]>;
+  /**
+   * The place of large batches that begin exactly at `from`, fill at least half of `maxBytes`, and
+   * leave a backlog below `upTo`. Undefined unless an earlier read has indexed them. Throws as `read`.
+   */
+  locate?(from: Offset, limits: ReadLimits): FileRange | undefined;
   /**
    * The first offset of the oldest transaction whose marker is not below `highWatermark`, kept
    * between the log start and `highWatermark`.

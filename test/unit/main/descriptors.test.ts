@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import {
   boundConnections,
   connectionsBound,
-  extraSegmentsCount,
   openFilesLimit,
 } from "../../../src/main/descriptors.ts";
 
@@ -17,12 +16,6 @@ test("clients get what the logs do not need of the files that the process may op
   expect(openFilesLimit(limits("1024"))).toBe(1024);
   expect(connectionsBound(limits("1024"))).toBe(512);
   expect(connectionsBound(limits("20000"))).toBe(11_904);
-});
-
-test("a high limit gives descriptors to more open segments, and clients cannot take them", () => {
-  const counts = ["65536", "100000", "500000"].map((soft) => extraSegmentsCount(limits(soft)));
-  expect(counts).toEqual([0, 3_446, 9_000]);
-  expect(connectionsBound(limits("500000"))).toBe(400_000 - 4_096 - 45_000);
 });
 
 test("where the system sets no limit, or tells of none, there is none", () => {

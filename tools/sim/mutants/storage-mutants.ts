@@ -179,6 +179,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: "log",
   },
   {
+    name: "reader-gets-an-appender",
+    file: "src/server/storage/segments/store-pool.ts",
+    find: "(!onlyWrites || pooled.appender.isFull === true)",
+    replace: "pooled.appender.isFull === true",
+    scenario: "closed-segment-appends",
+    seeds: "log",
+  },
+  {
     name: "scrubber-never-starts",
     file: "src/server/broker/lifecycle.ts",
     find: "this.#scrubber.start();",

@@ -62,6 +62,7 @@ import type { Scenario } from "./scenario.ts";
 import { bitFlip } from "./storage/bit-flip.ts";
 import { brokenDiskAtStart } from "./storage/broken-disk-at-start.ts";
 import { cleanFlag } from "./storage/clean-flag.ts";
+import { CLOSED_SEGMENT_SCENARIOS } from "./storage/closed-segments.ts";
 import { cleaningBelowHighWatermark, crashAmidACleaning } from "./storage/crash-amid-a-cleaning.ts";
 import { failedSync } from "./storage/failed-sync.ts";
 import { fullDisk } from "./storage/full-disk.ts";
@@ -157,6 +158,7 @@ export const SCENARIOS: readonly Scenario[] = [
   reassignmentGivenUp,
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
+  ...CLOSED_SEGMENT_SCENARIOS,
   ...UPLOAD_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,

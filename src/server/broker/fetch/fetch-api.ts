@@ -1,4 +1,5 @@
 /** Requests and results of streaming (gRPC) and one-shot (Kafka) fetches. */
+import type { FileRange } from "../../../core/base/file-range.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type {
   BrokerId,
@@ -94,6 +95,8 @@ export interface FetchOptions {
    * rack. Default: only the leader is read.
    */
   readonly clientRack?: string | undefined;
+  /** The caller accepts a result with a `range`. Default false. */
+  readonly takesRanges?: boolean | undefined;
   /** Shared with other fetches. Default: no shared limit. */
   readonly memory?: FetchMemory | undefined;
 }
@@ -126,6 +129,8 @@ export interface PartitionFetchResult {
   readonly logStartOffset: Offset;
   /** Whole batches. The first may begin before the requested offset. */
   readonly batches: readonly Batch[];
+  /** In place of `batches`: whole batches that the broker has not read or checked. */
+  readonly range?: FileRange | undefined;
   /** With `read_committed`: the aborted transactions in `batches`. Default: none. */
   readonly abortedTransactions?: readonly ListedAbort[] | undefined;
   readonly leader: LeaderHint | undefined;

@@ -13,8 +13,8 @@ import type {
   FetchOptions,
   FetchSink,
   FetchStreamControl,
+  PartitionFetchResult,
   PendingFetch,
-  StreamedPartition,
 } from "../fetch/fetch-api.ts";
 import type { PendingShareFetch, ShareFetchRequest } from "../share/share-api.ts";
 
@@ -163,8 +163,11 @@ export class QuotaMeter {
   }
 }
 
-function bytesOf(results: readonly Pick<StreamedPartition, "batches">[]): number {
+function bytesOf(results: readonly Pick<PartitionFetchResult, "batches" | "range">[]): number {
   let bytes = 0;
-  for (const { batches } of results) for (const batch of batches) bytes += batch.bytes.length;
+  for (const { batches, range } of results) {
+    bytes += range?.length ?? 0;
+    for (const batch of batches) bytes += batch.bytes.length;
+  }
   return bytes;
 }

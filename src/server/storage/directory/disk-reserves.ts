@@ -1,6 +1,10 @@
 /** The reserves of a broker's directories, and which disk operations may draw on them. */
 import type { Files } from "../../../ports/files.ts";
-import type { KeyValueStore, StoreOptions } from "../../../ports/key-value-store.ts";
+import type {
+  KeyValueStore,
+  KeyValueStores,
+  StoreOptions,
+} from "../../../ports/key-value-store.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { DiskReserve, type ReserveUse } from "./disk-reserve.ts";
 import { ReopeningStore } from "./reopening-store.ts";
@@ -21,7 +25,11 @@ export class DiskReserves {
 
   constructor(ports: Ports) {
     this.#plain = ports;
-    const stores = { open: this.#openStore.bind(this) };
+    const stores: Required<KeyValueStores> = {
+      open: this.#openStore.bind(this),
+      openAppender: async (path) => ports.stores.openAppender?.(path),
+      openCountMax: ports.stores.openCountMax,
+    };
     this.ports = { ...ports, files: this.#files(), stores };
   }
 

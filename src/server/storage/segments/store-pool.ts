@@ -2,11 +2,19 @@
  * The segment databases of one broker. They are opened on first use and closed when idle, and their
  * write buffers share one budget. A database is never closed while in use, nor used once closing
  * has begun, because the native store could crash the process.
+ *
+ * While the pool is full, a write to a closed database goes through an appender. Writers to thousands
+ * of partitions would otherwise close each other's databases all the time.
  */
 import { assert } from "../../../core/base/assert.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { KeyValueStore, KeyValueStores } from "../../../ports/key-value-store.ts";
+import type {
+  KeyValueStore,
+  KeyValueStores,
+  StoreAppender,
+  WriteOperation,
+} from "../../../ports/key-value-store.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { PendingOperations } from "../pending-operations.ts";
@@ -18,7 +26,7 @@ import type { PendingOperations } from "../pending-operations.ts";
 const WRITE_BUFFERS_BYTES = 128 * 1024 * 1024;
 const WRITE_BUFFER_BYTES_MAX = 4 * 1024 * 1024;
 const WRITE_BUFFER_BYTES_MIN = 256 * 1024;
-/** At this limit, the least recently used database is closed before another is opened. */
+/** Above this limit, the least recently used database is closed. */
 const OPEN_STORES_COUNT = 1_000;
 /**
  * Only an unused database can be closed, so unlimited opening would exceed `OPEN_STORES_COUNT` and
@@ -34,11 +42,6 @@ export interface StoreUse {
   /** If false, a missing database is an error. A reader must never create an empty one. */
   readonly create: boolean;
   /**
-   * A large write. Its batches bypass the write buffer, so the database costs little memory and may
-   * stay open beyond `OPEN_STORES_COUNT`.
-   */
-  readonly isBulk?: boolean;
-  /**
    * Called just before opening; returns true if the segment has left the log. LevelDB would create
    * the missing directory, which would then look like a segment.
    */
@@ -46,7 +49,9 @@ export interface StoreUse {
 }
 
 interface PooledStore {
-  readonly opening: Promise<KeyValueStore>;
+  readonly opening: Promise<KeyValueStore | StoreAppender>;
+  /** Set if the database may be closed. */
+  appender: Pick<StoreAppender, "isFull"> | undefined;
   usersCount: number;
   lastUsedMs: number;
   active: boolean;
@@ -69,8 +74,10 @@ export class StorePool {
   /** Paths that may not be used until their promise settles. */
   readonly #gates = new Map<string, Promise<void>>();
   readonly #openings = new Semaphore(OPENING_AT_ONCE_COUNT);
-  /** How many of `#stores` have not begun to open. */
-  #waitingCount = 0;
+  /** How many of `#stores` are appenders, or have not begun to open. */
+  #unopenedCount = 0;
+  /** How many databases are closing to make space. */
+  #evictingCount = 0;
 
   constructor(ports: StorePoolPorts, pending: PendingOperations) {
     this.#ports = ports;
@@ -78,10 +85,10 @@ export class StorePool {
   }
 
   get openCount(): number {
-    return this.#stores.size - this.#waitingCount;
+    return this.#stores.size - this.#unopenedCount;
   }
 
-  /** Whether the database is open or about to be. */
+  /** Whether the database or its appender is open, or about to be. */
   has(path: string): boolean {
     const pooled = this.#stores.get(path);
     return pooled !== undefined && pooled.closing === undefined;
@@ -91,24 +98,47 @@ export class StorePool {
    * Runs `work` with the database at `path`, which stays open until it settles. Rejects with CLOSED
    * if the segment is gone. Long work calls `progressed`, or it looks like a stuck disk.
    */
-  async use<Result>(
+  use<Result>(
     path: string,
     use: StoreUse,
     work: (store: KeyValueStore, progressed: () => void) => Promise<Result>,
   ): Promise<Result> {
+    return this.#use(path, use, false, work);
+  }
+
+  /** Writes to an active segment. */
+  append(
+    path: string,
+    operations: readonly WriteOperation[],
+    { sync, create }: { readonly sync: boolean; readonly create: boolean },
+  ): Promise<void> {
+    return this.#use(path, { active: true, create }, true, (store) =>
+      store.write(operations, { sync }),
+    );
+  }
+
+  async #use<Store extends StoreAppender, Result>(
+    path: string,
+    use: StoreUse,
+    onlyWrites: boolean,
+    work: (store: Store, progressed: () => void) => Promise<Result>,
+  ): Promise<Result> {
     let pooled = this.#stores.get(path);
     for (;;) {
+      if (pooled?.appender !== undefined && (!onlyWrites || pooled.appender.isFull === true)) {
+        pooled.closing ??= this.#finish(path, pooled);
+      }
       const busy = this.#gates.get(path) ?? pooled?.closing;
       if (busy === undefined) break;
       await busy;
       pooled = this.#stores.get(path);
     }
     if (use.isGone?.() === true) throw new OttlaError("CLOSED", `${path} is gone`);
-    if (pooled === undefined) pooled = this.#open(path, use);
+    if (pooled === undefined) pooled = this.#open(path, use, onlyWrites);
     pooled.usersCount++;
     pooled.active = use.active;
     try {
-      const store = await pooled.opening;
+      const store = (await pooled.opening) as Store;
       try {
         return await this.#pending.watchSteps((progressed) => work(store, progressed));
       } catch (error) {
@@ -127,6 +157,8 @@ export class StorePool {
         this.#stores.set(path, pooled);
       }
       if (pooled.usersCount === 0) pooled.onUnused();
+      // Databases that were all in use may have exceeded the limit.
+      this.#enforceOpenLimit();
     }
   }
 
@@ -173,25 +205,30 @@ export class StorePool {
     await Promise.all([...this.#stores.keys()].map((path) => this.close(path)));
   }
 
-  #open(path: string, use: StoreUse): PooledStore {
+  #open(path: string, use: StoreUse, onlyWrites: boolean): PooledStore {
     const share = Math.floor(WRITE_BUFFERS_BYTES / (this.#stores.size + 1));
     const writeBufferBytes = use.active
       ? Math.min(WRITE_BUFFER_BYTES_MAX, Math.max(WRITE_BUFFER_BYTES_MIN, share))
       : WRITE_BUFFER_BYTES_MIN;
-    this.#waitingCount++;
-    const opening = this.#openings.run(() => {
-      this.#waitingCount--;
-      this.#enforceOpenLimit(use);
-      return this.#pending.watch(
-        this.#ports.stores.open(path, {
-          writeBufferBytes,
-          createIfMissing: use.create,
-          appendOnly: true,
-        }),
-      );
-    });
+    const { stores } = this.#ports;
+    const mayAppend = onlyWrites && this.#freeCount <= 0;
+    const openStore = (): Promise<KeyValueStore> => {
+      this.#unopenedCount--;
+      this.#enforceOpenLimit();
+      return stores.open(path, { writeBufferBytes, createIfMissing: use.create, appendOnly: true });
+    };
+    const openAppender = async (): Promise<StoreAppender> => {
+      const appender = await stores.openAppender?.(path);
+      pooled.appender = appender;
+      return appender ?? openStore();
+    };
+    this.#unopenedCount++;
+    const opening = this.#openings.run(() =>
+      this.#pending.watch<StoreAppender>(mayAppend ? openAppender() : openStore()),
+    );
     const pooled: PooledStore = {
       opening,
+      appender: mayAppend ? {} : undefined,
       usersCount: 0,
       lastUsedMs: this.#ports.clock.monotonicMs(),
       active: use.active,
@@ -205,12 +242,17 @@ export class StorePool {
     return pooled;
   }
 
-  #enforceOpenLimit({ isBulk = false }: StoreUse): void {
-    const extraCount = isBulk ? (this.#ports.stores.extraOpenCount ?? 0) : 0;
-    if (this.openCount < OPEN_STORES_COUNT + extraCount) return;
+  get #freeCount(): number {
+    const mostCount = this.#ports.stores.openCountMax ?? OPEN_STORES_COUNT;
+    return mostCount - this.openCount + this.#evictingCount;
+  }
+
+  #enforceOpenLimit(): void {
+    if (this.#freeCount >= 0) return;
     for (const [path, pooled] of this.#stores) {
-      if (pooled.usersCount > 0 || pooled.closing !== undefined) continue;
-      pooled.closing = this.#finish(path, pooled);
+      if (pooled.usersCount > 0 || pooled.closing !== undefined || pooled.appender) continue;
+      this.#evictingCount++;
+      pooled.closing = this.#finish(path, pooled).finally(() => this.#evictingCount--);
       return;
     }
   }
@@ -228,6 +270,7 @@ export class StorePool {
       // A failed store may also fail to close. Reopening it shows whether it is usable.
       this.#ports.logger.warn("a database could not be closed", { path, error: String(error) });
     } finally {
+      if (pooled.appender !== undefined) this.#unopenedCount--;
       if (this.#stores.get(path) === pooled) this.#stores.delete(path);
     }
   }

@@ -98,6 +98,10 @@ export class SimDisk {
   latency: DiskLatency = QUIET_LATENCY;
   /** Every write fails as on a full disk; opening a store fails too. */
   full = false;
+  /** See `KeyValueStores.openCountMax`. */
+  openCountMax: number | undefined;
+  /** How many appenders were opened. */
+  appendersCount = 0;
   /** Default: drawn for each store. */
   powerLossShape: PowerLossShape | undefined;
   /** Told of each change of a store's entry, with the path of the store. */

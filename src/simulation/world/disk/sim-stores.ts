@@ -7,6 +7,7 @@ import type {
   KeyRange,
   KeyValueStore,
   KeyValueStores,
+  StoreAppender,
   StoreIndex,
   StoreOptions,
   WriteOperation,
@@ -23,6 +24,26 @@ export class SimStores implements KeyValueStores {
 
   constructor(incarnation: Incarnation) {
     this.#incarnation = incarnation;
+  }
+
+  get openCountMax(): number | undefined {
+    return this.#incarnation.node.disk.openCountMax;
+  }
+
+  /** Unlike an opening, this makes no earlier write durable. */
+  openAppender(path: string): Promise<StoreAppender | undefined> {
+    const incarnation = this.#incarnation;
+    const { disk } = incarnation.node;
+    const opening = disk.read(incarnation, "appender open", () => {
+      const state = disk.store(path, false);
+      if (state.isOpen) incarnation.world.fail("an appender's store is closed", path);
+      if (state.damaged) return undefined;
+      state.isOpen = true;
+      disk.appendersCount++;
+      const store = new SimStore(incarnation, disk, state, path);
+      return { write: store.write.bind(store), close: store.close.bind(store) };
+    });
+    return opening.catch(() => undefined);
   }
 
   open(path: string, options: StoreOptions = {}): Promise<KeyValueStore> {

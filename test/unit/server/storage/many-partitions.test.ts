@@ -1,4 +1,7 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { levelStores } from "../../../../src/adapters/leveldb/level-stores.ts";
 import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { defaultJournalBytes } from "../../../../src/server/storage/journal/default-size.ts";
 import { Journal } from "../../../../src/server/storage/journal/journal.ts";
@@ -54,25 +57,29 @@ test("2,000 databases that are needed at once are not all open at once", async (
   expect(Math.max(...counts)).toBeLessThan(1_100);
 });
 
-test("only large writes keep more databases open, as far as there are descriptors", async () => {
-  const { ports } = memory;
-  await ports.files.makeDirectory("/data");
-  Object.assign(ports.stores, { extraOpenCount: 300 });
+test("writers to more databases than fit do not close each other's", async () => {
+  const root = mkdtempSync(`${tmpdir()}/ottla-pool-`);
+  const open = vi.fn(levelStores.open);
+  const ports = { ...memory.ports, stores: { ...levelStores, open, openCountMax: 2 } };
   const pool = new StorePool(ports, new PendingOperations(ports.clock));
-  for (const [isBulk, expected] of [
-    [false, 1_000],
-    [true, 1_300],
-  ] as const) {
-    for (const index of upTo(1_100)) {
-      await pool.use(
-        `/data/${isBulk}${index}`,
-        { active: true, create: true, isBulk },
-        async () => {},
-      );
-    }
-    expect(pool.openCount).toBeCloseTo(expected, -2);
-  }
-});
+  onTestFinished(() => pool.closeAll().then(() => rmSync(root, { recursive: true })));
+  const paths = upTo(6).map((index) => `${root}/${index}`);
+  const write = (path: string, offset: number) => {
+    const put = { type: "put", key: batchKey(offset), value: new Uint8Array(70_000) } as const;
+    return pool.append(path, [put], { sync: true, create: true });
+  };
+  const count = (path: string) =>
+    pool.use(path, { active: true, create: false }, async (store) => {
+      return (await store.iterate({}).next(100, Number.POSITIVE_INFINITY)).length;
+    });
+  for (const offset of upTo(4)) await Promise.all(paths.map((path) => write(path, offset)));
+  expect(open).toHaveBeenCalledTimes(6);
+  expect(pool.openCount).toBe(2);
+  await Promise.all(paths.flatMap((path) => [write(path, 4), count(path), write(path, 5)]));
+  expect(await Promise.all(paths.map(count))).toEqual(paths.map(() => 6));
+  await pool.closeAll();
+  expect(pool.openCount).toBe(0);
+}, 60_000);
 
 /** A log of 40 large batches on disk, whose reader has had the first. */
 async function indexedLog() {

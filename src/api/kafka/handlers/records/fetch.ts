@@ -1,6 +1,7 @@
 /** Fetch: returns stored batches unchanged, as soon as there are any (KIP-74, 227, 320, 516). */
 import { EMPTY_BYTES } from "../../../../core/base/bytes.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
+import type { WireRecords } from "../../../../core/kafka-wire/writer.ts";
 import type { ErrorCode } from "../../../../core/model/errors.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import type {
@@ -147,6 +148,7 @@ async function read(
     minBytes: request.minBytes,
     maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
     memory: server.answerMemory,
+    takesRanges: context.connection.stream.sendsFiles,
     // An unknown topic id is reported without waiting.
     maxWaitMs: ones.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
     clientRack: version >= KNOWS_NEAREST ? rackOf(request, ones) : undefined,
@@ -258,9 +260,10 @@ function changesOf(session: FetchSession, served: readonly Served[]): readonly S
       highWatermark !== partition.highWatermark || logStartOffset !== partition.logStartOffset;
     partition.highWatermark = highWatermark;
     partition.logStartOffset = logStartOffset;
-    if (batches.length > 0) moveBehind(session, partition);
+    const hasRecords = batches.length > 0 || result.range !== undefined;
+    if (hasRecords) moveBehind(session, partition);
     const hasVerdict = redirected || error !== undefined || diverging !== undefined;
-    return moved || batches.length > 0 || hasVerdict;
+    return moved || hasRecords || hasVerdict;
   });
 }
 
@@ -297,7 +300,6 @@ function partitionResponse(
   { committed, version }: { readonly committed: boolean; readonly version: number },
 ): PartitionResponse {
   const { error, highWatermark, lastStableOffset, logStartOffset } = result;
-  const batches = result.batches.length === 0 ? result.batches : visibleBatches(result.batches);
   const { leader, diverging, preferredReadReplica } = result;
   const response = {
     partitionIndex,
@@ -307,8 +309,7 @@ function partitionResponse(
     logStartOffset,
     abortedTransactions: committed ? (result.abortedTransactions ?? []) : null,
     preferredReadReplica,
-    // Never null, which old clients treat differently from empty.
-    records: batches.length === 0 ? EMPTY_BYTES : batches.map(({ bytes }) => bytes),
+    records: recordsOf(result),
   };
   if (diverging === undefined && leader === undefined) return response;
   return {
@@ -318,6 +319,12 @@ function partitionResponse(
       ? {}
       : { currentLeader: { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch } }),
   };
+}
+
+/** Never null, which old clients treat differently from empty. */
+function recordsOf({ batches, range }: PartitionFetchResult): WireRecords {
+  if (range !== undefined) return [range];
+  return batches.length === 0 ? EMPTY_BYTES : visibleBatches(batches).map(({ bytes }) => bytes);
 }
 
 function answer(

@@ -3,7 +3,9 @@
  * during a read. The result is then stale, and an error does not mean that the disk failed. A read
  * by offset is retried, and a read of that specific segment rejects with SegmentGone.
  */
+
 import { assert } from "../../../../core/base/assert.ts";
+import type { FileRange } from "../../../../core/base/file-range.ts";
 import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
@@ -59,6 +61,22 @@ export class StoredReads {
     return this.#checkEpochs(this.#readFrom(segment, from, limits));
   }
 
+  /** See `PartitionLog.locate`. */
+  locate(from: Offset, { maxBytes, upTo }: ReadLimits): FileRange | undefined {
+    const { indexes, segments } = this.#source;
+    const segment = segments().findLast(({ baseOffset }) => baseOffset <= from);
+    if (segment === undefined) return undefined;
+    const keys = { after: batchKey(from - 1), lt: batchKey(upTo - 1) };
+    const place = indexes.find(segment, from)?.locate?.(keys, maxBytes, isBatchKey);
+    if (place === undefined || 2 * place.length < maxBytes) return undefined;
+    return {
+      ...place,
+      isCurrent: () => !segment.isGone,
+      // The client's retry then reads through the database, which decides what is wrong.
+      onUnreadable: () => indexes.drop(segment),
+    };
+  }
+
   async #readFrom(segment: Segment, offset: Offset, wanted: ReadLimits): Promise<readonly Batch[]> {
     const { context, readAhead } = this.#source;
     const batches = await readAhead.read(segment, offset, wanted, {
@@ -107,8 +125,9 @@ export class StoredReads {
     // An index costs as much as a read, so it must serve more than one.
     const hasBacklog = Math.min(segment.endOffset, limits.upTo) - next > next - from;
     if (!isLarge || !hasBacklog) return batches;
-    // These batches may never be needed, so an error must not affect the log.
-    const index = await store.index?.(batchKey(next)).catch(() => undefined);
+    // These batches may never be needed, so an error must not affect the log. The index begins with
+    // the last batch read, which `locate` needs.
+    const index = await store.index?.(batchKey(next - 1)).catch(() => undefined);
     if (index !== undefined) indexes.add(segment, next, index);
     return batches;
   }

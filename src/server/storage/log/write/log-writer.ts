@@ -403,11 +403,8 @@ export class LogWriter {
     const end = lastOffset((stored.at(-1) as JournaledBatch).batch.header) + 1;
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
-    const isBulk = bytesOf(run) >= JOURNAL_WRITE_BYTES;
     const startedMs = ports.clock.monotonicMs();
-    await pool.use(segment.path, { active: true, create: true, isBulk }, (store) =>
-      store.write(operations, { sync }),
-    );
+    await pool.append(segment.path, operations, { sync, create: true });
     directory.journal.release(key, end);
     if (this.#health.failure !== undefined) return;
     observeWrite(ports, startedMs, sync);
@@ -431,9 +428,7 @@ export class LogWriter {
   async #writeBarrierAt(segment: Segment, end: Offset): Promise<void> {
     const { ports, pool } = this.#context;
     const startedMs = ports.clock.monotonicMs();
-    await pool.use(segment.path, { active: true, create: false }, (store) =>
-      store.write([barrier(end)], { sync: true }),
-    );
+    await pool.append(segment.path, [barrier(end)], { sync: true, create: false });
     observeWrite(ports, startedMs, true);
   }
 

@@ -59,8 +59,14 @@ export class Kload {
   }
 
   /** Reads every partition from its start. */
-  async consume(topic: string, records: number, range?: Range): Promise<Transfer> {
-    return transferOf(await this.#run("consume", topic, ["-n", records, ...flagsOf(range)]));
+  async consume(topic: string, records: number): Promise<Transfer> {
+    return transferOf(await this.#run("consume", topic, ["-n", records]));
+  }
+
+  /** The seconds that such a read takes with its first fetch, which `consume` leaves out. */
+  async wholeRead(topic: string, records: number, range: Range): Promise<number> {
+    const output = await this.#run("consume", topic, ["-n", records, ...flagsOf(range)]);
+    return numberOf(output, "wholeSeconds");
   }
 
   /** Sends 100-byte records at a steady rate. */

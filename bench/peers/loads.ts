@@ -86,7 +86,7 @@ export const LOADS = {
     sample: async (subject, { seconds }) => ({ commits8: await commits(subject, 8, seconds) }),
   },
   backlog: {
-    sides: KAFKA_PROTOCOL,
+    sides: [...KAFKA_PROTOCOL, "sendfile"],
     async sample(subject, { seconds, scale }) {
       const records = Math.ceil(BACKLOG_RECORDS * scale);
       const topic = await subject.topic("backlog", {}, (name) =>

@@ -1,6 +1,7 @@
 /**
  * The row `old-data`: one broker has more segments than it keeps open. A consumer reads all 3,000
- * partitions at once, or the same data 300 partitions at a time. Each read follows a restart.
+ * partitions at once, or the same data 300 partitions at a time. Each read follows a restart. Then a
+ * producer writes the same amount to all partitions, or to 300.
  */
 import { type Build, startBuild } from "./clusters.ts";
 import type { Readings } from "./comparison.ts";
@@ -14,9 +15,10 @@ import { kloadProgram } from "./toolchain.ts";
 const TOPIC = "old";
 const GROUPS_COUNT = 10;
 const GROUP_PARTITIONS = 300;
-/** Six batches of 64 records, and one fetch for each. */
-const RECORDS_PER_PARTITION = 6 * 64;
-const WRITER = ["batch.num.messages=64", "linger.ms=1000"];
+const BATCH_RECORDS = 64;
+/** Six batches, and one fetch for each. */
+const RECORDS_PER_PARTITION = 6 * BATCH_RECORDS;
+const WRITER = [`batch.num.messages=${BATCH_RECORDS}`, "linger.ms=1000"];
 const READER = ["max.partition.fetch.bytes=70000"];
 
 export async function oldData(
@@ -47,12 +49,34 @@ export async function oldData(
       await cluster.stopBroker(1);
       await cluster.startBroker(1);
       await settle();
-      // kload's own clock leaves out the first fetch, which is the one that opens the segments.
-      const began = performance.now();
+      let seconds = 0;
       for (let first = 0; first < partitions; first += count) {
-        await kload.consume(TOPIC, count * RECORDS_PER_PARTITION, { first, count });
+        seconds += await kload.wholeRead(TOPIC, count * RECORDS_PER_PARTITION, { first, count });
       }
-      report(round, { [figure]: (records * KILO_BYTES) / 1e3 / (performance.now() - began) });
+      report(round, { [figure]: (records * KILO_BYTES) / 1e6 / seconds });
+    }
+  }
+  // The last partitions are those whose databases stay open.
+  const write = (count: number, all = records): Promise<number> =>
+    kload.throughput(
+      {
+        topic: TOPIC,
+        records: all,
+        bytes: KILO_BYTES,
+        range: { first: partitions - count, count },
+      },
+      WRITER,
+    );
+  // The first write after a restart opens every segment once.
+  await write(partitions, partitions * BATCH_RECORDS);
+  const writes = [
+    ["writesWide", partitions],
+    ["writesNarrow", narrow],
+  ] as const;
+  for (let round = 1; round <= rounds; round++) {
+    for (const [figure, count] of orderOf(writes, round)) {
+      await settle();
+      report(round, { [figure]: ((await write(count)) * KILO_BYTES) / 1e6 });
     }
   }
 }

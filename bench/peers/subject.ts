@@ -99,7 +99,7 @@ export class Subject {
       }
     }, MEMORY_PERIOD_MS);
     const before = processorSeconds(pids);
-    const isNode = this.side === "ottla" || this.side === "baseline";
+    const isNode = ["ottla", "baseline", "sendfile"].includes(this.side);
     const loopBefore = isNode ? eventLoopSeconds(pids) : Number.NaN;
     const result = await load().finally(() => clearInterval(timer));
     const loopSeconds = eventLoopSeconds(pids) - loopBefore;

@@ -114,10 +114,16 @@ static void prime(rd_kafka_t *rk, const void *v, size_t n) {
   acked = 0;
 }
 
+static double assigned;
+
 static void *consume(void *arg) {
   long want = *(long *)arg;
   rd_kafka_t *rk = client(RD_KAFKA_CONSUMER, "0");
   rd_kafka_poll_set_consumer(rk);
+  /* The handle keeps the leaders known. Otherwise the lookup of offsets waits 500 ms for its retry. */
+  rd_kafka_topic_new(rk, topic, NULL);
+  count_partitions(rk);
+  assigned = now();
   rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new((int)partitions);
   for (long p = first; p < first + partitions; p++)
     rd_kafka_topic_partition_list_add(l, topic, (int)p)->offset = samples ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
@@ -186,11 +192,9 @@ static int run(int argc, char **argv) {
     return acked == records ? 0 : 1;
   }
   if (!strcmp(mode, "consume")) {
-    rd_kafka_t *rk = client(RD_KAFKA_PRODUCER, "0");
-    count_partitions(rk);
     consume(&records);
     double t = now() - started;
-    printf("{\"mode\":\"consume\",\"records\":%ld,\"seconds\":%.3f,\"recordsPerSecond\":%.0f}\n", seen, t, seen / t);
+    printf("{\"mode\":\"consume\",\"records\":%ld,\"seconds\":%.3f,\"recordsPerSecond\":%.0f,\"wholeSeconds\":%.3f}\n", seen, t, seen / t, now() - assigned);
     return 0;
   }
   if (!strcmp(mode, "latency")) {

@@ -416,6 +416,12 @@ class LogLoader {
     const storedEnd = fold.end;
     const journaled = this.#foldJournaled(fold);
     const { logStartOffset } = this.#head;
+    if (defect === undefined && fold.end < logStartOffset && this.#bases.length > 0) {
+      // Segments are removed in any order, so a crash can leave one that ends below the log start.
+      // It must not hide the journaled batches of an active segment that has no directory yet.
+      await this.#deleteFrom(logStartOffset, true);
+      return this.#verify(whole);
+    }
     const otherEpoch = this.#otherEpoch(fold);
     if (otherEpoch !== undefined) return { type: "damaged", reason: otherEpoch };
     const { journal, marks } = this.#context.directory;

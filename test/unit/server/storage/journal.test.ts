@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { TopicConfig } from "../../../../src/config/topic-config.ts";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../src/core/base/prng.ts";
@@ -281,6 +281,29 @@ describe("recovery", () => {
     await written(logs, 2);
     expect(await offsetsOf(await restart())).toEqual([0, 1]);
   });
+
+  test.each([0, 1, 2])(
+    "deleted segment %i outlasts a crash, and hides no journaled batch",
+    async (base) => {
+      const logs = await start();
+      const log = await logs.open(replica(), { ...TOPIC_CONFIG, segmentBytes: 1 });
+      // Batches of this size go straight to their segments.
+      appendRecords(log, 3, { valueBytes: 70_000 });
+      await log.flush();
+      appendRecords(log, 1);
+      await log.flush();
+      const { files } = memory.ports;
+      const rename = files.rename.bind(files);
+      vi.spyOn(files, "rename").mockImplementation((from, to) =>
+        from.endsWith(`00${base}`) ? new Promise(() => {}) : rename(from, to),
+      );
+      await log.raiseLogStart(3);
+      await memory.ports.timers.sleep(100);
+      expect(segmentsCount()).toBe(1);
+      expect(await offsetsOf(await restart())).toEqual([3]);
+      expect(await offsetsOf(await restart())).toEqual([3]);
+    },
+  );
 
   test("the offline checks read a killed broker's journal", async () => {
     for (const [directory, size] of [

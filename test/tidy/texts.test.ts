@@ -127,6 +127,7 @@ it("error codes and settings named in the docs exist", () => {
   );
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([
+    "check.crcs",
     "admin.password",
     "auto.register.schemas",
     "normalize.schemas",

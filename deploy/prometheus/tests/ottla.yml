@@ -465,7 +465,7 @@ tests:
               cluster: ottla
             exp_annotations:
               summary: "The disk of broker-1:9292 has not responded for 4s"
-              description: "A broker with hung storage asks the controller to fence it."
+              description: "Writes to its partitions wait, unless brokers with faster disks take over."
               runbook: "docs/runbook.md#ottlastoragehangs"
       - eval_time: 3m
         alertname: OttlaStorageHangs

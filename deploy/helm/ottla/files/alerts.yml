@@ -191,7 +191,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} has not responded for {{ $value | humanizeDuration }}"
-          description: A broker with hung storage asks the controller to fence it.
+          description: Writes to its partitions wait, unless brokers with faster disks take over.
           runbook: docs/runbook.md#ottlastoragehangs
       - alert: OttlaSlowDisk
         expr: >-

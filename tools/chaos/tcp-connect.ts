@@ -15,7 +15,7 @@ export function connectStream({ host, port }: PeerAddress): ByteStream {
     },
     write: (chunks) => {
       if (socket.destroyed || socket.writableEnded) return;
-      for (const chunk of chunks) socket.write(chunk);
+      for (const chunk of chunks) socket.write(chunk as Uint8Array);
     },
     pause: () => void socket.pause(),
     resume: () => void socket.resume(),

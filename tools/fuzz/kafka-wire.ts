@@ -116,7 +116,12 @@ export function makeSamples(chance: Prng): Sample[] {
         });
         const told = randomMessage(definition.response, version, chance);
         const body = told as unknown as ResponseInputs[ApiName];
-        const response = encodeResponse({ api, version, correlationId: round, body });
+        const response = encodeResponse({
+          api,
+          version,
+          correlationId: round,
+          body,
+        }) as Uint8Array[];
         out.push({ api, version, part: "request", frame: concatBytes(request).slice(4) });
         out.push({ api, version, part: "response", frame: concatBytes(response).slice(4) });
       }
@@ -153,7 +158,7 @@ function attempt(sample: Sample, frame: Uint8Array, repeat: boolean): Decoded<un
     const read = decodeResponse(api, version, frame);
     if (!read.ok || !repeat) return read;
     const { correlationId, body } = read.value;
-    const chunks = encodeResponse({ api, version, correlationId, body });
+    const chunks = encodeResponse({ api, version, correlationId, body }) as Uint8Array[];
     return mustAgree(read, decodeResponse(api, version, concatBytes(chunks).subarray(4)));
   }
   const header = decodeRequestHeader(frame);

@@ -71,11 +71,12 @@ test("requests that are not complete are cut off, the oldest first, once they fi
   const busy = open("/test/Stream");
   const stalled = [open("/test/Stream"), open("/test/Single")];
   // Never between two messages, and yet what is unfinished of it is the youngest.
-  busy.write(Buffer.concat([message(1_000), message(30_000, 10_000)]));
+  busy.write(Buffer.concat([message(1_000), message(11_000, 10_000)]));
   await until(() => taken === 1);
-  stalled[0]?.write(message(50_000, 40_000));
-  stalled[1]?.write(message(40_000));
-  busy.write(Buffer.concat([Buffer.alloc(20_000), message(60_000, 50_000)]));
+  // Versions of Node interleave concurrent writes differently.
+  await new Promise((written) => stalled[0]?.write(message(50_000, 40_000), written));
+  await new Promise((written) => stalled[1]?.write(message(40_000), written));
+  busy.write(Buffer.concat([Buffer.alloc(1_000), message(60_000, 50_000)]));
   await until(() => stalled[0]?.closed === true);
   expect([taken, cutOffs, busy.closed, stalled[1]?.closed]).toEqual([2, 1, false, false]);
   stalled[1]?.end();

@@ -43,7 +43,7 @@ beforeEach(() => {
     config: { fetchMaxBytes: 1_000_000 },
     fetchSessions: new FetchSessions(memory.ports, 10, 6),
   };
-  const connection = { whenClosed: () => () => undefined };
+  const connection = { stream: {}, whenClosed: () => () => undefined };
   context = {
     onWaiting: () => {},
     broker: broker.as(CALLER),

@@ -134,7 +134,7 @@ export class GuardedBroker {
     const config = { fetchMaxBytes: 1_000_000, requestPartitionsMaxCount: 100 };
     const context = {
       broker: this.as(user),
-      connection: { closed: false, whenClosed: () => () => {} },
+      connection: { closed: false, stream: {}, whenClosed: () => () => {} },
       ports: this.brokers.machine(1).ports,
       server: { config, fetchSessions: this.#fetchSessions, served: [] },
       version,

@@ -5,9 +5,8 @@ export const KAFKA_LISTENER_MUTANTS: readonly Mutant[] = [
   {
     name: "first-batch-left-out",
     file: "src/api/kafka/handlers/records/fetch.ts",
-    find: "records: batches.length === 0 ? EMPTY_BYTES : batches.map(({ bytes }) => bytes),",
-    replace:
-      "records: batches.length < 2 ? EMPTY_BYTES : batches.slice(1).map(({ bytes }) => bytes),",
+    find: "visibleBatches(batches).map(",
+    replace: "visibleBatches(batches).slice(1).map(",
     scenario: "kafka-listener",
     seeds: "cluster",
   },

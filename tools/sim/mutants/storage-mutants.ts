@@ -5,8 +5,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "acknowledged-before-fsync",
     file: "src/server/storage/log/write/log-writer.ts",
-    find: "store.write(operations, { sync }),",
-    replace: "store.write(operations, { sync: false }),",
+    find: "operations, { sync, create: true });",
+    replace: "operations, { sync: false, create: true });",
     scenario: "power-loss-everywhere",
     seeds: "cluster",
   },
@@ -165,8 +165,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "journal-released-before-fsync",
     file: "src/server/storage/log/write/log-writer.ts",
-    find: "store.write(operations, { sync }),",
-    replace: "store.write(operations, { sync: sync && run.length > 0 }),",
+    find: "operations, { sync, create: true });",
+    replace: "operations, { sync: sync && run.length > 0, create: true });",
     scenario: "journal-fills-up",
     seeds: "log",
   },

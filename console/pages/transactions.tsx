@@ -48,6 +48,7 @@ function State({ transaction: { state } }: { transaction: Transaction }): VNode 
 const COLUMNS: readonly Column<Transaction>[] = [
   {
     title: "Transactional id",
+    wrap: true,
     sort: (row) => row.transactionalId,
     cell: (row) => <a href={detailHref(row)}>{shownId(row.transactionalId)}</a>,
   },

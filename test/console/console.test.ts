@@ -517,6 +517,16 @@ describe("groups", () => {
     expect((await admin.listGroups()).map(({ groupId }) => groupId)).not.toContain(id);
   });
 
+  it("shows a long id in full on a phone", async () => {
+    const id = "eu-central.warehouse-replenishment-service.v2";
+    await admin.alterGroupOffsets(id, [{ topic: "payments", partition: 0, offset: 0 }]);
+    await page.setViewportSize(PHONE);
+    await open("groups?search=replenishment");
+    await link(id).waitFor();
+    expect(await clipped("td, .wrapped")).toEqual([]);
+    await admin.deleteGroups([id]);
+  });
+
   it("pages through a long list", async () => {
     const offsets = [{ topic: "payments", partition: 0, offset: 0 }];
     await Promise.all(

@@ -26,6 +26,7 @@ export function GroupTable(props: { page: GroupPage; lagTitle?: string }): VNode
         columns={[
           {
             title: "Group",
+            wrap: true,
             sort: (row) => row.groupId,
             cell: ({ groupId }) => (
               <a href={groupHref(groupId)} title={groupId}>

@@ -16,6 +16,7 @@ import { QueueView } from "./queue.tsx";
 const COLUMNS: readonly Column<GroupSummary>[] = [
   {
     title: "Queue",
+    wrap: true,
     sort: (row) => row.groupId,
     cell: ({ groupId }) => (
       <a href={queueHref(groupId)} title={groupId}>

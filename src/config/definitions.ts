@@ -298,7 +298,7 @@ function parseLine(scope: ConfigScope, line: string): ConfigDefinition {
     documentation:
       difference === undefined
         ? documentation
-        : `${documentation} Kafka's default is ${kafkaDefault ?? "none"}: ${difference.reason}`,
+        : `${documentation} Kafka's default is ${kafkaDefault ?? "none"}. Ottla's differs because ${difference.reason}`,
   };
   assert(
     definition.defaultValue === null || accepts(definition, definition.defaultValue),

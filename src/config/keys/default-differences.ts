@@ -4,7 +4,7 @@ export const DEFAULT_DIFFERENCES: Readonly<
 > = {
   "log.flush.interval.messages": {
     value: "1",
-    reason: "acknowledged records are on the disks of the ISR, not only in memory.",
+    reason: "acknowledged records must survive a power loss.",
   },
   "min.insync.replicas": {
     value: "2",
@@ -13,7 +13,7 @@ export const DEFAULT_DIFFERENCES: Readonly<
   "default.replication.factor": {
     value: "3",
     reason:
-      "topics survive the loss of a machine by default; the default is capped at the number of registered brokers.",
+      "topics should survive the loss of a machine. It is capped at the number of registered brokers.",
   },
   "auto.create.topics.enable": {
     value: "false",
@@ -31,11 +31,11 @@ export const DEFAULT_DIFFERENCES: Readonly<
   },
   "group.consumer.min.heartbeat.interval.ms": {
     value: "500",
-    reason: "a group may choose a short interval, which makes its rebalances faster.",
+    reason: "a short interval makes a group's rebalances faster.",
   },
   "group.share.min.heartbeat.interval.ms": {
     value: "500",
-    reason: "a group may choose a short interval, so that its members get new partitions sooner.",
+    reason: "a short interval gives members new partitions sooner.",
   },
   "socket.listen.backlog.size": {
     value: "1024",
@@ -55,7 +55,7 @@ export const DEFAULT_DIFFERENCES: Readonly<
   },
   "broker.session.timeout.ms": {
     value: "2000",
-    reason: "a frozen broker's partitions have a new leader within 3 s.",
+    reason: "a frozen broker's partitions should have a new leader within 3 s.",
   },
   "log.dir": {
     value: null,

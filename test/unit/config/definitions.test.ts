@@ -46,7 +46,9 @@ describe("the tables", () => {
   it("say Kafka's default and the reason where Ottla differs", () => {
     const flush = TOPIC_CONFIG_KEYS.get("flush.messages");
     expect(flush?.defaultValue).toBe("1");
-    expect(flush?.documentation).toContain("Kafka's default is 9223372036854775807: ");
+    expect(flush?.documentation).toContain(
+      "Kafka's default is 9223372036854775807. Ottla's differs because acknowledged records",
+    );
   });
 });
 

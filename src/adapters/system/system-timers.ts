@@ -1,5 +1,6 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Timer, Timers } from "../../ports/clock.ts";
+import { onAbort } from "./on-abort.ts";
 
 /** Node fires a longer timer at once, so longer delays are split into several timers. */
 const SET_MS_MAX = 2 ** 31 - 1;
@@ -40,16 +41,16 @@ export const systemTimers: Timers = {
   },
   sleep(delayMs, signal): Promise<void> {
     return new Promise((resolve, reject) => {
-      const onAbort = (): void => {
+      const abort = (): void => {
         timer.cancel();
         reject(new OttlaError("ABORTED", "the wait was aborted", { cause: signal?.reason }));
       };
       const timer = after(delayMs, () => {
-        signal?.removeEventListener("abort", onAbort);
+        forget?.();
         resolve();
       });
-      if (signal?.aborted === true) onAbort();
-      else signal?.addEventListener("abort", onAbort, { once: true });
+      const forget = signal?.aborted === false ? onAbort(signal, abort) : undefined;
+      if (signal?.aborted === true) abort();
     });
   },
   yield: () => new Promise((resolve) => setImmediate(resolve)),

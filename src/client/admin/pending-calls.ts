@@ -1,6 +1,7 @@
 /** Tracks an admin client's calls in progress, so that `close` can wait for them and end them. */
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { onAbort } from "../abort.ts";
 
 export class PendingCalls {
   readonly #calls = new Map<Promise<unknown>, (error: OttlaError) => void>();

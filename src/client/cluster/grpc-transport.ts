@@ -1,9 +1,9 @@
 /** The transport over gRPC: one channel for each broker, all calls and streams on it. */
 import { Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { onAbort } from "../abort.ts";
 import { abortedError, isDenied } from "../errors.ts";
 import { clientSecurity, type SecurityOptions } from "../security.ts";
 import { ChannelSecurity, type SharedSecurity } from "./channel-security.ts";

@@ -1,6 +1,7 @@
 /** Reports failed messages to the application's `onError`, and pauses or skips them. */
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { onAbort } from "../abort.ts";
 import { isPromiseLike } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { DeserializationError } from "./core/messages.ts";

@@ -3,8 +3,10 @@
  * output of some input and the offsets after it. The loop ends a transaction before a revocation,
  * fences it with the group's generation, and continues after an abort that the data did not cause.
  */
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { abortable, onAbort } from "../abort.ts";
+import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";

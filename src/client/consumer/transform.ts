@@ -2,7 +2,7 @@
  * `Consumer.transform`: consume, transform and produce exactly once. Each transaction holds the
  * output of some messages and the offsets after them. If it aborts, the consumer rewinds.
  */
-import { onAbort } from "../abort.ts";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { Producer } from "../producer/producer.ts";
 import { invalid } from "./arguments.ts";
 import type { Message } from "./core/messages.ts";

@@ -1,7 +1,9 @@
 /** Promises for batch outcomes, and sends that wait for memory or metadata. */
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
-import { abortable, onAbort } from "../abort.ts";
+import { abortable } from "../abort.ts";
 import { abortedError } from "../errors.ts";
 import type { ProducerBatch } from "./core/producer-batch.ts";
 import type { SendJob } from "./core/send-queue.ts";

@@ -1,5 +1,7 @@
 /** The public API of share groups: a job queue on topics. */
-import { abortable, onAbort } from "../abort.ts";
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
+import { abortable } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";

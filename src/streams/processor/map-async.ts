@@ -1,5 +1,5 @@
 /** Overlaps the calls for different keys, and emits their results in the order of the input. */
-import { onAbort } from "../../client/abort.ts";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { abortedError } from "../../client/errors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Timers } from "../../ports/clock.ts";

@@ -3,7 +3,9 @@
  * `GET <advertisedUrl>?store=&key=&fromMs=&toMs=`, and its answer is `{ "answer" }`. Key and answer are
  * base64url. 503 means that the instance does not run the key's task. It never forwards again.
  */
-import { abortable, onAbort } from "../../client/abort.ts";
+
+import { onAbort } from "../../adapters/system/on-abort.ts";
+import { abortable } from "../../client/abort.ts";
 import { invalidArgument } from "../../client/arguments.ts";
 import { errorMessage } from "../../client/consumer/dead-letters.ts";
 import { closedError } from "../../client/errors.ts";

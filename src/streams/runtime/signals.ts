@@ -1,6 +1,6 @@
 /** Cancels concurrent work. */
 import { setMaxListeners } from "node:events";
-import { onAbort } from "../../client/abort.ts";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { abortedError } from "../../client/errors.ts";
 
 /** For a signal that each query, topic or store waits on. Node would warn of a leak above ten. */

@@ -1,5 +1,5 @@
 /** The tasks of one instance. It follows the group's assignment, and chooses the next task to run. */
-import { onAbort } from "../../client/abort.ts";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import { FEED_WINDOW_BYTES } from "../../client/consumer/partition-feed.ts";
 import type { TopicPartition } from "../../client/consumer/types.ts";

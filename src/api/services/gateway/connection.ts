@@ -1,6 +1,6 @@
 /** The SDK's connection to a broker, over the gateway channel and on behalf of a caller. */
 
-import { onAbort } from "../../../client/abort.ts";
+import { onAbort } from "../../../adapters/system/on-abort.ts";
 import type {
   Calls,
   FetchRequest,

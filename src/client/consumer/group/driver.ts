@@ -3,9 +3,10 @@
  * to the coordinator session, the rebalance steps, the topic watch and a timer.
  */
 
+import { onAbort } from "../../../adapters/system/on-abort.ts";
 import type { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, uuidFrom } from "../../../core/model/ids.ts";
-import { abortable, onAbort } from "../../abort.ts";
+import { abortable } from "../../abort.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { closedError } from "../../errors.ts";
 import { GroupEvents } from "../../observability/group-events.ts";

@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { createNodePorts } from "../../../../src/adapters/node-ports.ts";
 import { systemTimers } from "../../../../src/adapters/system/system-timers.ts";
@@ -27,6 +28,23 @@ describe("Node's timers", () => {
     expect(runs).toEqual(["once", "often", "often"]);
     often.cancel();
     expect(vi.getTimerCount()).toBe(0);
+  });
+
+  // Node warns of a leak above ten listeners, and a client has one sleep for each lost broker.
+  test("sleeps share one listener on their signal, and remove it", async () => {
+    const stop = new AbortController();
+    const sleeps = (delayMs) =>
+      Array.from({ length: 20 }, () => systemTimers.sleep(delayMs, stop.signal));
+    const short = sleeps(1);
+    expect(getEventListeners(stop.signal, "abort")).toHaveLength(1);
+    await Promise.all(short);
+    expect(getEventListeners(stop.signal, "abort")).toEqual([]);
+
+    const long = sleeps(3_600_000);
+    await systemTimers.sleep(1, stop.signal);
+    stop.abort();
+    const codes = [...long, ...sleeps(1)].map((sleep) => sleep.catch(({ code }) => code));
+    expect(await Promise.all(codes)).toEqual(Array(40).fill("ABORTED"));
   });
 });
 

@@ -6,10 +6,11 @@ import {
   reportReceivedAsDurable,
   withBug,
 } from "../../tools/sim/mutants/planted-bugs.ts";
-import { hasFeatures, runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
+import { runSimulation } from "../../tools/sim/simulations/cluster-simulation.ts";
+import { FEATURE_NAMES, seedsWith } from "../../tools/sim/simulations/features.ts";
 import { runSeeds } from "../support/seeds.ts";
 
-// Whole clusters of production brokers on virtual time. `npm run test:seeds` runs many more seeds.
+// Whole clusters of production brokers on virtual time. `npm run sim` runs many more seeds.
 // To replay one: `npm run sim -- --seed N --verbose`.
 
 test("4 seeds pass", async () => {
@@ -20,33 +21,22 @@ test("4 seeds pass", async () => {
   expect(result.faultsCount).toBeGreaterThan(10);
 });
 
-test("two runs of one seed take the same course", async () => {
-  for (const seed of [2, 71, 82]) {
-    const first = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
-    const second = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
-    expect(second.traceHash).toBe(first.traceHash);
-    expect(second.eventsCount).toBe(first.eventsCount);
-  }
+test("two runs of a seed with every feature take the same course", async () => {
+  const seed = seedsWith(1, FEATURE_NAMES)();
+  const first = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
+  const second = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
+  expect(first.failure).toBeUndefined();
+  expect(first.features).toEqual(FEATURE_NAMES);
+  expect(second.traceHash).toBe(first.traceHash);
+  expect(second.eventsCount).toBe(first.eventsCount);
 });
 
-test("what a seed is said to have is what its run has", async () => {
-  const said: boolean[] = [];
-  const seen: boolean[] = [];
-  for (let seed = 1; seed <= 8; seed++) {
-    const { history } = await runSimulation({ seed, startBroker, faultsMs: 0 });
-    said.push(hasFeatures(seed, ["groups"]));
-    expect(hasFeatures(seed, [], ["groups"])).toBe(!said.at(-1));
-    seen.push(JSON.stringify(history).includes('"group-1"'));
-  }
-  expect(said).toEqual(seen);
-  expect(new Set(said).size).toBe(2);
-});
-
-/** Invariants that a broker with the bug was found to break, by the seeds up to `seeds`. */
+/** Invariants that a broker with the bug was found to break, in so many seeds without features. */
 async function found(bug: PlantedBug, seeds: number, pattern: RegExp): Promise<readonly string[]> {
-  for (let seed = 1; seed <= seeds; seed++) {
+  const nextSeed = seedsWith(1, [], FEATURE_NAMES);
+  for (let left = seeds; left > 0; left--) {
     const { failure } = await runSimulation({
-      seed,
+      seed: nextSeed(),
       startBroker: withBug(startBroker, bug),
       faults: ["power-loss", "power-loss-all", "crash"],
     });

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { EXIT, runCommand } from "../../../tools/sim/runner/program.ts";
+import { FEATURES } from "../../../tools/sim/simulations/features.ts";
 
 // Wrong usage: a clear message, exit code 2, and nothing is run.
 
@@ -31,7 +32,6 @@ test.each([
   [["--seed", "-1"], "integer from 0 to 4294967295"],
   [["--seed", "one"], "integer from 0"],
   [["--seeds", "0"], "integer from 1"],
-  [["--seeds", "10", "--from", "4294967290"], "seeds end at 4294967295"],
   [["--minutes", "0"], "above 0"],
   [["--seed", "1", "--seeds", "2"], "cannot be used with"],
   [["--quorum", "--log"], "cannot be used with"],
@@ -42,6 +42,10 @@ test.each([
   [["--faults", "crash,earthquake"], 'fault "earthquake" is neither a class (process'],
   [["--with", "groups,streams"], '"streams" is none of groups, new-groups'],
   [["--with", "groups,light", "--without", "light"], "no seed is with and without light"],
+  [
+    ["--with", "transforms", "--without", "transactions"],
+    "no seed has transforms without transactions",
+  ],
   [["--with", "groups", "--raft"], "cannot be used with"],
   [["--scenario", "no-such-story"], "no such scenario"],
   [["--plan", "/no/such/file"], "cannot be read"],
@@ -70,7 +74,9 @@ test.each([
   expect(said).toContain(message);
 });
 
-test("help is no mistake", async () => {
-  vi.spyOn(process.stdout, "write").mockReturnValue(true);
+test("the help describes every feature", async () => {
+  const write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   expect(await runCommand(["--help"])).toBe(EXIT.HELD);
+  const help = write.mock.calls.join("");
+  for (const { description } of Object.values(FEATURES)) expect(help).toContain(description);
 });

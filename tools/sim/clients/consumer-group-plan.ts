@@ -1,9 +1,6 @@
 /** Which members of a run speak the consumer group protocol (KIP-848), and how brokers serve them. */
 import type { Prng } from "../../../src/core/base/prng.ts";
 
-/** Seeds from here on have Kafka 4's groups. */
-export const FIRST_GROUP_SEED = 4_200_000_000;
-
 export interface ConsumerProtocolPlan {
   /**
    * Which of the SDK's processes use the protocol. `random`: each with even odds. `migrating`: all

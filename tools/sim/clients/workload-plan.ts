@@ -6,12 +6,14 @@
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../src/client/index.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
 import type { Acks } from "../../history/format.ts";
+import type { Features } from "../simulations/features.ts";
 import type { ClientProtocol } from "./client-types.ts";
 import {
   type ConsumerProtocolPlan,
   drawConsumerProperties,
   drawConsumerProtocol,
 } from "./consumer-group-plan.ts";
+import { withTiering } from "./tiered-plan.ts";
 import { drawTransactions, type TransactionsPlan } from "./transactions/transaction-plan.ts";
 
 export interface ProducerPlan {
@@ -77,20 +79,24 @@ export interface AdminPlan {
   readonly grows: boolean;
 }
 
+export type TopicConfigs = Readonly<Record<string, string>>;
+
 export interface WorkloadPlan {
   readonly topics: readonly {
     readonly name: string;
     readonly partitionsCount: number;
-    readonly configs: Readonly<Record<string, string>>;
+    readonly configs: TopicConfigs;
     /** As `PermanentTopic.keysCount`. */
     readonly keysCount: number | undefined;
   }[];
+  /** For the topics that features add: jobs, dead letters, scheduled and transformed records. */
+  readonly sideConfigs: TopicConfigs;
   /** Of all producers together, about. */
   readonly recordsPerSecond: number;
   readonly producers: readonly ProducerPlan[];
   readonly consumers: readonly ConsumerPlan[];
   readonly groups: readonly GroupPlan[];
-  /** Brokers listen for Kafka's protocol, and some of the clients speak it. */
+  /** Brokers listen for Kafka's protocol. */
   readonly kafkaListener: boolean;
   /** Whether the offsets topic is compacted early. */
   readonly compactsOffsets: boolean;
@@ -113,22 +119,29 @@ export interface WorkloadPlan {
   readonly transactions?: TransactionsPlan;
 }
 
-type Unplaced = Omit<WorkloadPlan, "consumers" | "relaxed" | "groupsAge"> & {
-  readonly consumers: readonly Omit<ConsumerPlan, "besideBroker">[];
-};
-
 /** How often coordinators look for old offsets, where groups age. */
 export const EXPIRY_CHECK_MS = 1_000;
-/** Records a second over all producers, about. */
-export const RECORDS_PER_SECOND = [15, 60, 150] as const;
 
-export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
-  const topicsCount = prng.chance(1, 4) ? 2 : 1;
-  const admin = prng.chance(1, 2) ? drawAdmin(prng.fork("admin")) : undefined;
+export function drawWorkload(prng: Prng, features: Features, minIsr: number): WorkloadPlan {
+  let plan = drawClients(prng.fork("clients"), features, minIsr);
+  if (features.has("transactions"))
+    plan = withTransactions(plan, prng.fork("transactions"), features);
+  if (features.has("new-groups")) plan = withConsumerProtocol(plan, prng.fork("new groups"));
+  if (features.has("tiered")) plan = withTiering(plan, prng.fork("tiering"));
+  return plan;
+}
+
+function drawClients(prng: Prng, features: Features, minIsr: number): WorkloadPlan {
+  const admin = features.has("admin") ? drawAdmin(prng.fork("admin")) : undefined;
   const compaction = prng.fork("compaction");
   const segments = prng.fork("segments");
-  const isCompacted = compaction.chance(1, 3);
-  const topics = ["orders", "payments"].slice(0, topicsCount).map((name) => {
+  const isCompacted = features.has("compaction");
+  // A compacted topic cannot be tiered, so a run with both features has one topic of each kind.
+  const hasBothKinds = isCompacted && features.has("tiered");
+  const topicsCount = hasBothKinds || prng.chance(1, 4) ? 2 : 1;
+  const compactedIndex = compaction.below(topicsCount);
+  const compactsAll = !hasBothKinds && compaction.chance(1, 2);
+  const topics = ["orders", "payments"].slice(0, topicsCount).map((name, index) => {
     const partitionsCount = prng.between(1, 4);
     const configs = {
       "min.insync.replicas": String(minIsr),
@@ -138,7 +151,7 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
         ? { "internal.segment.bytes": String(segments.pick([800, 3_000])) }
         : {}),
     };
-    if (!isCompacted || compaction.chance(1, 4)) {
+    if (!isCompacted || (index !== compactedIndex && !compactsAll)) {
       return { name, partitionsCount, configs, keysCount: undefined };
     }
     const keysCount = compaction.pick([1, 4, 20]);
@@ -150,16 +163,19 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
     };
   });
   const grouping = prng.fork("groups");
-  const groups = grouping.chance(1, 3) ? drawGroups(grouping) : [];
-  // The label is part of the seed: renaming it would change every run.
-  const protocols = prng.fork("doors");
-  const kafkaListener = protocols.chance(1, 3);
+  const groups = features.has("groups") ? drawGroups(grouping) : [];
+  const protocols = prng.fork("protocols");
+  const kafkaListener = features.has("kafka");
   const protocolOf = (): ClientProtocol =>
     kafkaListener && protocols.chance(1, 2) ? "kafka" : "grpc";
   const producersCount = prng.between(1, 4);
-  const perSecond = prng.pick(RECORDS_PER_SECOND);
-  const plan: Unplaced = {
+  const perSecond = features.has("light") ? 15 : prng.pick([60, 150]);
+  const hasRacks = prng.chance(1, 3);
+  // A cleaner keeps nothing for producers that have expired, which P20 does not know of.
+  const groupsAge = prng.chance(1, 2) && groups.length > 0 && !isCompacted;
+  return {
     topics,
+    sideConfigs: { "min.insync.replicas": "2" },
     recordsPerSecond: perSecond,
     producers: Array.from({ length: producersCount }, (_, index) =>
       drawProducer(prng.fork(`producer ${index}`), index, perSecond / producersCount),
@@ -171,6 +187,7 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
       // Where nothing may be deleted nobody is ever out of range: a reset would be seen as a skip.
       autoOffsetReset: admin?.deletes === true ? "none" : prng.pick(["none", "earliest", "latest"]),
       protocol: protocolOf(),
+      besideBroker: hasRacks ? prng.between(1, 3) : 0,
     })),
     admin: admin === undefined ? undefined : { ...admin, protocol: protocolOf() },
     groups: groups.map((each) => ({
@@ -184,33 +201,23 @@ export function drawWorkload(prng: Prng, minIsr: number): WorkloadPlan {
     properties: {
       ...(isCompacted || groups.length > 0 ? drawCleaner(compaction) : {}),
       ...(groups.length > 0 ? drawCoordinator(grouping) : {}),
+      ...(groupsAge ? EXPIRING : {}),
     },
     crashMs: prng.pick([0, 0, 4_000, 15_000]),
     breakMs: prng.pick([0, 0, 800, 5_000]),
-    moveMs: prng.pick([0, 0, 700, 3_000]),
+    moveMs: features.has("reassignments") ? prng.pick([700, 3_000]) : 0,
+    relaxed: prng.chance(1, 8),
+    groupsAge,
   };
-  // Drawn last: seeds in which nobody has a place stay what they were.
-  const places = prng.fork("places");
-  const placed = places.chance(1, 3);
-  const consumers = plan.consumers.map((each) => ({
-    ...each,
-    besideBroker: placed ? places.between(1, 3) : 0,
-  }));
-  const relaxed = prng.fork("relaxed").chance(1, 8);
-  // A cleaner keeps nothing for producers that have expired, which P20 does not know of.
-  const groupsAge = prng.fork("age").chance(1, 3) && groups.length > 0 && !isCompacted;
-  const properties = { ...plan.properties, ...(groupsAge ? EXPIRING : {}) };
-  return { ...plan, consumers, groupsAge, properties, relaxed };
 }
 
 /** Adds transactional clients to a plan, and the listener and the coordinators that they need. */
-export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
-  const transactions = drawTransactions(prng);
+function withTransactions(plan: WorkloadPlan, prng: Prng, features: Features): WorkloadPlan {
+  const transactions = drawTransactions(prng, features);
   // The transformers' group has no members at the end, and its offsets must stay.
   const transforms = transactions.transformers.length > 0;
   const consumers = plan.consumers.map((each, index) => ({
     ...each,
-    protocol: prng.pick(["kafka", "grpc"] as const),
     readsUncommitted: index > 0 && prng.chance(1, 3),
   }));
   const properties = {
@@ -227,22 +234,16 @@ export function withTransactions(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
     transactions,
     properties,
     compactsOffsets,
-    kafkaListener: true,
+    // The transformers' final offsets are read with Kafka's protocol.
+    kafkaListener: plan.kafkaListener || transforms,
     groupsAge: plan.groupsAge && !transforms,
   };
 }
 
-/** Gives a plan groups if it has none, and lets the SDK's members use the consumer protocol. */
-export function withConsumerProtocol(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
+/** Lets the SDK's members use the consumer protocol. */
+function withConsumerProtocol(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
   const { admin, transactions } = plan;
-  const classic =
-    plan.groups.length > 0
-      ? plan.groups
-      : drawGroups(prng).map((each) => ({
-          ...each,
-          kafkaCount: plan.kafkaListener ? prng.below(2) : 0,
-        }));
-  const groups = classic.map((each) => ({
+  const groups = plan.groups.map((each) => ({
     ...each,
     kafkaCount: Math.min(each.kafkaCount, each.membersCount - 1),
     consumerProtocol: drawConsumerProtocol(prng),
@@ -255,12 +256,9 @@ export function withConsumerProtocol(plan: WorkloadPlan, prng: Prng): WorkloadPl
     groups,
     ...(transactions && { transactions: { ...transactions, transformers } }),
     admin: admin && { ...admin, grows: prng.chance(2, 3) },
-    compactsOffsets: prng.chance(1, 2),
     // O4 reads only the records of classic groups.
     groupsAge: false,
     properties: {
-      ...drawCleaner(prng),
-      ...drawCoordinator(prng),
       ...plan.properties,
       ...drawConsumerProperties(prng),
       "offsets.retention.check.interval.ms": "600000",

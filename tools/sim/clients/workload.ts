@@ -14,6 +14,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { kafkaServers } from "../cluster/cluster-config.ts";
 import { whatIsUnassigned } from "../invariants/groups/g14-consumer-group-log.ts";
 import { coordinatorLogs, offsetsRecords } from "../observers/logs/offsets-log.ts";
+import { tieredBatches } from "../observers/logs/whole-logs.ts";
 import { keyByName, partitionByKey } from "../observers/run-context.ts";
 import { type ClientInstance, ClientMachine } from "./client-process.ts";
 import { type ClientShared, historyKey, type PermanentTopic } from "./client-shared.ts";
@@ -305,7 +306,11 @@ export class Workload {
         for (const [partition, { leader }] of partitions.entries()) {
           const place = { topic, partition };
           const node = this.#cluster.nodeOf(leader);
-          const end = this.#cluster.logs.log(node, partitionKey(topicId, partition))?.endOffset;
+          const key = partitionKey(topicId, partition);
+          const last =
+            this.#cluster.logs.log(node, key)?.batches.at(-1) ??
+            tieredBatches(this.#cluster, key).at(-1);
+          const end = last?.endOffset;
           const has = this.#ledger.end(groupId, place);
           if (!this.#ledger.isWhole(topic) || has >= (end ?? 0)) continue;
           return `${groupId} has ${has} of ${end} of ${topic}-${partition}`;
@@ -318,7 +323,7 @@ export class Workload {
   /** The topic that only transformers write to, if there are any. */
   get #outputs(): readonly (PermanentTopic & { readonly configs: Record<string, string> })[] {
     if ((this.#plan.transactions?.transformers.length ?? 0) === 0) return [];
-    const configs = { "min.insync.replicas": "2" };
+    const configs = this.#plan.sideConfigs;
     return [
       { name: OUTPUT_TOPIC, partitionsCount: OUTPUT_PARTITIONS, keysCount: undefined, configs },
     ];
@@ -333,7 +338,8 @@ export class Workload {
     const leader = this.#cluster.nodeOf(partitionByKey(image, key)?.leader ?? -1);
     const leading = logs.replicas(key).filter((log) => log.node === leader && log.at(offset));
     const asked = leading.length > 0 ? leading : logs.replicas(key);
-    return Math.max(offset, ...asked.map((log) => transactions.nextReadable(log, offset)));
+    const tiered = tieredBatches(this.#cluster, key);
+    return Math.max(offset, ...asked.map((log) => transactions.nextReadable(log, offset, tiered)));
   }
 
   #freezeTransactorLater(meanMs: number): void {

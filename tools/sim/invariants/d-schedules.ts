@@ -5,7 +5,7 @@ import { decodeRecords } from "../../../src/core/record/records.ts";
 import { WALL_EPOCH_MS } from "../../../src/simulation/world/machine-clock.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ObservedBatch } from "../observers/logs/observed-batch.ts";
-import { leaderLogs } from "./groups/q-share-records.ts";
+import { wholeLogs } from "../observers/logs/whole-logs.ts";
 
 /** `open`: the client does not know whether the record is pending. */
 export type Fate = "open" | "must arrive" | "must not arrive";
@@ -68,7 +68,7 @@ export class ScheduleLedger {
 
   /** In the order of each partition. */
   delivered(): string[] {
-    return leaderLogs(this.#cluster, this.#topic).flatMap(({ batches }) =>
+    return wholeLogs(this.#cluster, this.#topic).flatMap(({ batches }) =>
       batches.flatMap(valuesOf),
     );
   }
@@ -122,7 +122,7 @@ export class ScheduleLedger {
   }
 }
 
-function valuesOf({ bytes }: ObservedBatch): string[] {
+function valuesOf({ bytes }: Pick<ObservedBatch, "bytes">): string[] {
   const header = readBatchHeader(bytes);
   return decodeRecords(header, recordsSection({ header, bytes })).flatMap(({ value }) =>
     value === null ? [] : [text(value)],

@@ -2,14 +2,9 @@
 
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { integer } from "../../../src/cli/arguments.ts";
-import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
-import { FIRST_JOB_SEED } from "../clients/programs/job-workload.ts";
-import { FIRST_SCHEDULE_SEED } from "../clients/programs/schedule-workload.ts";
-import { FIRST_TIERED_SEED } from "../clients/tiered-plan.ts";
-import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
 import { faultsNamed } from "../faults/catalogue.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
-import { FEATURES, type Feature, hasFeatures } from "../simulations/cluster-simulation.ts";
+import { FEATURE_NAMES, FEATURES, type Feature, seedsWith } from "../simulations/features.ts";
 import { playAll, shrinkFailure, TRACES_DIFFER } from "./campaign.ts";
 import { currentCommit } from "./commit.ts";
 import type { Job, Kind } from "./job.ts";
@@ -21,16 +16,6 @@ import { Tally } from "./tally.ts";
 
 export const EXIT = { HELD: 0, FAILED: 1, USAGE: 2, UNKNOWN: 3 } as const;
 
-/** Earlier seeds lack these features, so that they keep their course. */
-const FIRST_SEEDS: Readonly<Record<string, number>> = {
-  transactions: FIRST_TRANSACTION_SEED,
-  transforms: FIRST_TRANSACTION_SEED,
-  "new-groups": FIRST_GROUP_SEED,
-  queues: FIRST_GROUP_SEED,
-  jobs: FIRST_JOB_SEED,
-  schedules: FIRST_SCHEDULE_SEED,
-  tiered: FIRST_TIERED_SEED,
-};
 const SEED_MAX = 0xffff_ffff;
 const DURATION_MS = 30_000;
 const TWICE_EVERY = 100;
@@ -45,7 +30,6 @@ const SHRINKS_MAX = 3;
 /** CPU time limit of one run: a base, plus an amount per virtual second of faults. */
 const LIMIT_SECONDS = 60;
 const LIMIT_PER_VIRTUAL_SECOND = 1;
-const FEATURE_NAMES = Object.keys(FEATURES).join(", ");
 
 interface Options {
   readonly seed?: number;
@@ -84,7 +68,12 @@ function featureNames(text: string): readonly Feature[] {
   const names = text.split(",").map((name) => name.trim());
   const unknown = names.find((name) => !Object.hasOwn(FEATURES, name));
   if (unknown === undefined) return names as Feature[];
-  throw new InvalidArgumentError(`"${unknown}" is none of ${FEATURE_NAMES}.`);
+  throw new InvalidArgumentError(`"${unknown}" is none of ${FEATURE_NAMES.join(", ")}.`);
+}
+
+function featureLine(name: Feature): string {
+  const { description, needs } = FEATURES[name];
+  return `  ${name.padEnd(15)}${description}${needs === undefined ? "" : ` (needs ${needs})`}`;
 }
 
 function minutesOf(text: string): number {
@@ -148,7 +137,7 @@ function makeProgram(): Command {
       ).argParser(faultNames),
     )
     .addOption(
-      new Option("--with <list>", `run only seeds with all of these features: ${FEATURE_NAMES}`)
+      new Option("--with <list>", "run only seeds with all of these features")
         .argParser(featureNames)
         .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
     )
@@ -186,11 +175,14 @@ function makeProgram(): Command {
     .addHelpText(
       "after",
       `
+Features:
+${FEATURE_NAMES.map(featureLine).join("\n")}
+
 Examples:
   $ npm run sim -- --seed 4711 --verbose
   $ npm run sim -- --seeds 1000 --from 1 --workers 2
   $ npm run sim -- --minutes 10 --faults network,disk
-  $ npm run sim -- --seeds 100 --with groups,compaction
+  $ npm run sim -- --seeds 100 --with tiered,queues,schedules
   $ npm run sim -- --scenario all
   $ npm run sim -- --scale --brokers 100   (see --scale --help)
 
@@ -246,19 +238,10 @@ function jobsOf(options: Options): Jobs {
   const kind: Kind =
     (["quorum", "raft", "log"] as const).find((part) => options[part] === true) ?? "cluster";
   const durationMs = options.durationMs ?? DURATION_MS;
-  const { faults } = options;
-  const { minutes, with: features = [], without = [] } = options;
-  const both = features.find((feature) => without.includes(feature));
-  if (both !== undefined) throw new RangeError(`no seed is with and without ${both}`);
-  const isPicked = features.length + without.length > 0;
-  let seed = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
-  const firstSeed = Math.max(0, ...features.map((feature) => FIRST_SEEDS[feature] ?? 0));
-  if (seed < firstSeed) seed = firstSeed + (seed % (SEED_MAX - firstSeed));
-  const nextJob = (): Job | undefined => {
-    while (seed <= SEED_MAX && isPicked && !hasFeatures(seed, features, without)) seed++;
-    if (seed > SEED_MAX) return undefined;
-    return { kind, seed: seed++, durationMs, ...(faults === undefined ? {} : { faults }) };
-  };
+  const { faults, minutes } = options;
+  const from = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);
+  const nextSeed = seedsWith(from, options.with ?? [], options.without);
+  const nextJob = (): Job => ({ kind, seed: nextSeed(), durationMs, ...(faults && { faults }) });
   const common = { virtualMs: durationMs };
   if (minutes !== undefined) {
     const endMs = Date.now() + minutes * 60_000;
@@ -266,9 +249,6 @@ function jobsOf(options: Options): Jobs {
     return { ...common, next, total: Math.ceil(minutes * 60), unit: "s" };
   }
   const count = options.seeds ?? 1;
-  if (seed + count - 1 > SEED_MAX) {
-    throw new RangeError(`seeds end at ${SEED_MAX}, and ${count} from ${seed} go beyond`);
-  }
   let given = 0;
   const next = (): Job | undefined => (given++ < count ? nextJob() : undefined);
   return { ...common, next, total: count, unit: "runs" };

@@ -44,16 +44,19 @@ export function failureOf(options: {
     `FAILED   ${nameOf(job)} at commit ${commit}`,
     `violates ${failure.invariant}`,
     ...detail.split("\n").map((line) => `         ${line}`),
+    ...(result.features === undefined ? [] : [`features ${result.features.join(", ") || "none"}`]),
     `repeat   ${commandOf(job)}`,
   ];
 }
 
 export function summaryOf(tally: Tally, commit: string): string[] {
-  const { runsCount, heldCount, twiceCount, failed, unknown } = tally;
+  const { runsCount, heldCount, twiceCount, failed, unknown, missingPairs } = tally;
   const lines = [
     `${heldCount} of ${runsCount} runs hold, ${failed.length} failed, ${unknown.length} unknown, ${twiceCount} made twice with equal traces; commit ${commit}`,
     `${(tally.virtualMs / 3_600_000).toFixed(2)} h virtual, ${tally.speed.toFixed(0)} virtual seconds per core second, ${tally.eventsCount} events, ${tally.faultsCount} faults, ${tally.acknowledgedCount} acknowledged`,
   ];
+  if (missingPairs?.length === 0) lines.push("every pair of features ran together");
+  else if (missingPairs !== undefined) lines.push(`never together: ${missingPairs.join(", ")}`);
   for (const { name, invariant } of failed) lines.push(`FAILED ${name}: ${invariant}`);
   for (const { name, why } of unknown) lines.push(`UNKNOWN ${name}: ${why}`);
   return lines;

@@ -1,4 +1,5 @@
 /** What a campaign adds up over its runs. */
+import { FEATURE_NAMES, pairsOf } from "../simulations/features.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
 import type { Played } from "./pool.ts";
 
@@ -21,6 +22,8 @@ export class Tally {
   /** Number of runs that took the path, and how often it was taken in all. */
   readonly probes = new Map<string, { runsCount: number; hitsCount: number }>();
   readonly injected = new Map<string, number>();
+  /** The pairs of features that no run had. Undefined until a seeded run of a cluster is added. */
+  missingPairs: readonly string[] | undefined;
 
   add(name: string, { result, coreSeconds }: Played): void {
     this.runsCount++;
@@ -42,7 +45,12 @@ export class Tally {
     return this.coreSeconds === 0 ? 0 : this.virtualMs / 1000 / this.coreSeconds;
   }
 
-  #addCounts({ probes, injected }: SimulationResult): void {
+  #addCounts({ features, probes, injected }: SimulationResult): void {
+    if (features !== undefined) {
+      const met = new Set(pairsOf(features));
+      const missing = this.missingPairs ?? pairsOf(FEATURE_NAMES);
+      this.missingPairs = missing.filter((pair) => !met.has(pair));
+    }
     for (const [name, count] of Object.entries(probes ?? {})) {
       const probe = this.probes.get(name) ?? { runsCount: 0, hitsCount: 0 };
       this.probes.set(name, probe);

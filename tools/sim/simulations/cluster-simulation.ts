@@ -7,27 +7,13 @@
 import { Prng } from "../../../src/core/base/prng.ts";
 import type { StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
 import type { TimelineLine, World } from "../../../src/simulation/world/world.ts";
-import { FIRST_GROUP_SEED } from "../clients/consumer-group-plan.ts";
 import { ACL_PROPERTIES } from "../clients/programs/acl-users.ts";
-import { AclWorkload, seedHasAcls } from "../clients/programs/acl-workload.ts";
-import { FIRST_JOB_SEED, JobWorkload } from "../clients/programs/job-workload.ts";
-import {
-  QUEUE_PROPERTIES,
-  QueueWorkload,
-  seedHasQueue,
-} from "../clients/programs/queue-workload.ts";
-import { ScheduleWorkload, seedHasSchedules } from "../clients/programs/schedule-workload.ts";
-import { seedIsTiered, withTiering } from "../clients/tiered-plan.ts";
-import { FIRST_TRANSACTION_SEED } from "../clients/transactions/transaction-plan.ts";
+import { AclWorkload } from "../clients/programs/acl-workload.ts";
+import { JobWorkload } from "../clients/programs/job-workload.ts";
+import { QUEUE_PROPERTIES, QueueWorkload } from "../clients/programs/queue-workload.ts";
+import { ScheduleWorkload } from "../clients/programs/schedule-workload.ts";
 import { Workload } from "../clients/workload.ts";
-import {
-  drawWorkload,
-  EXPIRY_CHECK_MS,
-  RECORDS_PER_SECOND,
-  type WorkloadPlan,
-  withConsumerProtocol,
-  withTransactions,
-} from "../clients/workload-plan.ts";
+import { drawWorkload, EXPIRY_CHECK_MS, type WorkloadPlan } from "../clients/workload-plan.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { type ClusterShape, drawProperties, JOURNAL_SIZES } from "../cluster/cluster-config.ts";
 import { FAULTS } from "../faults/catalogue.ts";
@@ -41,7 +27,7 @@ import {
   loseTailInOutage,
 } from "../final-steps/disk-failures.ts";
 import { registerDuplicateBroker } from "../final-steps/duplicate-broker.ts";
-import type { FinalStep } from "../final-steps/final-step.ts";
+import type { FinalStep, WaitUntil } from "../final-steps/final-step.ts";
 import { outliveRecords, passHours, returnLate } from "../final-steps/idle-producer.ts";
 import { Liveness } from "../final-steps/liveness.ts";
 import { watchForStaleCommit } from "../final-steps/stale-generation-commit.ts";
@@ -55,6 +41,7 @@ import { highWatermarkTap } from "../observers/requests/high-watermark-tap.ts";
 import { partitionsOf } from "../observers/run-context.ts";
 import { watchProbes } from "../probes/probe-taps.ts";
 import type { ProbeCounts } from "../probes/probes.ts";
+import { type Features, featuresOf } from "./features.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
 
 export type { SimulationResult } from "./run-world.ts";
@@ -98,6 +85,7 @@ const AGE_LOOK_MS = 200;
 const EXPLAINED_BY_DISK = /storage|disk|database|log|replica|segment|directory|write|flush|open/i;
 
 interface Drawn {
+  readonly features: Features;
   readonly shape: ClusterShape;
   /** Whether the promise covers the loss of a disk. */
   readonly mayLoseDisks: boolean;
@@ -107,18 +95,11 @@ interface Drawn {
 function draw(seed: number, prng: Prng): Drawn {
   const brokersCount = prng.chance(1, 8) ? 5 : 3;
   const minIsr = prng.chance(1, 6) ? 1 : 2;
-  const plain = drawWorkload(prng.fork("workload"), minIsr);
-  const hasNewGroups = seed >= FIRST_GROUP_SEED;
-  const isTiered = seedIsTiered(seed);
-  const hasTransactions =
-    hasNewGroups || isTiered ? seed % 3 === 0 : seed >= FIRST_TRANSACTION_SEED;
-  const classic = hasTransactions ? withTransactions(plain, prng.fork("transactions")) : plain;
-  const local = hasNewGroups
-    ? withConsumerProtocol(classic, prng.fork("consumer protocol"))
-    : classic;
-  const workload = isTiered ? withTiering(local, prng.fork("tiering")) : local;
+  const features = featuresOf(seed);
+  const workload = drawWorkload(prng.fork("workload"), features, minIsr);
   const extreme = prng.fork("properties");
   return {
+    features,
     shape: {
       brokersCount,
       votersCount: 3,
@@ -126,14 +107,14 @@ function draw(seed: number, prng: Prng): Drawn {
       properties: new Map(
         Object.entries({
           ...workload.properties,
-          ...(seedHasAcls(seed) ? ACL_PROPERTIES : {}),
-          ...(seedHasQueue(seed) ? QUEUE_PROPERTIES : {}),
+          ...(features.has("acls") ? ACL_PROPERTIES : {}),
+          ...(features.has("queues") ? QUEUE_PROPERTIES : {}),
         }),
       ),
       ...(extreme.chance(1, 3) ? { propertiesOf: drawnOf(brokersCount, extreme) } : {}),
       snapshotBytes: prng.pick([600, 3_000, 20 * 1024 * 1024]),
       retentionCheckMs: workload.admin?.deletes === true ? 1_000 : 3_000,
-      journalMaxBytes: new Prng(seed).fork("journal").pick(JOURNAL_SIZES),
+      journalMaxBytes: prng.pick(JOURNAL_SIZES),
       producerIdExpirationMs: PRODUCER_EXPIRATION_MS,
       racks: workload.consumers.some(({ besideBroker }) => besideBroker > 0),
     },
@@ -141,41 +122,6 @@ function draw(seed: number, prng: Prng): Drawn {
     mayLoseDisks: minIsr > 1 && !workload.relaxed,
     workload,
   };
-}
-
-/** What a campaign may ask its seeds to have. */
-export const FEATURES = {
-  groups: ({ groups }) => groups.length > 0,
-  "new-groups": (_workload, seed) => seed >= FIRST_GROUP_SEED,
-  compaction: ({ topics }) => topics.some(({ keysCount }) => keysCount !== undefined),
-  kafka: ({ kafkaListener }) => kafkaListener,
-  admin: ({ admin }) => admin !== undefined,
-  reassignments: ({ moveMs }) => moveMs > 0,
-  transactions: ({ transactions }) => transactions !== undefined,
-  transforms: ({ transactions }) => (transactions?.transformers.length ?? 0) > 0,
-  queues: (_workload, seed) => seedHasQueue(seed),
-  schedules: (_workload, seed) => seedHasSchedules(seed),
-  jobs: (_workload, seed) => seed >= FIRST_JOB_SEED,
-  tiered: (_workload, seed) => seedIsTiered(seed),
-  acls: (_workload, seed) => seedHasAcls(seed),
-  /** As many faults as any, at half the cost. */
-  light: ({ recordsPerSecond }) => recordsPerSecond === RECORDS_PER_SECOND[0],
-} as const satisfies Record<string, (workload: WorkloadPlan, seed: number) => boolean>;
-
-export type Feature = keyof typeof FEATURES;
-
-/**
- * Whether the run of a seed has all of the first and none of the others, told without playing it. Seeds
- * are picked, and no feature is forced on one: so a seed stays all that a report of a failure needs.
- */
-export function hasFeatures(
-  seed: number,
-  features: readonly Feature[],
-  without: readonly Feature[] = [],
-): boolean {
-  const { workload } = draw(seed, new Prng(seed).fork("shape"));
-  const has = (feature: Feature): boolean => FEATURES[feature](workload, seed);
-  return features.every(has) && !without.some(has);
 }
 
 function drawnOf(
@@ -211,6 +157,7 @@ class Run implements Play {
     this.#options = options;
     const drawn = draw(options.seed, world.prng.fork("shape"));
     this.#drawn = drawn;
+    const { features } = drawn;
     const { startBroker } = options;
     const cluster = new Cluster({ world, shape: drawn.shape, startBroker });
     this.#cluster = cluster;
@@ -222,22 +169,18 @@ class Run implements Play {
     if (options.verbose === true) this.#noteMessages();
     const prng = world.prng.fork("workload");
     this.#workload = new Workload({ cluster, prng, plan: drawn.workload });
-    this.#acls = seedHasAcls(options.seed)
-      ? new AclWorkload(cluster, this.#own("ACLs"))
-      : undefined;
-    this.#queue = seedHasQueue(options.seed)
+    this.#acls = features.has("acls") ? new AclWorkload(cluster, this.#own("ACLs")) : undefined;
+    this.#queue = features.has("queues")
       ? new QueueWorkload(cluster, this.#own("queue"))
       : undefined;
-    this.#schedules = seedHasSchedules(options.seed)
-      ? new ScheduleWorkload(cluster, this.#own("schedules"))
+    this.#schedules = features.has("schedules")
+      ? new ScheduleWorkload(cluster, this.#own("schedules"), features.has("transactions"))
       : undefined;
-    this.#jobs =
-      options.seed >= FIRST_JOB_SEED ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
+    this.#jobs = features.has("jobs") ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
-      allowed:
-        options.faults ?? (seedIsTiered(options.seed) ? [...FAULTS, "store-trouble"] : FAULTS),
+      allowed: options.faults ?? (features.has("tiered") ? [...FAULTS, "store-trouble"] : FAULTS),
       durationMs: options.faultsMs ?? FAULTS_MS,
       brokersCount: drawn.shape.brokersCount,
       mayExceedLossBudget: options.faults === undefined,
@@ -250,11 +193,12 @@ class Run implements Play {
   async play(): Promise<void> {
     const world = this.#world;
     world.note(`${JSON.stringify(this.#drawn, jsonMap)} faults ${this.#nemesis.kinds.join(" ")}`);
+    const waitUntil: WaitUntil = (what, condition) => this.#waitUntil(what, condition);
+    const { sideConfigs } = this.#drawn.workload;
     await this.#form();
-    await this.#acls?.createTopic((what, condition) => this.#waitUntil(what, condition));
-    await this.#queue?.createTopics((what, condition) => this.#waitUntil(what, condition));
-    if (this.#schedules)
-      await this.#schedules.createTopic((what, condition) => this.#waitUntil(what, condition));
+    await this.#acls?.createTopic(waitUntil, sideConfigs);
+    await this.#queue?.createTopics(waitUntil, sideConfigs);
+    await this.#schedules?.createTopic(waitUntil, sideConfigs);
     this.#workload.start();
     this.#schedules?.start();
     this.#queue?.start();
@@ -274,8 +218,7 @@ class Run implements Play {
     const jobs = this.#jobs;
     if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
-    if (this.#schedules)
-      await this.#schedules.drain((what, condition) => this.#waitUntil(what, condition));
+    await this.#schedules?.drain(waitUntil);
     this.#workload.endWriters();
     this.#acls?.stop();
     await this.#waitUntil("every producer is answered", () => this.#workload.writersEnded);
@@ -288,10 +231,10 @@ class Run implements Play {
       "deleted replicas leave the disks",
       () => this.#cluster.strays.length === 0,
     );
-    await this.#queue?.drain((what, condition) => this.#waitUntil(what, condition));
+    await this.#queue?.drain(waitUntil);
     const drained = this.#workload.drainGroups();
     await this.#waitUntil("every group has read everything", () => this.#workload.groupsCaughtUp);
-    if (this.#options.seed >= FIRST_GROUP_SEED)
+    if (this.#drawn.features.has("new-groups"))
       await this.#waitUntil("G15 every partition is assigned", this.#workload.watchAssignments());
     drained();
     this.#commitStale();
@@ -337,6 +280,7 @@ class Run implements Play {
   summary(): ReturnType<Play["summary"]> {
     return {
       acknowledgedCount: this.#workload.acknowledgedCount,
+      features: [...this.#drawn.features],
       history: this.#workload.lines,
       ...(this.#unknown === undefined ? {} : { unknown: this.#unknown }),
       faultsCount: this.#nemesis.injectedCount,
@@ -447,7 +391,7 @@ class Run implements Play {
     };
     if (prng.chance(1, 3)) await prng.pick(DISK_FAILURE_STEPS)(step);
     // A cleaner keeps nothing for producers that have expired, which P20 does not know of.
-    if (FEATURES.compaction(this.#drawn.workload)) return;
+    if (this.#drawn.features.has("compaction")) return;
     if (prng.chance(1, 4)) await outliveRecords(step);
     if (prng.chance(1, 4)) await returnLate(step);
     if (prng.chance(1, 4) && this.#nemesis.stage.lossBudget.isSound) await loseDurableTail(step);
@@ -467,7 +411,7 @@ class Run implements Play {
     await world.runFor(2 * EXPIRY_CHECK_MS);
   }
 
-  /** Drawn from by nobody else: what other steps draw stays what it was before there was this one. */
+  /** A generator for one step, whose draws do not affect the other steps. */
   #own(step: string): Prng {
     return new Prng(this.#options.seed).fork(step);
   }
@@ -484,6 +428,7 @@ class Run implements Play {
 }
 
 function jsonMap(_key: string, value: unknown): unknown {
+  if (value instanceof Set) return [...value];
   return value instanceof Map ? Object.fromEntries(value) : value;
 }
 

@@ -12,6 +12,7 @@ import {
 } from "../../../src/simulation/world/world.ts";
 import type { HistoryLine } from "../../history/format.ts";
 import type { FaultPlan } from "../faults/plan.ts";
+import type { Feature } from "./features.ts";
 
 export interface SimulationResult {
   readonly seed: number;
@@ -24,6 +25,8 @@ export interface SimulationResult {
   /** Why nothing can be said: the run was ended because it exceeded its budget. */
   readonly unknown?: string;
   readonly timeline: readonly TimelineLine[];
+  /** Only a seeded run of a cluster has them. */
+  readonly features?: readonly Feature[];
   /** The faults as they were played. */
   readonly plan?: FaultPlan;
   /** How often each rare path was taken, by the name of its probe. */
@@ -40,7 +43,14 @@ export interface Play {
   /** What only this kind of run knows of itself. */
   summary(): Pick<
     SimulationResult,
-    "acknowledgedCount" | "faultsCount" | "plan" | "probes" | "injected" | "history" | "unknown"
+    | "acknowledgedCount"
+    | "faultsCount"
+    | "features"
+    | "plan"
+    | "probes"
+    | "injected"
+    | "history"
+    | "unknown"
   >;
 }
 

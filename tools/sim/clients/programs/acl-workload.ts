@@ -5,17 +5,13 @@ import type { AclBinding } from "../../../../src/core/security/acl/binding.ts";
 import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
+import type { TopicConfigs } from "../workload-plan.ts";
 import { AclUsers, ADMIN, type Outcome, topicAcl } from "./acl-users.ts";
 
 const TOPIC = "guarded";
 const USERS = ["User:alice", "User:bob"];
 const FETCH_WAIT_MS = 600;
 const STREAM_MS = 2_000;
-
-/** One seed in 15 from 1,000 on. The residue is one that no regression seed has. */
-export function seedHasAcls(seed: number): boolean {
-  return seed >= 1_000 && seed % 15 === 3;
-}
 
 export class AclWorkload {
   readonly #cluster: Cluster;
@@ -34,10 +30,9 @@ export class AclWorkload {
   }
 
   /** Needs a cluster at rest, and leaves it so. */
-  async createTopic(waitUntil: WaitUntil): Promise<void> {
+  async createTopic(waitUntil: WaitUntil, configs: TopicConfigs): Promise<void> {
     const cluster = this.#cluster;
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
-    const configs = { "min.insync.replicas": "2" };
     const topics = [{ name: TOPIC, ...counts, assignment: [[1, 2, 3]], configs }];
     this.#users.as(cluster.broker(1), ADMIN, ({ api }) => {
       void api.controller("create-topics", { topics, validateOnly: false }, 10_000);

@@ -13,9 +13,6 @@ import { NONE } from "../../../../src/core/model/ids.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { reassignmentJobs } from "../../invariants/controller/j-reassignment-jobs.ts";
 
-/** Seeds from here on run jobs. No regression seed is this high. */
-export const FIRST_JOB_SEED = 4_280_000_000;
-
 const THROTTLES = [null, 2_000, 100_000];
 const TIMEOUT_MS = 5_000;
 

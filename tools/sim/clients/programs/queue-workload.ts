@@ -11,11 +11,12 @@ import { checkHistory } from "../../../history/check.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
-import { leaderLogs, ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
+import { ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState, storedStates } from "../../invariants/groups/q-share-state.ts";
+import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
 import { errorCode, historyKey } from "../client-shared.ts";
-import { FIRST_GROUP_SEED } from "../consumer-group-plan.ts";
+import type { TopicConfigs } from "../workload-plan.ts";
 
 export const QUEUE = { groupId: "workers", topic: "jobs", deadLetterTopic: "jobs.dead" } as const;
 export const QUEUE_PROPERTIES: Readonly<Record<string, string>> = {
@@ -24,11 +25,6 @@ export const QUEUE_PROPERTIES: Readonly<Record<string, string>> = {
   "group.share.session.timeout.ms": "3000",
   "group.share.heartbeat.interval.ms": "500",
 };
-
-/** Every second seed of those with the new group protocols. */
-export function seedHasQueue(seed: number): boolean {
-  return seed >= FIRST_GROUP_SEED && seed % 2 === 0;
-}
 
 /** Every handler fails on such a job. */
 const POISON = "poison";
@@ -78,7 +74,7 @@ export class QueueWorkload {
   }
 
   /** Needs a cluster at rest, and leaves it so. */
-  async createTopics(waitUntil: WaitUntil): Promise<void> {
+  async createTopics(waitUntil: WaitUntil, configs: TopicConfigs): Promise<void> {
     const cluster = this.#cluster;
     const { node, running } = cluster.broker(1);
     const topics = [QUEUE.topic, QUEUE.deadLetterTopic].map((name) => ({
@@ -86,7 +82,7 @@ export class QueueWorkload {
       partitionsCount: this.#prng.between(1, 2),
       replicationFactor: 3,
       assignment: [],
-      configs: { "min.insync.replicas": "2" },
+      configs,
     }));
     this.#partitionsCount = topics[0]?.partitionsCount ?? 1;
     node.incarnation?.later(0, "network", "create the queue's topics", () => {
@@ -151,7 +147,7 @@ export class QueueWorkload {
     for (const { key, state } of storedStates(this.#cluster, QUEUE.groupId)) {
       starts.set(key, state.startOffset);
     }
-    const logs = leaderLogs(this.#cluster, QUEUE.topic);
+    const logs = wholeLogs(this.#cluster, QUEUE.topic);
     return logs.every(({ endOffset, key }) => endOffset === 0 || starts.get(key) === endOffset);
   }
 

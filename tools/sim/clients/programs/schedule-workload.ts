@@ -7,13 +7,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
-import { FIRST_TIERED_SEED } from "../tiered-plan.ts";
-
-export const FIRST_SCHEDULE_SEED = 4_189_000_000;
-
-export function seedHasSchedules(seed: number): boolean {
-  return seed >= FIRST_SCHEDULE_SEED && seed < FIRST_TIERED_SEED;
-}
+import type { TopicConfigs } from "../workload-plan.ts";
 
 const TOPIC = "reminders";
 const DELAY_MAX_MS = 3_000;
@@ -30,7 +24,7 @@ export class ScheduleWorkload {
   #count = 0;
   #isSwept = false;
 
-  constructor(cluster: Cluster, prng: Prng) {
+  constructor(cluster: Cluster, prng: Prng, hasTransactions: boolean) {
     this.#cluster = cluster;
     this.#prng = prng;
     this.#ledger = new ScheduleLedger(cluster, TOPIC);
@@ -41,16 +35,18 @@ export class ScheduleWorkload {
     this.#writers = [
       machine("scheduler", (instance) => this.#schedule(instance)),
       machine("canceller", (instance) => this.#cancel(instance)),
-      machine("schedule-transactor", (instance) => this.#transact(instance)),
+      ...(hasTransactions
+        ? [machine("schedule-transactor", (instance) => this.#transact(instance))]
+        : []),
     ];
     this.#sweeper = machine("schedule-sweeper", (instance) => this.#sweep(instance));
   }
 
   /** Needs a cluster at rest, and leaves it so. */
-  async createTopic(waitUntil: WaitUntil): Promise<void> {
+  async createTopic(waitUntil: WaitUntil, sideConfigs: TopicConfigs): Promise<void> {
     const cluster = this.#cluster;
     const { node, running } = cluster.broker(1);
-    const configs = { "min.insync.replicas": "2", "flush.messages": "1", "retention.ms": "-1" };
+    const configs = { ...sideConfigs, "flush.messages": "1", "retention.ms": "-1" };
     const topics = [
       {
         name: TOPIC,

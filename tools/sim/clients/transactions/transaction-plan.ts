@@ -2,6 +2,7 @@
 
 import { type AssignorName, COMPRESSIONS, type Compression } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
+import type { Features } from "../../simulations/features.ts";
 import type { ConsumerProtocolPlan } from "../consumer-group-plan.ts";
 
 /** The SDK, or the Kafka protocol in the classic flow (1) or that of KIP-890 (2). */
@@ -43,20 +44,17 @@ export const TRANSFORM_GROUP = "transform";
 /** Two producers with one id would otherwise fence each other before either commits. */
 export const FENCED_PAUSE_MS = [200, 2_500] as const;
 
-/** Seeds from here on have transactions. */
-export const FIRST_TRANSACTION_SEED = 4_000_000_000;
-
-const FLOWS: readonly TransactionFlow[] = [1, 2, "sdk"];
-
-export function drawTransactions(prng: Prng): TransactionsPlan {
+export function drawTransactions(prng: Prng, features: Features): TransactionsPlan {
+  const flows: readonly TransactionFlow[] = features.has("kafka") ? [1, 2, 1, 2, "sdk"] : ["sdk"];
   const idsCount = prng.between(1, 3);
   const producers = Array.from({ length: idsCount + prng.pick([0, 0, 1]) }, (_, index) =>
-    drawTransactor(prng, prng.pick(FLOWS), `txn-${index % idsCount}`),
+    drawTransactor(prng, prng.pick(flows), `txn-${index % idsCount}`),
   );
   // The SDK's transformers are fenced by their group (KIP-447), the others by their common id.
-  const isGroup = prng.chance(1, 2);
+  const isGroup = !features.has("kafka") || prng.chance(1, 4);
   const strategy = prng.pick(["range", "cooperative-sticky"] as const);
-  const transformers = Array.from({ length: prng.pick([0, 1, 2]) }, (_, index) =>
+  const transformersCount = features.has("transforms") ? prng.between(1, 2) : 0;
+  const transformers = Array.from({ length: transformersCount }, (_, index) =>
     isGroup
       ? { ...drawTransactor(prng, "sdk", `transform-${index}`), strategy }
       : drawTransactor(prng, prng.pick([1, 2] as const), "transform"),

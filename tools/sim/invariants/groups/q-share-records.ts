@@ -1,6 +1,6 @@
 /** Q1 to Q4 for one share group, judged by what enters and leaves the partitions' leaders. */
 import { text } from "../../../../src/core/base/bytes.ts";
-import { type MetadataImage, topicByName } from "../../../../src/core/metadata/image.ts";
+import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import { NONE, type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import {
   ACKNOWLEDGE,
@@ -9,8 +9,8 @@ import {
 } from "../../../../src/core/share-partition/acknowledgements.ts";
 import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
 import type { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
-import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
+import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import {
   type Invariant,
   partitionByKey,
@@ -142,7 +142,7 @@ export class ShareRecordInvariants implements Invariant {
 
   /** The same, with each record's delivery count. */
   letters(partition: number): readonly { readonly offset: Offset; readonly count: number }[] {
-    return leaderLogs(this.#context, this.#names.deadLetterTopic)
+    return wholeLogs(this.#context, this.#names.deadLetterTopic)
       .flatMap(({ batches }) => batches.flatMap(({ bytes }) => recordsOfBatch(bytes)))
       .flatMap(({ headers }) => {
         const number = (name: string): number => {
@@ -157,7 +157,7 @@ export class ShareRecordInvariants implements Invariant {
 
   /** Q3 and Q4. The group must have finished every record, and no record may have been removed. */
   checkDrained(): void {
-    for (const { batches, key, partition } of leaderLogs(this.#context, this.#names.topic)) {
+    for (const { batches, key, partition } of wholeLogs(this.#context, this.#names.topic)) {
       const dead = new Set(this.deadLetters(partition));
       for (const { offset } of batches.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
         if (!dead.has(offset) && this.#record(key, offset).acceptancesCount === 0) {
@@ -208,15 +208,6 @@ export class ShareRecordInvariants implements Invariant {
   #fail(invariant: string, key: string, offset: Offset, detail: string): void {
     this.#context.fail(invariant, `${key}:${offset} ${detail}`);
   }
-}
-
-/** The logs of the topic's partitions on their leaders. A partition without a batch has none. */
-export function leaderLogs(context: RunContext, name: string): readonly ObservedLog[] {
-  const topic = topicByName(context.newestImage(), name);
-  return (topic?.partitions ?? []).flatMap(({ leader }, partition) => {
-    if (topic === undefined || leader === NONE) return [];
-    return context.logs.log(context.nodeOf(leader), partitionKey(topic.id, partition)) ?? [];
-  });
 }
 
 function epochOf(image: MetadataImage, key: string): number {

@@ -7,8 +7,8 @@ import { type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import type { SharePartitionState } from "../../../../src/core/model/share-state.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
+import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
-import { leaderLogs } from "./q-share-records.ts";
 
 /** Stages that follow all deliveries. They are above any delivery count. */
 const [ARCHIVING, FINISHED] = [1_000, 1_001];
@@ -20,7 +20,7 @@ export interface StoredShareState extends ShareStateValue {
 
 /** In the order of the log. */
 export function* storedStates(context: RunContext, groupId: string): Iterable<StoredShareState> {
-  for (const { batches } of leaderLogs(context, OFFSETS_TOPIC)) {
+  for (const { batches } of wholeLogs(context, OFFSETS_TOPIC)) {
     for (const { key, value } of batches.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
       const record = key === null ? undefined : decodeShareRecord(key, value);
       if (record?.type !== "state" || record.groupId !== groupId || record.value === null) continue;

@@ -358,7 +358,7 @@ export class ObservedLogs {
   }
 }
 
-function observed(store: string, bytes: Uint8Array): ObservedBatch {
+export function observed(store: string, bytes: Uint8Array): ObservedBatch {
   const header = readBatchHeader(bytes);
   return {
     baseOffset: header.baseOffset,

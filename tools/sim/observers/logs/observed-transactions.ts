@@ -130,12 +130,21 @@ export class ObservedTransactions implements LogObserver {
     return byEpoch.get(Math.max(...[...byEpoch.keys()].filter((epoch) => epoch <= limit))) ?? EMPTY;
   }
 
-  /** The first offset from `offset` on that holds neither a marker nor an aborted record. */
-  nextReadable(log: ObservedLog, offset: Offset): Offset {
+  /**
+   * The first offset from `offset` on that holds neither a marker nor an aborted record. `tiered`
+   * are the batches in the object store, which the log may have deleted.
+   */
+  nextReadable(log: ObservedLog, offset: Offset, tiered: readonly ObservedBatch[] = []): Offset {
     if (!this.has(log.key)) return offset;
-    const fold = this.below(log, log.endOffset);
+    const { endOffset: tieredEnd = 0, leaderEpoch } = tiered.at(-1) ?? {};
+    const fold =
+      tieredEnd > log.endOffset
+        ? this.below(log, tieredEnd, leaderEpoch)
+        : this.below(log, log.endOffset);
+    const at = (base: Offset): ObservedBatch | undefined =>
+      base < tieredEnd ? tiered.find(({ baseOffset }) => baseOffset === base) : log.at(base);
     let next = offset;
-    for (let batch = log.at(next); batch !== undefined; batch = log.at(next)) {
+    for (let batch = at(next); batch !== undefined; batch = at(next)) {
       const header = readBatchHeader(batch.bytes);
       if (!isTransactional(header)) break;
       const isHidden =

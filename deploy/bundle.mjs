@@ -13,12 +13,12 @@ export const BUNDLE_OPTIONS = { platform: "node", external: /^[^./]/ };
 
 /** What most starts load, and the packages that have no CommonJS form. Their imports come along. */
 const IN_COMMAND = new Set([
-  ...["@grpc/grpc-js", "cli-progress", "commander", "level", "lossless-json", "pino"],
+  ...["@grpc/grpc-js", "classic-level", "cli-progress", "commander", "lossless-json", "pino"],
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
 ]);
 /** Imports of those packages that stay installed files: the way to each, from this package. */
 const LEFT_INSTALLED = [
-  { importer: /classic-level.[\w-]+\.js$/, name: "./binding", way: ["level", "classic-level"] },
+  { importer: /classic-level.[\w-]+\.js$/, name: "./binding", way: ["classic-level"] },
   { importer: /grpc-js/, name: "@grpc/proto-loader", way: ["@grpc/grpc-js"] },
 ];
 const INSTALLED = "\0installed:";

@@ -157,8 +157,8 @@ test("a value that looks like a place is given back as it was", async () => {
   await store.write([put(1)], { sync: true });
   await store.close();
   // What LevelDB holds of it, found by a store that has lost sight of the file's name.
-  const { Level } = await import("level");
-  const level = new Level<Uint8Array, Uint8Array>(path, {
+  const { ClassicLevel } = await import("classic-level");
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(path, {
     keyEncoding: "view",
     valueEncoding: "view",
   });

@@ -87,7 +87,7 @@ describe("alone", () => {
     const manifest = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
     expect(manifest.version).toBe(JSON.parse(textOf("package.json")).version);
     expect([manifest.scripts, manifest.bin]).toEqual([undefined, undefined]);
-    expect(existsSync(join(project, "node_modules/level"))).toBe(false);
+    expect(existsSync(join(project, "node_modules/classic-level"))).toBe(false);
     const serverFiles = (root: string) =>
       filesIn(root).filter((file) => SERVER_CODE.test(readFileSync(join(root, file), "utf8")));
     expect(serverFiles(join(ROOT, "dist")).length).toBeGreaterThan(5);

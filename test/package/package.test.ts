@@ -103,6 +103,13 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
     await expectConsoleAndApi(served.httpUrl);
   });
 
+  it("has only the pinned classic-level", () => {
+    const manifestOf = (file: string) => JSON.parse(readFileSync(join(project, file), "utf8"));
+    const { dependencies } = manifestOf("node_modules/ottla/package.json");
+    const copies = filesIn(project).filter((file) => file.endsWith("/classic-level/package.json"));
+    expect(copies.map((file) => manifestOf(file).version)).toEqual([dependencies["classic-level"]]);
+  });
+
   it("has one protobufjs for its own messages and one for the gRPC libraries", () => {
     const copies = filesIn(project).filter((file) => /(?<!@)protobufjs\/package.json$/.test(file));
     expect(copies).toHaveLength(2);

@@ -43,6 +43,18 @@ describe("house", () => {
     expect(loose).toEqual([]);
   });
 
+  // src/adapters/leveldb relies on this version's internals. Users get neither the lock file nor
+  // `overrides`, so a wrapper such as `level` would load the newest version in its own range.
+  it("depends on classic-level directly, and through no other package", () => {
+    const packages: Record<string, { dependencies?: Record<string, string> }> = JSON.parse(
+      textOf("package-lock.json"),
+    ).packages;
+    const ranges = Object.entries(packages)
+      .map(([path, { dependencies }]) => [path, dependencies?.["classic-level"]])
+      .filter(([, range]) => range !== undefined);
+    expect(ranges).toEqual([["", "3.0.0"]]);
+  });
+
   it("uses every error of the table, and every metric of the catalogue", () => {
     const text = filesBelow("src", ".ts")
       .filter((file) => file !== "src/core/model/errors.ts" && file !== "src/core/model/metrics.ts")

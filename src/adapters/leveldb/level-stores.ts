@@ -14,7 +14,7 @@
  * An append-only store keeps its large values in a separate file (`value-file.ts`).
  */
 import { open, readdir } from "node:fs/promises";
-import { Level } from "level";
+import { ClassicLevel } from "classic-level";
 import { EMPTY_BYTES } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
@@ -56,10 +56,7 @@ const ITERATOR_BYTES = 256 * 1024;
 const INDEX_ENTRIES_COUNT = 255;
 const RECOVERY_ATTEMPTS_COUNT = 2;
 
-/** On Node, `Level` is classic-level. Its portable typings omit LevelDB's own methods. */
-type LevelDatabase = Level<Uint8Array, Uint8Array> & {
-  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
-};
+type LevelDatabase = ClassicLevel<Uint8Array, Uint8Array>;
 type LevelIterator = ReturnType<typeof iterate>;
 type ProtectedIterator = { _nextv(size: number): Promise<unknown> };
 
@@ -102,7 +99,7 @@ async function openOnce(
   // LevelDB takes any error on `CURRENT` for its absence, and would replace the database.
   const isNew = recovery.isNew && (options.createIfMissing ?? true);
   if (isNew) await makeDurableDirectory(path);
-  const level = new Level<Uint8Array, Uint8Array>(path, {
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(path, {
     keyEncoding: "view",
     valueEncoding: "view",
     compression: false,
@@ -111,7 +108,7 @@ async function openOnce(
     maxOpenFiles: OPEN_FILES,
     writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
     createIfMissing: isNew,
-  }) as LevelDatabase;
+  });
   let store: KeyValueStore | undefined;
   try {
     await level.open();

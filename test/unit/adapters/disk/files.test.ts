@@ -82,8 +82,8 @@ describe("the lock of a directory", () => {
     await (await nodeFiles.lock(directory)).release();
     // Any process that holds the kernel's lock will do: this one opens the same store.
     const script = `
-      import { Level } from "level";
-      await new Level(${JSON.stringify(join(directory, ".lock"))}).open();
+      import { ClassicLevel } from "classic-level";
+      await new ClassicLevel(${JSON.stringify(join(directory, ".lock"))}).open();
       console.log("locked");
       setInterval(() => {}, 1_000);
     `;

@@ -21,12 +21,20 @@ export interface FixtureSet {
 
 export interface Release extends FixtureSet {
   readonly commit: string;
+  /** Whether it has `ottla/streams`. */
+  readonly hasStreams?: boolean;
 }
 
 /** Oldest first. Each has a folder in test/release/fixtures. */
 export const RELEASES: readonly Release[] = [
   { version: "0.1.0", commit: "33b32d4bed45d4d3fd30c87dadc54f979684a392", formatVersion: 1 },
   { version: "0.2.0", commit: "cf368e457c3d0c5a8e6527d702c2f268bc3feb01", formatVersion: 7 },
+  {
+    version: "0.3.0",
+    commit: "1a23f3f6e826a403ba35a10c6905612a8658d94f",
+    formatVersion: 10,
+    hasStreams: true,
+  },
 ];
 
 /** Each format after the first has data from the build that introduced it, released or not. */

@@ -6,6 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { formatSnapshot, snapshotFileOf, takeSnapshot } from "./api/snapshot.ts";
 import { buildRelease, FORMATS, fixturesOf, loadBuild, RELEASES, REPOSITORY } from "./builds.ts";
 import { SHUTDOWNS } from "./data/manifest.ts";
+import { writeStreamsFixture } from "./data/streams.ts";
 import { writeFixture } from "./data/write-fixture.ts";
 
 // A new cluster starts at the highest level, so the working tree cannot write an older format.
@@ -23,4 +24,5 @@ if (release !== undefined) {
   writeFileSync(snapshotFileOf(release), formatSnapshot(await takeSnapshot(build.root)));
 }
 for (const shutdown of SHUTDOWNS) await writeFixture(build, fixtures, shutdown);
+if (release?.hasStreams) await writeStreamsFixture(build, release);
 console.log(`Wrote ${fixturesOf(fixtures)}`);

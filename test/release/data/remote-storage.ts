@@ -3,7 +3,7 @@ import type { Admin } from "../../../src/client/index.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build } from "../builds.ts";
 
-const TIERED_TOPIC = "tiered";
+export const TIERED_TOPIC = "tiered";
 const RECORDS = 40;
 const VALUE_BYTES = 1000;
 
@@ -18,6 +18,15 @@ export async function writeTieredTopic(
     "internal.segment.bytes": 4096,
   };
   await admin.createTopics([{ name: TIERED_TOPIC, partitions: 1, configs }]);
+  await fillTieredTopic(build, bootstrapServers, admin);
+}
+
+/** Resolves when most of the new records are only in the store. */
+export async function fillTieredTopic(
+  build: Build,
+  bootstrapServers: readonly string[],
+  admin: Admin,
+): Promise<void> {
   await using producer = new build.sdk.Producer({ bootstrapServers });
   for (let number = 0; number < RECORDS; number++) {
     await producer.send({ topic: TIERED_TOPIC, value: `${number}`.padEnd(VALUE_BYTES, ".") });

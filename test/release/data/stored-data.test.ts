@@ -1,5 +1,5 @@
 /** The current build opens the data directories of each release and each format. */
-import { execFile, execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
@@ -16,6 +16,7 @@ import {
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
+import { extract } from "./archive.ts";
 import {
   acquireJobs,
   CONSUMER_GROUP,
@@ -36,6 +37,7 @@ import {
   SHUTDOWNS,
 } from "./manifest.ts";
 import { JOB } from "./reassignment-job.ts";
+import { fillTieredTopic, TIERED_TOPIC } from "./remote-storage.ts";
 import { remindersOf, retryQueue, YEARLY } from "./schedules.ts";
 import { ACL, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
@@ -68,8 +70,8 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
 
   beforeAll(async () => {
     cluster = await clusterFor(contents.metadataVersion);
-    execFileSync("tar", ["-xzf", files.archive, "-C", cluster.dataOf(1)]);
-    if (hasStore) execFileSync("tar", ["-xzf", files.store, "-C", cluster.store]);
+    extract(files.archive, cluster.dataOf(1));
+    if (hasStore) extract(files.store, cluster.store);
     await cluster.start(1, build);
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -245,7 +247,8 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
     await admin.createTopics([{ name: "created-later", partitions: 1 }]);
     const before = await readContents(build, bootstrapServers);
     await cluster.stop(1);
-    await cluster.start(1, build);
+    // The last test waits for local retention.
+    await cluster.start(1, build, hasStore ? { "log.retention.check.interval.ms": "200" } : {});
     expect(await readContents(build, bootstrapServers)).toEqual(before);
   });
 
@@ -278,6 +281,21 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
         ]);
       expect(offsetsOf(restored)).toEqual(offsetsOf(contents));
       if (hasSchedules) await expectSchedules(empty);
+    });
+
+    it("continues the tiered log and the backups in the same store", async () => {
+      const { bootstrapServers } = cluster;
+      await using admin = new build.sdk.Admin({ bootstrapServers });
+      const read = async () =>
+        (await readPartition(build, bootstrapServers, { topic: TIERED_TOPIC, partition: 0 })).map(
+          ({ value }) => String(value),
+        );
+      const before = await read();
+      await fillTieredTopic(build, bootstrapServers, admin);
+      const { records } = contents.topics[TIERED_TOPIC]!.partitions[0]!;
+      expect(await read()).toEqual([...before, ...before.slice(0, records)]);
+      expect(await admin.createBackup()).toMatchObject({ incomplete: null });
+      expect((await admin.verifyBackup()).damaged).toEqual([]);
     });
   }
 });

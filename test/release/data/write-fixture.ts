@@ -1,9 +1,6 @@
 /** Runs one broker of a build, fills it with every kind of stored data, and archives its directory. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { basename, join } from "node:path";
+import { writeFileSync } from "node:fs";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
@@ -17,6 +14,7 @@ import {
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
+import { archive } from "./archive.ts";
 import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
 import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
 import { writeReassignmentJob } from "./reassignment-job.ts";
@@ -106,9 +104,8 @@ export async function writeFixture(
   await (shutdown === "killed" ? cluster.kill(1) : cluster.stop(1));
   await open?.close({ timeoutMs: 0 });
   const files = filesOf(fixtures, shutdown);
-  const localPaths = [cluster.directory, `${homedir()}/`];
-  archive(cluster.dataOf(1), files.archive, localPaths, [/\/values$/, /^snapshots\//, /\.ldb$/]);
-  if (hasStore) archive(cluster.store, files.store, localPaths, [/\.point$/]);
+  archive(cluster, cluster.dataOf(1), files.archive, [/\/values$/, /^snapshots\//, /\.ldb$/]);
+  if (hasStore) archive(cluster, cluster.store, files.store, [/\.point$/]);
   const manifest: Manifest = { contents, producer: { ...producer, batches } };
   writeFileSync(files.manifest, `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
@@ -209,32 +206,4 @@ async function changeMetadata(admin: Admin): Promise<void> {
     { type: "broker", name: "", changes: set("message.max.bytes", 1_500_000) },
     { type: "broker", name: "1", changes: set("log.cleaner.threads", 2) },
   ]);
-}
-
-/** Needs GNU tar. */
-function archive(
-  data: string,
-  target: string,
-  localPaths: readonly string[],
-  expectedFiles: readonly RegExp[],
-): void {
-  const files = readdirSync(data, { recursive: true, encoding: "utf8" }).filter((file) =>
-    statSync(join(data, file)).isFile(),
-  );
-  for (const file of files) {
-    // LevelDB's diagnostic logs hold paths, and are never read. Nor is the reserve.
-    if (/^(LOG(\.old)?|reserve)$/.test(basename(file))) rmSync(join(data, file));
-    else {
-      const bytes = readFileSync(join(data, file));
-      assert.ok(!localPaths.some((path) => bytes.includes(path)), `${file} holds a local path`);
-    }
-  }
-  for (const expected of expectedFiles) {
-    assert.ok(
-      files.some((file) => expected.test(file)),
-      `no file matches ${expected}`,
-    );
-  }
-  const anonymous = ["--owner=0", "--group=0", "--numeric-owner", "--mtime=@0", "--sort=name"];
-  execFileSync("tar", [...anonymous, "-czf", target, "-C", data, "."]);
 }

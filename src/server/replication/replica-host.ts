@@ -8,6 +8,7 @@
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
+import { assert } from "../../core/base/assert.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -117,9 +118,7 @@ export class ReplicaHost {
     this.firstOpened = new Promise((resolve) => {
       opened = resolve;
     });
-    this.#work = this.#open(options.after, opened).catch((error: unknown) => {
-      ports.fatal("a replica operation failed", error);
-    });
+    this.#work = this.#orFatal(this.#open(options.after, opened));
   }
 
   get assignment(): Assignment {
@@ -289,9 +288,11 @@ export class ReplicaHost {
     if (this.#follower !== undefined) this.#owner.onFollowerDurable(this.#follower);
   }
 
-  /** Opens the log, retrying with backoff until it succeeds or the host is closed. */
+  /**
+   * Opens the log, retrying with backoff until it succeeds or the host is closed. It then takes a
+   * role, which may start the next exclusive operation, so it must not be the work of a `#run`.
+   */
   async #open(after: Promise<void>, opened: () => void): Promise<void> {
-    this.#working = true;
     await after;
     let pauseMs = REOPEN_FIRST_MS;
     const sinceMs = this.#ports.clock.monotonicMs();
@@ -372,10 +373,7 @@ export class ReplicaHost {
     this.#setOffline(error);
     if (this.#closed || this.#working) return;
     this.#run(() =>
-      this.#ports.timers
-        .sleep(REOPEN_FIRST_MS, this.#abort.signal)
-        .catch(() => undefined)
-        .then(() => this.#open(Promise.resolve(), () => undefined)),
+      this.#ports.timers.sleep(REOPEN_FIRST_MS, this.#abort.signal).catch(() => undefined),
     );
   }
 
@@ -547,19 +545,21 @@ export class ReplicaHost {
     });
   }
 
-  /** Runs an exclusive log operation, then takes the role that is assigned at that point. */
+  /** Runs an exclusive log operation, reopens the log if necessary, and takes the assigned role. */
   #run(work: () => Promise<void>): void {
+    assert(!this.#working, "one exclusive log operation at a time");
     this.#working = true;
-    this.#work = work()
-      .then(() => {
-        this.#working = false;
-        if (this.#log === undefined && !this.#closed) {
-          this.#run(() => this.#open(Promise.resolve(), () => undefined));
-        } else this.#reconcile();
-      })
-      .catch((error: unknown) => {
-        this.#ports.fatal("a replica operation failed", error);
-      });
+    this.#work = this.#orFatal(work().then(() => this.#resume()));
+  }
+
+  async #resume(): Promise<void> {
+    if (this.#log === undefined) return this.#open(Promise.resolve(), () => undefined);
+    this.#working = false;
+    this.#reconcile();
+  }
+
+  #orFatal(work: Promise<void>): Promise<void> {
+    return work.catch((error: unknown) => this.#ports.fatal("a replica operation failed", error));
   }
 
   #raiseLogStart(offset: Offset): void {

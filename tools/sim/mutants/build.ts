@@ -1,24 +1,16 @@
 /**
- * Compiles the simulator once as it is, and of each mutant the one file that it changes, into
- * `dist-tools/mutants`. A mutant whose line is gone, or stands there twice, is an error: mutants must
- * not rot into ones that change nothing.
+ * Bundles the player with all mutants in it, because Node loads one file several times faster than a
+ * thousand modules. Each mutated file becomes a switch between its versions, on the variable MUTANT.
  */
-import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { build, type Plugin } from "esbuild";
+import { parseSync } from "oxc-parser";
 import type { Mutant } from "./mutant.ts";
 
-/** What the children need: the player and its loader hooks reach everything else. */
-const ENTRY_POINTS = ["tools/sim/mutants/play.ts", "tools/sim/mutants/hooks.ts"];
+const UNCHANGED = "?unchanged";
 
-export interface Build {
-  /** The compiled tree without any mutant. */
-  readonly plain: string;
-  /** The compiled file of a mutant. */
-  patched(mutant: Mutant): string;
-}
-
+/** Throws unless the mutant's text occurs exactly once, so a mutant never silently changes nothing. */
 export function applyMutant(source: string, { name, file, find, replace }: Mutant): string {
   const count = source.split(find).length - 1;
   if (count !== 1) {
@@ -30,40 +22,47 @@ export function applyMutant(source: string, { name, file, find, replace }: Mutan
   return source.replace(find, () => replace);
 }
 
-export function buildMutants(root: string, mutants: readonly Mutant[]): Build {
-  const work = join(root, "dist-tools/mutants");
-  const [plain, sources, patched] = ["plain", "sources", "patched"].map((name) => join(work, name));
-  if (plain === undefined || sources === undefined || patched === undefined) throw new Error("!");
-  rmSync(work, { recursive: true, force: true });
-  for (const mutant of mutants) {
-    const target = join(sources, mutant.name, mutant.file);
-    mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, applyMutant(readFileSync(join(root, mutant.file), "utf8"), mutant));
-  }
-  const base = { extends: join(root, "tsconfig.tools.json"), include: [] };
-  compile(root, join(work, "tsconfig.plain.json"), {
-    ...base,
-    compilerOptions: { rootDir: root, outDir: plain, sourceMap: false },
-    files: ENTRY_POINTS.map((file) => join(root, file)),
+/** Returns the path of the player. */
+export async function buildPlayer(root: string, mutants: readonly Mutant[]): Promise<string> {
+  const outfile = join(root, "dist-tools/mutants/play.js");
+  await build({
+    entryPoints: [join(root, "tools/sim/mutants/play.ts")],
+    outfile,
+    bundle: true,
+    packages: "external",
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    // Mutants are suspicious code on purpose.
+    logLevel: "error",
+    plugins: [mutantSwitches(root, mutants)],
   });
-  compile(root, join(work, "tsconfig.patched.json"), {
-    ...base,
-    // Every file by itself: what it imports is found in the plain tree when it runs.
-    compilerOptions: { rootDir: sources, outDir: patched, sourceMap: false, noResolve: true },
-    files: mutants.map(({ name, file }) => join(sources, name, file)),
-  });
-  const generated = join(root, "src/gen");
-  if (existsSync(generated)) cpSync(generated, join(plain, "src/gen"), { recursive: true });
+  return outfile;
+}
+
+function mutantSwitches(root: string, mutants: readonly Mutant[]): Plugin {
   return {
-    plain,
-    patched: ({ name, file }) => join(patched, name, file.replace(/\.ts$/, ".js")),
+    name: "mutants",
+    setup: ({ onLoad }) =>
+      onLoad({ filter: /\.ts$/ }, ({ path, suffix }) => {
+        const own = mutants.filter(({ file }) => join(root, file) === path);
+        if (own.length === 0 || suffix === UNCHANGED) return undefined;
+        const mutant = own.find(({ name }) => suffix === `?${name}`);
+        if (mutant !== undefined) {
+          return { contents: applyMutant(readFileSync(path, "utf8"), mutant), loader: "ts" };
+        }
+        const load = (query: string): string => `require(${JSON.stringify(path + query)})`;
+        const cases = own.map(
+          ({ name }) => `process.env.MUTANT === "${name}" ? ${load(`?${name}`)} :`,
+        );
+        const names = exportedNames(path).join();
+        return { contents: `export const { ${names} } = ${cases.join(" ")} ${load(UNCHANGED)};` };
+      }),
   };
 }
 
-function compile(root: string, configFile: string, config: object): void {
-  mkdirSync(dirname(configFile), { recursive: true });
-  writeFileSync(configFile, JSON.stringify(config));
-  const require = createRequire(import.meta.url);
-  const tsc = join(dirname(require.resolve("typescript/package.json")), "bin/tsc");
-  execFileSync(process.execPath, [tsc, "-p", configFile], { cwd: root, stdio: "inherit" });
+function exportedNames(path: string): readonly string[] {
+  return parseSync(path, readFileSync(path, "utf8"))
+    .module.staticExports.flatMap(({ entries }) => entries)
+    .flatMap(({ isType, exportName }) => (isType ? [] : (exportName.name ?? [])));
 }

@@ -1,9 +1,9 @@
 /** Runs each mutant in its own process, a few at a time, and records what caught it. */
 import { spawn } from "node:child_process";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { playFlags } from "../runner/node-flags.ts";
-import { type Build, buildMutants } from "./build.ts";
+import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "../runner/run-limit.ts";
+import { buildPlayer } from "./build.ts";
 import type { Mutant } from "./mutant.ts";
 import type { PlayLine } from "./play.ts";
 
@@ -30,49 +30,55 @@ export interface CampaignOptions {
   readonly onRow?: (row: MutantRow) => void;
 }
 
-/** A mutant that prints nothing for this long is in an endless loop, and counts as caught. */
+/**
+ * A mutant that prints nothing for this much CPU time is in an endless loop, and counts as caught.
+ * With real time, a busy machine would count a surviving mutant as caught.
+ */
 const SILENT_MS = 60_000;
 
 export async function runCampaign(options: CampaignOptions): Promise<readonly MutantRow[]> {
   const { root, mutants, atOnce } = options;
-  const build = buildMutants(root, mutants);
-  await checkScenarios(build, mutants);
+  const player = await buildPlayer(root, mutants);
+  const scenarios = [...new Set(mutants.map(({ scenario }) => scenario))];
   const rows: MutantRow[] = [];
   let next = 0;
-  const worker = async (): Promise<void> => {
+  const worker = async (index: number): Promise<void> => {
+    await checkScenarios(
+      player,
+      scenarios.filter((_, at) => at % atOnce === index),
+    );
     for (let mutant = mutants[next++]; mutant !== undefined; mutant = mutants[next++]) {
-      const row = await runMutant(build, mutant, options);
+      const row = await runMutant(player, mutant, options);
       rows.push(row);
       options.onRow?.(row);
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
+  await Promise.all(Array.from({ length: atOnce }, (_, index) => worker(index)));
   return rows.sort((left, right) => mutants.indexOf(left.mutant) - mutants.indexOf(right.mutant));
 }
 
 /** A scenario that fails anyway would catch every mutant. */
-async function checkScenarios(build: Build, mutants: readonly Mutant[]): Promise<void> {
-  const names = mutants.map(({ scenario }) => scenario).join();
-  for (const line of await play(build, ["-", "-", names])) {
-    if (line.type !== "scenario" || line.failure === undefined) continue;
-    throw new Error(`without any mutant ${line.name} fails: ${line.failure}`);
+async function checkScenarios(player: string, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  for (const line of await play(player, [names.join()])) {
+    if (line.failure === undefined) continue;
+    const name = line.type === "scenario" ? line.name : "a scenario";
+    throw new Error(`without any mutant ${name} fails: ${line.failure}`);
   }
 }
 
 async function runMutant(
-  build: Build,
+  player: string,
   mutant: Mutant,
   { from, seeds }: CampaignOptions,
 ): Promise<MutantRow> {
-  const original = join(build.plain, mutant.file.replace(/\.ts$/, ".js"));
-  const mutated = build.patched(mutant);
   const end = from + seeds;
   let next = from;
   let scenarioFailure: string | undefined;
   let caught: PlayLine | undefined;
   for (let scenario = mutant.scenario; ; scenario = "-") {
     const range = [mutant.seeds, String(next), String(end - next)];
-    const lines = await play(build, [original, mutated, scenario, ...range]);
+    const lines = await play(player, [scenario, ...range], mutant);
     if (scenario !== "-") scenarioFailure = lines.find(({ type }) => type === "scenario")?.failure;
     const failed = lines.find((line) => line.type === "seed" && line.failure !== undefined);
     if (failed?.type !== "seed") {
@@ -81,7 +87,7 @@ async function runMutant(
     }
     next = failed.seed + 1;
     // A seed that fails anyway says nothing of the mutant.
-    const plain = await play(build, ["-", "-", "-", mutant.seeds, String(failed.seed), "1"]);
+    const plain = await play(player, ["-", mutant.seeds, String(failed.seed), "1"]);
     if (plain.every(({ failure }) => failure === undefined)) {
       caught = failed;
       break;
@@ -97,22 +103,29 @@ async function runMutant(
 }
 
 /** Rejects if the child ends with an error: that is a failure of the harness, not a catch. */
-function play(build: Build, args: readonly string[]): Promise<readonly PlayLine[]> {
-  const script = join(build.plain, "tools/sim/mutants/play.js");
-  const child = spawn(process.execPath, [...playFlags(), script, ...args], {
+function play(
+  player: string,
+  args: readonly string[],
+  mutant?: Mutant,
+): Promise<readonly PlayLine[]> {
+  const child = spawn(process.execPath, [...playFlags(), player, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
+    // With NODE_EXTRA_CA_CERTS, each process would first parse all root certificates.
+    env: { ...process.env, MUTANT: mutant?.name, NODE_EXTRA_CA_CERTS: undefined },
   });
   const lines: PlayLine[] = [];
   let complaint = "";
   let isHung = false;
-  const hang = (): void => {
-    isHung = true;
-    child.kill("SIGKILL");
-  };
-  let silence = setTimeout(hang, SILENT_MS);
+  const usedMs = (): number | undefined => cpuTimeMs(child.pid ?? 0);
+  const newLimit = (): RunLimit =>
+    new RunLimit({ limitMs: SILENT_MS, nowMs: performance.now(), usedMs: usedMs() });
+  let limit = newLimit();
+  const watch = setInterval(() => {
+    isHung ||= limit.isOver(performance.now(), usedMs());
+    if (isHung) child.kill("SIGKILL");
+  }, LIMIT_TICK_MS).unref();
   createInterface({ input: child.stdout }).on("line", (text) => {
-    clearTimeout(silence);
-    silence = setTimeout(hang, SILENT_MS);
+    limit = newLimit();
     lines.push(JSON.parse(text) as PlayLine);
   });
   child.stderr.on("data", (chunk: Buffer) => {
@@ -121,10 +134,10 @@ function play(build: Build, args: readonly string[]): Promise<readonly PlayLine[
   return new Promise((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (code) => {
-      clearTimeout(silence);
+      clearInterval(watch);
       if (isHung) {
         const failure = `no output for ${SILENT_MS / 1000} s: endless loop`;
-        const [, , name = "-", , from = "1"] = args;
+        const [name = "-", , from = "1"] = args;
         const seed = Number(from) + lines.filter(({ type }) => type === "seed").length;
         const hasPlayed = name === "-" || lines.some(({ type }) => type === "scenario");
         lines.push(

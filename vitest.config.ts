@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
+import { compiledSource } from "./test/support/compiled-source.ts";
 
 const OWN_ENVIRONMENT = "test/support/own-environment.ts";
 
@@ -65,47 +66,77 @@ const separate = [
 ];
 
 const common = {
-  // Tests of real brokers mostly wait for timeouts, so a small machine runs two workers per core.
-  // The cap limits the memory that their clusters take.
-  maxWorkers: Math.min(2 * availableParallelism(), 8),
+  // One more than the cores, because tests also wait. The cap limits the memory of their clusters.
+  maxWorkers: Math.min(availableParallelism() + 1, 8),
   // With this variable, each Node process that a test starts would first parse all root certificates.
   env: { NODE_EXTRA_CA_CERTS: "" },
   setupFiles: ["test/support/fixed-seed.ts", OWN_ENVIRONMENT],
   ...timeouts(600_000, 120_000),
 };
 
-/**
- * Loading the source takes longer than most of these files' tests, so they share their workers. They
- * must not leave a global changed. A file that mocks a module is named `*.mocked.test.ts`.
- */
-const pure = {
+const compiled = {
   ...common,
-  name: "pure",
-  isolate: false,
-  include: [
-    "test/{golden,history}/**/*.test.ts",
-    "test/unit/{config,core,server}/**/!(*.mocked).test.ts",
-  ],
+  plugins: [compiledSource],
+  globalSetup: "test/support/compiled-source.ts",
+  server: { deps: { external: [/\/dist-tools\//] } },
 };
 
-const main = {
-  ...common,
-  name: "main",
-  include: ["test/**/*.test.ts", "examples/**/*.test.ts"],
-  exclude: [...configDefaults.exclude, ...[pure, ...separate].flatMap(({ include }) => include)],
-};
+/** These files share their workers, and so load the source once. They must not leave a global changed. */
+const shared = { ...compiled, isolate: false };
+
+/**
+ * A file belongs to the first project that includes it. `npm test` runs the projects `quick-*`, and
+ * `npm run test:slow` the projects `slow-*`. The last one takes all other files, so none is left out.
+ */
+const standard = [
+  // Only Vitest's own loader can mock a module.
+  { ...common, name: "quick-mocked", include: ["test/**/*.mocked.test.ts"] },
+  // `simulate` replaces globals, and tells Ottla's stack frames from the test's by their folder.
+  { ...common, name: "slow-sandbox", include: ["test/simulation/**/*.test.ts"] },
+  {
+    ...shared,
+    name: "slow-shared",
+    include: ["test/{chaos,differential,property,sim}/**/*.test.ts", "test/**/*.slow.test.ts"],
+  },
+  {
+    ...compiled,
+    // These measure the heap, or register OpenTelemetry's global providers.
+    name: "quick-isolated",
+    include: [
+      "test/unit/api/grpc/{produce-stream,server}.test.ts",
+      "test/unit/client/{observability,send-queue,transactions}.test.ts",
+    ],
+  },
+  {
+    ...shared,
+    name: "quick-shared",
+    include: ["test/{golden,history,smoke,tidy,unit}/**/*.test.ts"],
+  },
+  { ...compiled, name: "slow-isolated", include: ["{test,examples}/**/*.test.ts"] },
+].map((project, index, all) => ({
+  ...project,
+  exclude: [
+    ...configDefaults.exclude,
+    ...[...separate, ...all.slice(0, index)].flatMap(({ include }) => include),
+  ],
+}));
 
 /** A plain `vitest run` must not start containers or a browser, so the others need `--project`. */
 const groups = process.argv.some((word) => word.startsWith("--project"))
-  ? [[main, pure], ...separate.map((project) => [project])]
-  : [[main, pure]];
+  ? [standard, ...separate.map((project) => [project])]
+  : [standard];
 
 export default defineConfig({
   test: {
     reporters: ["default"],
+    // The source is compiled once, at the start of a run.
+    watch: false,
     // Groups that run together take turns, because each one fills the machine.
     projects: groups.flatMap((projects, groupOrder) =>
-      projects.map((test) => ({ test: { ...test, sequence: { groupOrder } } })),
+      projects.map(({ plugins, ...test }) => ({
+        plugins,
+        test: { ...test, sequence: { groupOrder } },
+      })),
     ),
   },
 });

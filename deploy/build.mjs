@@ -1,6 +1,7 @@
 /**
- * `npm run build`. A running cluster loads files from `dist` on demand, so `dist` is replaced only
- * if it or its sources have changed since the last build.
+ * `npm run build` writes the package to `dist`. `npm run build:tools` writes the source, the tools
+ * and the benchmarks to `dist-tools`. A running cluster or test loads files on demand, so a folder
+ * is written only if it or its sources have changed since the last build.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -14,7 +15,21 @@ const SOURCES = [
   ...["package.json", "node_modules/.package-lock.json", "tsconfig.json", "tsconfig.build.json"],
 ];
 
-if (!isForNpx() && !isCurrent()) await build();
+const TOOLS_STAMP = join("dist-tools", ".fingerprint");
+const TOOLS_SOURCES = [
+  ...SOURCES,
+  "tools",
+  "bench",
+  "test/release/builds.ts",
+  "tsconfig.tools.json",
+];
+const TOOLS_OUTPUT = ["src", "tools", "bench"].map((name) => join("dist-tools", name));
+
+if (process.argv[2] === "tools") {
+  if (!isCurrent(TOOLS_STAMP, TOOLS_SOURCES, TOOLS_OUTPUT)) buildTools();
+} else if (!isForNpx() && !isCurrent(STAMP, SOURCES, ["dist"])) {
+  await build();
+}
 
 /** In a checkout, `npx ottla` links the package into npm's cache, and so runs `prepare`. */
 function isForNpx() {
@@ -22,9 +37,16 @@ function isForNpx() {
   return command === "exec" && script === "prepare" && fs.existsSync(COMMAND);
 }
 
-function isCurrent() {
-  if (!fs.existsSync(STAMP)) return false;
-  return fs.readFileSync(STAMP, "utf8") === fingerprint(SOURCES) + fingerprint(["dist"]);
+function isCurrent(stamp, sources, output) {
+  if (!fs.existsSync(stamp)) return false;
+  return fs.readFileSync(stamp, "utf8") === fingerprint(sources) + fingerprint(output);
+}
+
+function buildTools() {
+  run("node proto/generate.mjs");
+  const sources = fingerprint(TOOLS_SOURCES);
+  run("tsc -p tsconfig.tools.json");
+  fs.writeFileSync(TOOLS_STAMP, sources + fingerprint(TOOLS_OUTPUT));
 }
 
 async function build() {

@@ -43,7 +43,9 @@ export interface Import {
 /** Every static import, re-export and dynamic import of a file; a type import counts too. */
 export function importsOf(path: string): Import[] {
   const source = textOf(path);
-  const { errors, module, program } = parseSync(path, source);
+  // Reading `program` builds the whole syntax tree, which costs several times the parsing.
+  const parsed = parseSync(path, source);
+  const { errors, module } = parsed;
   if (errors.length > 0) throw new Error(`${path} does not parse: ${errors[0]?.message}`);
   const targets = [
     ...module.staticImports.map((each) => each.moduleRequest.value),
@@ -55,7 +57,8 @@ export function importsOf(path: string): Import[] {
       return text.replace(/^["'`]|["'`]$/g, "");
     }),
   ];
-  if (program.body.length === 0) throw new Error(`${path} is empty`);
+  if (!module.hasModuleSyntax && parsed.program.body.length === 0)
+    throw new Error(`${path} is empty`);
   return targets.map((target) => {
     if (!target.startsWith(".")) return { target, module: undefined };
     const resolved = relative(ROOT, resolve(ROOT, dirname(path), target));

@@ -11,7 +11,7 @@ import { type Case, randomCase } from "./cases.ts";
 import { comparable, driverResults, lineOf } from "./topologies.ts";
 
 const FOLDER = join(PACKAGE_ROOT, "tools/differential/streams");
-/** Digests of Kafka's results by seed, with which `npm test` compares without a JVM. */
+/** Digests of Kafka's results by seed, with which `npm run test:slow` compares without a JVM. */
 export const RECORDED = join(FOLDER, "kafka-digests.json");
 const MS_PER_CASE = 30_000;
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { simulateStreams } from "../../support/streams-faults.ts";
+import { simulateStreams } from "../support/streams-faults.ts";
 
 test("a streams application amid faults commits what the test driver computes", async () => {
   const warn = vi.spyOn(process, "emitWarning");

@@ -4,13 +4,11 @@
 work="$(mktemp -d)"
 # Name prefix of every container, volume and network of this run.
 containers="ottla-ci-$$"
-started_docker=""
-# CI must end within 45 minutes.
-LIMIT_SECONDS=$((44 * 60))
-# The functions that run in the background, by process id.
-declare -A background=()
+# The process id of the steps that run in the background.
+background=""
 
 # run SECONDS COMMAND...: runs the command in its own process group, and kills what it leaves behind.
+# A failure is recorded, and fails CI at the end.
 run() {
   local seconds="$1" began="$SECONDS" status=0 group
   shift
@@ -22,40 +20,46 @@ run() {
   kill -KILL -- "-$group" 2>/dev/null || true
   rm -f "$work/group.$group"
   echo "== exit code $status after $((SECONDS - began)) s"
-  printf '%5d s  %.90s\n' "$((SECONDS - began))" "$*" >>"$work/times"
-  return "$status"
-}
-
-# Like `run`. A failure is recorded and fails CI at the end.
-step() { run "$@" || echo "${*:2}" >>"$work/failed"; }
-
-# Like `run`. A failure is only reported.
-optional() { run "$@" || echo "optional step failed: ${*:2}" >>"$work/warnings"; }
-
-# Like `step`, but it ends when CI's time is up, which is only reported.
-while_time_lasts() {
-  local left=$((LIMIT_SECONDS - SECONDS)) status=124
-  if ((left > 0)); then run "$left" "$@" && return || status=$?; fi
-  if ((SECONDS >= LIMIT_SECONDS && (status == 124 || status == 137))); then
-    echo "no time was left to finish: $*" >>"$work/warnings"
+  if ((status == 0)); then
+    echo "$step: $*" >>"$work/passed"
   else
-    echo "$*" >>"$work/failed"
+    echo "$step: exit code $status from $*" >>"$work/failed"
   fi
 }
 
-# Runs a function beside the steps that follow. `wait_for_background` prints its output.
+# steps NAME...: runs the function `step_NAME` for each name, unless that step has already started.
+# Two calls with the same names therefore share the work.
+steps() {
+  local step began
+  for step in "$@"; do
+    mkdir "$work/started.$step" 2>/dev/null || continue
+    began="$SECONDS"
+    "step_$step"
+    printf '%5d s  %s\n' "$((SECONDS - began))" "$step" >>"$work/times"
+  done
+}
+
+# Runs steps beside those that follow. `wait_for_background` prints their output.
 in_background() {
-  "$1" >"$work/$1.log" 2>&1 &
-  background[$!]="$1"
+  steps "$@" >"$work/background.log" 2>&1 &
+  background=$!
 }
 
 wait_for_background() {
-  for pid in "${!background[@]}"; do
-    wait "$pid" || echo "${background[$pid]}" >>"$work/failed"
-    cat "$work/${background[$pid]}.log"
-  done
-  background=()
+  wait "$background" || echo "the background steps ended early" >>"$work/failed"
+  background=""
+  cat "$work/background.log"
 }
+
+# Prints the times and the summary, and exits with the result.
+finish() {
+  cat "$work/times"
+  printf '%5d s  in total\n' "$SECONDS"
+  node .ci/summary.mjs "$work"
+  exit
+}
+
+finish_if_failed() { if [[ -e "$work/failed" ]]; then finish; fi; }
 
 remove_containers() {
   local ours=(--quiet --filter "name=$containers")
@@ -76,12 +80,12 @@ stop_docker() {
 # Prints nothing, so that the summary stays the last line.
 cleanup() {
   set +e
-  for pid in "${!background[@]}"; do kill "$pid"; done
+  if [[ -n "$background" ]]; then kill "$background"; fi
   for file in "$work"/group.*; do
     if [[ -e "$file" ]]; then kill -- "-${file##*.}"; fi
   done
   remove_containers
-  if [[ -n "$started_docker" ]]; then stop_docker; fi
+  if [[ -e "$work/own-docker" ]]; then stop_docker; fi
   rm -rf "$work"
 } >/dev/null 2>&1
 trap cleanup EXIT

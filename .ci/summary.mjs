@@ -2,7 +2,7 @@
  * Prints the end of the CI log: every failure again, then `N passed, N failed`.
  *
  * The argument is a directory with Vitest reports (`*.vitest.json`), reports of the tools
- * (`*.checks.json`), and the files `failed` and `warnings`, which have one step per line.
+ * (`*.checks.json`), and the files `failed` and `passed`, which have one command per line.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,9 +16,8 @@ const read = (suffix) =>
     .map((name) => ({ name, text: readFileSync(join(directory, name), "utf8") }));
 const linesOf = (name) => read(name).flatMap(({ text }) => text.trim().split("\n"));
 
-let passed = 0;
+let passed = linesOf("passed").length;
 let failed = 0;
-for (const warning of linesOf("warnings")) console.log(`WARNING ${warning}`);
 const failedSteps = linesOf("failed");
 for (const step of failedSteps) console.log(`FAILED STEP ${step}`);
 
@@ -26,6 +25,9 @@ for (const { text } of read(".vitest.json")) {
   const report = JSON.parse(text);
   passed += report.numPassedTests;
   failed += report.numFailedTests;
+  for (const { status, fullName } of report.testResults.flatMap((file) => file.assertionResults)) {
+    if (status !== "passed" && status !== "failed") console.log(`SKIPPED TEST ${fullName}`);
+  }
   for (const file of report.testResults.filter(({ status }) => status !== "passed")) {
     if (file.message) {
       console.log(`FAILED FILE ${file.name}: ${file.message.slice(0, MESSAGE_CHARACTERS)}`);

@@ -1,6 +1,6 @@
 /**
  * `npm run compat`: runs unmodified third-party clients against three brokers. A client that is not
- * available is reported as not run, and neither passes nor fails. See README.md.
+ * available is reported as not run, and fails only with `--required`. See README.md.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -139,9 +139,10 @@ async function main(names: readonly string[], directory: string): Promise<void> 
 const values = scriptCommand("compat")
   .description("Run third-party Kafka clients and grpcurl against a three-broker cluster.")
   .option("--client <name...>", "run only the clients whose names start like this")
+  .option("--required", "fail if a client is not available")
   .option("--report <file>", "write the counts and failures to this file as JSON")
   .parse()
-  .opts<{ client?: string[]; report?: string }>();
+  .opts<{ client?: string[]; required?: true; report?: string }>();
 const directory = mkdtempSync(join(tmpdir(), "ottla-compat-"));
 process.once("exit", () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
@@ -151,6 +152,7 @@ try {
 } catch (thrown) {
   checks.fail("the run", thrown instanceof Error ? String(thrown.stack) : String(thrown));
 }
+if (values.required) checks.expect("every client is available", notRun);
 say("done");
 const { failed, failures, passed } = checks;
 if (values.report !== undefined) {

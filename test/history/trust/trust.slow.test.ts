@@ -2,7 +2,7 @@
  * May the checker be believed? It accuses none of 10,000 valid histories, and finds the right
  * anomaly in each of 1,000 histories broken in each of more than forty ways.
  */
-import { describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it } from "vitest";
 import { Prng } from "../../../src/core/base/prng.ts";
 import { checkHistory } from "../../../tools/history/check.ts";
 import { LOG_ANOMALIES } from "../../../tools/history/findings.ts";
@@ -18,9 +18,16 @@ const MUTANTS_COUNT = 1_000;
 const TRIED_MAX = 60_000;
 const MUTATORS = { ...LOG_MUTATORS, ...METADATA_MUTATORS, ...GROUP_MUTATORS };
 
-/** What a mutator of groups breaks is there only with one. */
-function hasGroups(name: string): boolean {
-  return name in GROUP_MUTATORS;
+const histories = new Map<string, ReturnType<typeof perfectHistory>>();
+afterAll(() => histories.clear());
+
+/** A valid history for a mutator. Mutators copy what they change, so they share the first ones. */
+function historyFor(name: string, seed: number) {
+  const groups = name in GROUP_MUTATORS;
+  const key = `${seed} ${groups}`;
+  const history = histories.get(key) ?? perfectHistory({ seed, groups });
+  if (seed <= 2 * MUTANTS_COUNT) histories.set(key, history);
+  return history;
 }
 
 describe("the checker", () => {
@@ -47,8 +54,7 @@ describe("the checker", () => {
       const missed: unknown[] = [];
       let made = 0;
       for (let seed = 1; made < MUTANTS_COUNT && seed <= TRIED_MAX; seed++) {
-        const groups = hasGroups(name);
-        const mutant = mutate(new Site(perfectHistory({ seed, groups }), prng));
+        const mutant = mutate(new Site(historyFor(name, seed), prng));
         if (mutant === undefined) continue;
         made++;
         const { verdict, counts } = checkHistory(mutant.lines);
@@ -65,8 +71,7 @@ describe("the checker", () => {
     const found = new Set<string>();
     for (const [name, mutate] of Object.entries(MUTATORS)) {
       for (let seed = 1; seed <= TRIED_MAX; seed++) {
-        const groups = hasGroups(name);
-        const mutant = mutate(new Site(perfectHistory({ seed, groups }), new Prng(seed)));
+        const mutant = mutate(new Site(historyFor(name, seed), new Prng(seed)));
         for (const each of mutant?.expected ?? []) found.add(each);
         if (mutant !== undefined) break;
       }

@@ -3,7 +3,7 @@ import { acknowledgeBeforeDurable } from "../../tools/sim/mutants/planted-bugs.t
 import { runQuorumSimulation } from "../../tools/sim/simulations/quorum-simulation.ts";
 import { runSeeds } from "../support/seeds.ts";
 
-// The metadata quorum alone, on production Raft drivers. `npm run test:seeds` runs more seeds.
+// The metadata quorum alone, on production Raft drivers. `npm run sim -- --quorum` runs more seeds.
 
 test("10 seeds pass", async () => {
   const { failures } = await runSeeds(10, (seed) => runQuorumSimulation({ seed, faultsMs: 8_000 }));

@@ -1,4 +1,4 @@
-/** Runs ranges of simulator seeds for the quick tests (`npm test`) and `npm run test:seeds`. */
+/** Runs ranges of simulator seeds in tests. */
 import type { SimulationResult } from "../../tools/sim/simulations/run-world.ts";
 
 export interface SeedsResult {

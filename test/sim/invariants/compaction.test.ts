@@ -6,6 +6,8 @@ import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../src/simulation/world/sim-timers.ts";
 import {
   bytesOf,
+  emptied,
+  segmentPath,
   type Fixture,
   KEY,
   type MadeBatch,
@@ -36,9 +38,7 @@ test("P20: a cleaner that removes what nobody wrote again, or changes what is le
   const script =
     (removed: readonly number[], changed: Partial<MadeBatch> = {}) =>
     async (fixture: Fixture) => {
-      await fixture.cluster3();
-      const policy = { key: "cleanup.policy", value: "compact" };
-      await fixture.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+      await fixture.compactedCluster3();
       for (const id of [1, 3]) for (const each of made) await fixture.batch(id, each);
       for (const bytes of cleaned(removed, changed)) await fixture.stored(2, bytes);
       await fixture.emit(1, "atEnd");
@@ -57,28 +57,49 @@ test("P20: a copy that arrives when all disks are lost may lack what a cleaner t
     { base: 0, epoch: 0, key: "a" },
     { base: 1, epoch: 0, key: "a" },
   ];
-  const dense = new DenseBatches({ crc32c, isReferenced: () => false });
-  dense.remove(readBatchHeader(bytesOf(made[0] as MadeBatch)));
-  const emptied = (dense.finish() as Batch).bytes;
+  const empty = emptied(bytesOf(made[0] as MadeBatch));
   const script =
     ({ wasCleaned, isCopy }: { wasCleaned: boolean; isCopy: boolean }) =>
     async (fixture: Fixture) => {
-      await fixture.cluster3();
-      const policy = { key: "cleanup.policy", value: "compact" };
-      await fixture.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
+      await fixture.compactedCluster3();
       for (const id of [1, 3]) for (const each of made) await fixture.batch(id, each);
-      if (wasCleaned) await fixture.stored(1, emptied, 1);
+      if (wasCleaned) await fixture.stored(1, empty, 1);
       for (const id of [1, 3]) {
         fixture.crash(id);
         fixture.cluster.wipe(fixture.cluster.broker(id));
       }
       if (!isCopy) await fixture.batch(2, made[0] as MadeBatch);
-      await fixture.stored(2, emptied, isCopy ? 0 : 1);
+      await fixture.stored(2, empty, isCopy ? 0 : 1);
     };
   expect(await play(compaction, script({ wasCleaned: true, isCopy: true }))).toBeUndefined();
   const lastOfItsKey = /^P20 .* broker-2 .* the last of its key/;
   expect(await play(compaction, script({ wasCleaned: false, isCopy: true }))).toMatch(lastOfItsKey);
   expect(await play(compaction, script({ wasCleaned: true, isCopy: false }))).toMatch(lastOfItsKey);
+});
+
+test("P20: a copy may lack a record whose successor all replicas have deleted", async () => {
+  const script = (logStartOffset: number) => async (fixture: Fixture) => {
+    await fixture.compactedCluster3();
+    for (const id of [1, 3]) {
+      for (const base of [0, 1]) await fixture.batch(id, { base, epoch: 0, key: "a" });
+      await fixture.head(id, { logStartOffset });
+      fixture.cluster.broker(id).node.disk.remove(segmentPath(0));
+    }
+    await fixture.stored(2, emptied(bytesOf({ base: 0, epoch: 0, key: "a" })));
+  };
+  expect(await play(compaction, script(0))).toMatch(/^P20 .* too few replicas/);
+  expect(await play(compaction, script(1))).toMatch(/^P20 .* the last of its key/);
+  expect(await play(compaction, script(2))).toBeUndefined();
+});
+
+test("P20: a log with a flipped bit in a batch's length counts as damaged", async () => {
+  const script = async (fixture: Fixture): Promise<void> => {
+    await fixture.compactedCluster3();
+    await fixture.batch(1, { base: 0, epoch: 0, key: "a" });
+    for (const { value } of fixture.store(1, segmentPath(0)).entries()) value[8] = 0x80;
+    await fixture.emit(1, "atEnd");
+  };
+  expect(await play(compaction, script)).toBeUndefined();
 });
 
 test("P19: a cleaner that is ahead of what enough replicas have", async () => {

@@ -445,3 +445,13 @@ test("R21: ids that are given out twice", async () => {
   expect(await play(uniqueIds, epochs("life-3", 4))).toMatch(/^C9/);
   expect(await play(uniqueIds, epochs("life-3", 3))).toBeUndefined();
 });
+
+test("C9: a process that was unregistered may register with a new epoch", async () => {
+  const script = async (fixture: Fixture): Promise<void> => {
+    await fixture.cluster3();
+    await fixture.commit({ type: "unregister-broker", brokerId: 3 });
+    const asked = request(fixture, "register-broker", { incarnationId: "life-3" });
+    await fixture.emit(1, "onControllerReply", replied(asked, { brokerEpoch: 4 }));
+  };
+  expect(await play(uniqueIds, script)).toBeUndefined();
+});

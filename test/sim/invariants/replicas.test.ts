@@ -7,6 +7,7 @@ import type { ProduceResult } from "../../../src/server/broker/produce/produce-a
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
+  emptied,
   type Fixture,
   KEY,
   type MadeBatch,
@@ -341,11 +342,11 @@ test("P6, S6: a high watermark beyond the log, a start beyond the high watermark
   expect(await play(offsetsInOrder, sends(3, 2))).toMatch(/^P6 a log start is durable/);
 });
 
-test("S6: a high watermark may arrive as its log is set aside, and not once there is another", async () => {
+test.each([".quarantined-1", ".deleted"])("S6: a high watermark may arrive as its log becomes %s, and not once there is another", async (suffix) => {
   const script = (isMadeAnew: boolean) => async (fixture: Fixture) => {
     await fixture.cluster3();
     const path = `/data/logs/${TOPIC}-0.${TOPIC_ID}`;
-    fixture.store(1, `${path}.quarantined-1/${"0".repeat(20)}`);
+    fixture.store(1, `${path}${suffix}/${"0".repeat(20)}`);
     if (isMadeAnew) await fixture.batch(1, batch(0));
     await fixture.savedHighWatermark(1, 2);
   };
@@ -398,14 +399,14 @@ test("P10: a high watermark that does not wait for a proposed member", async () 
   expect(await play(maximalIsr, script([], "INELIGIBLE_REPLICA"))).toBeUndefined();
   // Its first copy may have been granted.
   expect(await play(maximalIsr, script([], "INVALID_UPDATE_VERSION"))).toMatch(/^P10/);
-  const sentAway = (durableEnd: number) => async (fixture: Fixture) => {
+  const sentAway = (durableEnd: number, wasGranted = true) => async (fixture: Fixture) => {
     await fixture.cluster3(partitionState({ isr: [1, 2] }));
     for (const id of [1, 2]) await fixture.batch(id, batch(0));
     const { image } = fixture;
     const progress = { handle: 1, receivedEnd: 1, durableEnd, logStartOffset: 0 };
     await fixture.emit(3, "onProgress", fetching(3), progress);
     const change = { type: "partition-change", topicId: TOPIC_ID, partition: 0 } as const;
-    await fixture.commit({ ...change, isr: [1, 2, 3] });
+    if (wasGranted) await fixture.commit({ ...change, isr: [1, 2, 3] });
     await fixture.commit({ ...change, isr: [1, 2], replicas: [1, 2], directories: ["", ""] });
     // The leader has not heard of either.
     fixture.knows(1, image);
@@ -414,6 +415,7 @@ test("P10: a high watermark that does not wait for a proposed member", async () 
   };
   expect(await play(maximalIsr, sentAway(0))).toMatch(/^P10/);
   expect(await play(maximalIsr, sentAway(1))).toBeUndefined();
+  expect(await play(maximalIsr, sentAway(1, false))).toBeUndefined();
 });
 
 test("P11: an epoch that nobody leads, and remembered epochs that are not the log's", async () => {
@@ -711,6 +713,19 @@ test("I6: a producer that the log knows is unknown", async () => {
   expect(await play(retries, script(now, 8))).toBeUndefined();
 });
 
+test("I3: a replica need not know a deleted batch that it copied without its producer", async () => {
+  const script = (logStartOffset: number) => async (fixture: Fixture) => {
+    const made = of(7, 0, 0, 0);
+    await fixture.compactedCluster3();
+    await fixture.batch(2, made);
+    await fixture.stored(1, emptied(bytesOf(made)));
+    await fixture.head(1, { logStartOffset });
+    await fixture.emit(1, "onProduced", produceCall(fixture, 1, made), produced(-1, "UNKNOWN_PRODUCER_ID"));
+  };
+  expect(await play(retries, script(0))).toMatch(/^I3/);
+  expect(await play(retries, script(1))).toBeUndefined();
+});
+
 test("I7: a producer id for two callers", async () => {
   const script = (producerId: number) => async (fixture: Fixture) => {
     await fixture.emit(1, "onProducerId", where(1), { producerId: 7, producerEpoch: 0 });
@@ -756,12 +771,13 @@ test("S2, S7: reports of what is not durable, and cuts that may come back", asyn
 });
 
 test("S3: a lost tail that is not reported", async () => {
-  const script = (mark: number, told: boolean) => async (fixture: Fixture) => {
+  const script = (mark: number, told: boolean, diskFails = false) => async (fixture: Fixture) => {
     await fixture.cluster3();
     await fixture.batch(2, batch(0));
     fixture.durableMark(2, mark);
     fixture.crash(2);
     await fixture.boot(2);
+    if (diskFails) fixture.cluster.diskOf("broker-2").faultsCount++;
     const lostReplicas = told ? [{ topicId: TOPIC_ID, partition: 0 }] : [];
     await fixture.emit(2, "onControllerRequest", {
       from: { node: "broker-2", boot: 2 },
@@ -773,6 +789,7 @@ test("S3: a lost tail that is not reported", async () => {
   };
   expect(await play(lostTail, script(2, false))).toMatch(/^S3/);
   expect(await play(lostTail, script(2, true))).toBeUndefined();
+  expect(await play(lostTail, script(2, false, true))).toBeUndefined();
   expect(await play(lostTail, script(1, false))).toBeUndefined();
 });
 

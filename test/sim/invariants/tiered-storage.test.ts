@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { wholeLogs } from "../../../tools/sim/observers/logs/whole-logs.ts";
 import { concatBytes } from "../../../src/core/base/bytes.ts";
 import { splitBatches } from "../../../src/core/record/batch.ts";
 import { encodeDocument } from "../../../src/core/tier/document.ts";
@@ -71,4 +72,15 @@ test("U3: a named object is deleted", async () => {
   };
   expect(await play(withStore, script("0.log"))).toMatch(/^U3/);
   expect(await play(withStore, script("orphan.log"))).toBeUndefined();
+});
+
+test("a whole log has each batch once, from the store or from the leader's disk", async () => {
+  await play(withStore, async (fixture) => {
+    const offsets = (): number[] =>
+      wholeLogs(fixture.cluster, TOPIC).flatMap(({ batches }) => batches.map(({ baseOffset }) => baseOffset));
+    await upload(fixture);
+    expect(offsets()).toEqual([0, 1]);
+    await fixture.dropBatch(1, 0);
+    expect(offsets()).toEqual([0, 1]);
+  });
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { batchKey } from "../../../src/server/storage/segments/keys.ts";
 import { NONE } from "../../../src/core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import {
@@ -15,6 +16,8 @@ import type { StoredState } from "../../../src/core/transaction/transaction.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
+  emptied,
+  segmentPath,
   type Fixture,
   KEY,
   partitionState,
@@ -115,6 +118,18 @@ test("T3: a marker whose decision is another one, or is not replicated", async (
   expect(await play(coordinatorLog, script(true, [1, 2]))).toBeUndefined();
 });
 
+test("T3: a decision that reached a replica's disk during a crash is replicated", async () => {
+  const script = async (fixture: Fixture): Promise<void> => {
+    await logStates(fixture, ["Empty", "Ongoing", "PrepareCommit"], [1]);
+    fixture.crash(2);
+    for (const { baseOffset, bytes } of fixture.cluster.logs.log("broker-1", KEY)?.batches ?? []) {
+      fixture.store(2, segmentPath(0)).perform([{ type: "put", key: batchKey(baseOffset), value: bytes }], true);
+    }
+    await write(fixture, marker(3, true));
+  };
+  expect(await play(coordinatorLog, script)).toBeUndefined();
+});
+
 test("T7: a batch of an epoch that has no open transaction", async () => {
   const script = (epoch: number) => async (fixture: Fixture) => {
     await logStates(fixture, ["Empty", "Ongoing"]);
@@ -152,10 +167,12 @@ test("T15: a checkpoint without the open transaction, or without the abort", asy
   expect(await play(markers, script(2, 1))).toBeUndefined();
 });
 
-function served(lastStableOffset: number, isListed: boolean) {
+function served(lastStableOffset: number, isListed: boolean, isEmptied = false) {
   return async (fixture: Fixture) => {
     const batches = [data(0), marker(1, false)];
+    if (isEmptied) await fixture.compactedCluster3();
     await write(fixture, ...batches, data(2), data(3));
+    if (isEmptied) await fixture.stored(1, emptied(data(2).bytes), 1);
     const place = { handle: 0, topic: TOPIC, partition: 0, offset: 0, currentLeaderEpoch: 0 };
     const start = { ...place, maxBytes: 1_000, isolationLevel: "read_committed" } as const;
     const offsets = { highWatermark: 4, lastStableOffset, logStartOffset: 0 };
@@ -177,6 +194,21 @@ test("T8: a last stable offset that is not the oldest open transaction", async (
   expect(await play(stableOffset, served(3, true))).toMatch(/^T8.*has no marker/);
   expect(await play(stableOffset, served(1, true))).toMatch(/^T8.*the log has 2/);
   expect(await play(stableOffset, served(2, true))).toBeUndefined();
+});
+
+test("T8: a batch that a cleaner has emptied does not hold back the last stable offset", async () => {
+  expect(await play(stableOffset, served(3, true, true))).toBeUndefined();
+});
+
+test("markers and aborted records are unreadable also when only the store has them", async () => {
+  await play(() => ({}), async (fixture) => {
+    const { logs, transactions } = fixture.cluster;
+    await write(fixture, data(0), marker(1, false), data(2), marker(3, true));
+    const log = logs.log("broker-1", KEY)!;
+    const tiered = [...log.batches];
+    fixture.cluster.diskOf("broker-1").remove(segmentPath(0));
+    expect([0, 2, 3].map((offset) => transactions.nextReadable(log, offset, tiered))).toEqual([2, 2, 4]);
+  });
 });
 
 test("T9: an aborted batch that is not listed", async () => {

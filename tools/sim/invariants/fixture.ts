@@ -11,7 +11,8 @@ import type { MetadataRecord, PartitionState } from "../../../src/core/metadata/
 import { encodeVoters } from "../../../src/core/raft/membership.ts";
 import type { RaftEntry, RaftMessage, RaftNode } from "../../../src/core/raft/messages.ts";
 import type { HardState } from "../../../src/core/raft/state.ts";
-import { lastOffset, placeBatch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { type Batch, lastOffset, placeBatch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
 import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
@@ -94,6 +95,13 @@ export function bytesOf(made: MadeBatch): Uint8Array {
   });
   const batch = { bytes, header: readBatchHeader(bytes) };
   return placeBatch(batch, { baseOffset: made.base, leaderEpoch: made.epoch }).bytes;
+}
+
+/** What a cleaner leaves of a batch when it removes the records and the producer. */
+export function emptied(bytes: Uint8Array): Uint8Array {
+  const dense = new DenseBatches({ crc32c, isReferenced: () => false });
+  dense.remove(readBatchHeader(bytes));
+  return (dense.finish() as Batch).bytes;
 }
 
 export class Fixture {
@@ -314,6 +322,12 @@ export class Fixture {
         value: String(minIsr),
       },
     );
+  }
+
+  async compactedCluster3(): Promise<void> {
+    await this.cluster3();
+    const policy = { key: "cleanup.policy", value: "compact" };
+    await this.commit({ type: "config", resource: "topic", name: TOPIC, ...policy });
   }
 
   // ---- Replicas ----

@@ -57,6 +57,19 @@ test("2,000 databases that are needed at once are not all open at once", async (
   expect(Math.max(...counts)).toBeLessThan(1_100);
 });
 
+test("a database is reopened after a failed write, because LevelDB would lose later ones", async () => {
+  const { ports } = memory;
+  await ports.files.makeDirectory("/data");
+  const open = vi.spyOn(ports.stores, "open");
+  const pool = new StorePool(ports, new PendingOperations(ports.clock));
+  const use = (work: () => Promise<void>): Promise<void> => pool.use("/data/0", { active: true, create: true }, work);
+  await use(() => Promise.resolve());
+  await expect(use(() => Promise.reject(new Error("EIO")))).rejects.toThrow("EIO");
+  expect(open).toHaveBeenCalledTimes(1);
+  await use(() => Promise.resolve());
+  expect(open).toHaveBeenCalledTimes(2);
+});
+
 test("writers to more databases than fit do not close each other's", async () => {
   const root = mkdtempSync(`${tmpdir()}/ottla-pool-`);
   const open = vi.fn(levelStores.open);

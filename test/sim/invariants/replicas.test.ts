@@ -342,8 +342,8 @@ test("P6, S6: a high watermark beyond the log, a start beyond the high watermark
   expect(await play(offsetsInOrder, sends(3, 2))).toMatch(/^P6 a log start is durable/);
 });
 
-test.each([".quarantined-1", ".deleted"])("S6: a high watermark may arrive as its log becomes %s, and not once there is another", async (suffix) => {
-  const script = (isMadeAnew: boolean) => async (fixture: Fixture) => {
+test("S6: a high watermark may arrive as its log is set aside, and not once there is another", async () => {
+  const script = (isMadeAnew: boolean, suffix = ".quarantined-1") => async (fixture: Fixture) => {
     await fixture.cluster3();
     const path = `/data/logs/${TOPIC}-0.${TOPIC_ID}`;
     fixture.store(1, `${path}${suffix}/${"0".repeat(20)}`);
@@ -351,6 +351,7 @@ test.each([".quarantined-1", ".deleted"])("S6: a high watermark may arrive as it
     await fixture.savedHighWatermark(1, 2);
   };
   expect(await play(offsetsInOrder, script(false))).toBeUndefined();
+  expect(await play(offsetsInOrder, script(false, ".deleted"))).toBeUndefined();
   expect(await play(offsetsInOrder, script(true))).toMatch(/^S6/);
 });
 

@@ -164,6 +164,7 @@ function drawClients(prng: Prng, features: Features, minIsr: number): WorkloadPl
   });
   const grouping = prng.fork("groups");
   const groups = features.has("groups") ? drawGroups(grouping) : [];
+  const usesOffsetsTopic = groups.length > 0 || features.has("queues");
   const protocols = prng.fork("protocols");
   const kafkaListener = features.has("kafka");
   const protocolOf = (): ClientProtocol =>
@@ -197,10 +198,10 @@ function drawClients(prng: Prng, features: Features, minIsr: number): WorkloadPl
       ).length,
     })),
     kafkaListener,
-    compactsOffsets: groups.length > 0 && grouping.chance(1, 2),
+    compactsOffsets: usesOffsetsTopic && grouping.chance(1, 2),
     properties: {
-      ...(isCompacted || groups.length > 0 ? drawCleaner(compaction) : {}),
-      ...(groups.length > 0 ? drawCoordinator(grouping) : {}),
+      ...(isCompacted || usesOffsetsTopic ? drawCleaner(compaction) : {}),
+      ...(usesOffsetsTopic ? drawCoordinator(grouping) : {}),
       ...(groupsAge ? EXPIRING : {}),
     },
     crashMs: prng.pick([0, 0, 4_000, 15_000]),

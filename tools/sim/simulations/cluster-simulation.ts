@@ -171,7 +171,7 @@ class Run implements Play {
     this.#workload = new Workload({ cluster, prng, plan: drawn.workload });
     this.#acls = features.has("acls") ? new AclWorkload(cluster, this.#own("ACLs")) : undefined;
     this.#queue = features.has("queues")
-      ? new QueueWorkload(cluster, this.#own("queue"))
+      ? new QueueWorkload(cluster, this.#own("queue"), features)
       : undefined;
     this.#schedules = features.has("schedules")
       ? new ScheduleWorkload(cluster, this.#own("schedules"), features.has("transactions"))

@@ -1,12 +1,14 @@
 /**
  * A job queue beside the other clients: the SDK's producer and several `QueueConsumer`s on a topic of
- * their own. Workers accept, release, reject, outlast their locks, crash, freeze and leave.
+ * their own. Workers accept, release, reject, outlast their locks, crash, freeze and leave. If the
+ * run has those features, jobs are also scheduled and sent in transactions.
  */
 
-import { Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
+import { Admin, Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/machine-clock.ts";
 import { checkHistory } from "../../../history/check.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -14,6 +16,7 @@ import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState, storedStates } from "../../invariants/groups/q-share-state.ts";
 import { wholeLogs } from "../../observers/logs/whole-logs.ts";
+import type { Features } from "../../simulations/features.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
 import { errorCode, historyKey } from "../client-shared.ts";
 import type { TopicConfigs } from "../workload-plan.ts";
@@ -28,6 +31,8 @@ export const QUEUE_PROPERTIES: Readonly<Record<string, string>> = {
 
 /** Every handler fails on such a job. */
 const POISON = "poison";
+/** The producer aborts the transaction of such a job. */
+const ABORTED = "aborted";
 /** Reading the coordinator's log after each event would take longer than the run. */
 const DRAIN_CHECK_MS = 250;
 const CLOCK_GRAIN_MS = 0.01;
@@ -35,6 +40,7 @@ const CLOCK_GRAIN_MS = 0.01;
 export class QueueWorkload {
   readonly #cluster: Cluster;
   readonly #prng: Prng;
+  readonly #features: Features;
   readonly #bootstrapServers: readonly string[];
   readonly #invariants: ShareRecordInvariants;
   readonly #settings: { readonly lockDurationMs: number; readonly deliveryCountLimit: number };
@@ -47,7 +53,8 @@ export class QueueWorkload {
   #isHealed = false;
   #acceptedCount = 0;
 
-  constructor(cluster: Cluster, prng: Prng) {
+  constructor(cluster: Cluster, prng: Prng, features: Features) {
+    this.#features = features;
     this.#cluster = cluster;
     this.#prng = prng;
     this.#bootstrapServers = bootstrapServers(cluster.shape);
@@ -163,34 +170,58 @@ export class QueueWorkload {
   }
 
   async #produce(instance: ClientInstance): Promise<void> {
-    const { environment, prng } = instance;
-    const producer = new Producer({
-      bootstrapServers: this.#bootstrapServers,
-      environment,
-      requestTimeoutMs: 3_000,
-      deliveryTimeoutMs: 10_000,
-    });
+    const { environment, prng, process: p } = instance;
+    const connection = { bootstrapServers: this.#bootstrapServers, environment, requestTimeoutMs: 3_000 };
+    const options = { ...connection, deliveryTimeoutMs: 10_000 };
+    const producer = new Producer(options);
     const history = this.#history;
-    const common = { p: instance.process, f: "send" } as const;
+    const { topic } = QUEUE;
+    let transactor: Producer | undefined;
     let sentCount = 0;
-    const send = async (partition: number): Promise<void> => {
-      const value = `${prng.chance(1, 30) ? POISON : "job"}/${instance.process}/${++sentCount}`;
-      const key = historyKey(QUEUE.topic, partition);
-      const invoke = { key, value, acks: "all", idempotent: true } as const;
-      const of = history.write({ ...common, type: "invoke", ...invoke });
-      await producer.send({ topic: QUEUE.topic, partition, value }).then(
-        ({ offset }) =>
-          history.write({ ...common, type: "ok", of, ...(offset >= 0 && { offset }) }),
-        (thrown: unknown) =>
-          history.write({ ...common, type: "info", of, error: errorCode(thrown) }),
-      );
-    };
     while (!instance.ending) {
       const partition = prng.below(this.#partitionsCount);
-      await Promise.all(Array.from({ length: prng.between(1, 6) }, () => send(partition)));
+      const transacts = this.#features.has("transactions") && prng.chance(1, 3);
+      const aborts = transacts && prng.chance(1, 3);
+      const isScheduled = this.#features.has("schedules") && prng.chance(1, 3);
+      const deliverAt = WALL_EPOCH_MS + Math.ceil(this.#cluster.world.nowMs) + prng.below(1_000);
+      const jobs = Array.from({ length: prng.between(1, 6) }, () => {
+        const kind = prng.chance(1, 30) ? POISON : "job";
+        const value = `${aborts ? ABORTED : kind}/${p}/${++sentCount}`;
+        const invoke = { key: historyKey(topic, partition), value, acks: "all", idempotent: true } as const;
+        const of = history.write({ p, f: "send", type: "invoke", ...invoke });
+        return { of, record: { topic, partition, value, ...(isScheduled && { deliverAt }) } };
+      });
+      let sends: readonly Promise<{ readonly offset: number }>[];
+      if (transacts) {
+        transactor ??= new Producer({ ...options, transactionalId: topic, transactionTimeoutMs: 10_000 });
+        const committed = transactor.transaction(async (transaction) => {
+          const sent = await Promise.all(jobs.map(({ record }) => transaction.send(record)));
+          if (aborts) throw new Error(ABORTED);
+          return sent;
+        });
+        await committed.catch(async ({ message }: Error) => {
+          if (message === ABORTED) return;
+          await transactor?.close();
+          transactor = undefined;
+        });
+        sends = jobs.map(async (_, index) => (await committed)[index]!);
+      } else sends = jobs.map(({ record }) => producer.send(record));
+      for (const [index, sent] of (await Promise.allSettled(sends)).entries()) {
+        const line = { p, f: "send", of: jobs[index]!.of } as const;
+        if (sent.status === "rejected") history.write({ ...line, type: "info", error: errorCode(sent.reason) });
+        // A scheduled record's offset is in the internal topic.
+        else if (isScheduled || sent.value.offset < 0) history.write({ ...line, type: "ok" });
+        else history.write({ ...line, type: "ok", offset: sent.value.offset });
+      }
       await instance.sleep(prng.between(20, 300));
     }
     await producer.close();
+    await transactor?.close();
+    if (!this.#features.has("schedules")) return;
+    const admin = new Admin(connection);
+    do await instance.sleep(500);
+    while ((await admin.listSchedules({ topic }).catch(() => undefined))?.total !== 0);
+    await admin.close();
   }
 
   async #work(instance: ClientInstance): Promise<void> {
@@ -203,6 +234,7 @@ export class QueueWorkload {
       topics: [QUEUE.topic],
       deadLetterTopic: QUEUE.deadLetterTopic,
       autoOffsetReset: "earliest",
+      ...(this.#features.has("transactions") && { isolationLevel: "read_committed" }),
       prefetch: prng.pick([0, 0, 8]),
       ...this.#settings,
     });
@@ -227,6 +259,7 @@ export class QueueWorkload {
     const { deliveryCount: count, offset, partition, topic } = message;
     const history = this.#history;
     const value = String(message.value);
+    if (value.startsWith(ABORTED)) this.#cluster.fail("Q8 an aborted job is not delivered", value);
     const job = { group: QUEUE.groupId, key: historyKey(topic, partition), offset, value, count };
     const delivery = history.write({ p, type: "info", f: "acquire", ...job });
     const settle = (outcome: "accept" | "release" | "reject", call: Promise<void>, delayMs = 0) => {

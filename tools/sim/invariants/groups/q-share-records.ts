@@ -9,6 +9,7 @@ import {
 } from "../../../../src/core/share-partition/acknowledgements.ts";
 import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
 import type { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
+import { endOf } from "../../observers/logs/observed-transactions.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
 import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import {
@@ -155,11 +156,13 @@ export class ShareRecordInvariants implements Invariant {
       });
   }
 
-  /** Q3 and Q4. The group must have finished every record, and no record may have been removed. */
+  /** Q3 and Q4. The group must have finished every record that is not aborted, and none may have been removed. */
   checkDrained(): void {
     for (const { batches, key, partition } of wholeLogs(this.#context, this.#names.topic)) {
       const dead = new Set(this.deadLetters(partition));
-      for (const { offset } of batches.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
+      const fold = this.#context.transactions.after(key, batches.at(-1));
+      const readable = batches.filter(({ producerId, baseOffset }) => endOf(fold, producerId, baseOffset)?.marker.committed !== false);
+      for (const { offset } of readable.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
         if (!dead.has(offset) && this.#record(key, offset).acceptancesCount === 0) {
           this.#fail("Q3 every record is accepted or dead-lettered", key, offset, "is neither");
         }

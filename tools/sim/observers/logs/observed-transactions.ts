@@ -113,6 +113,11 @@ export class ObservedTransactions implements LogObserver {
     );
   }
 
+  /** The fold of a log that ends with `last`. */
+  after(key: string, last: ObservedBatch | undefined): TransactionFold {
+    return (last && this.#folds.get(key)?.get(last.endOffset)?.get(last.leaderEpoch)) ?? EMPTY;
+  }
+
   /**
    * The fold of the log's batches that end at or below `offset`. If the last of them was deleted, it
    * is that of the latest branch up to `maxEpoch`.
@@ -136,11 +141,8 @@ export class ObservedTransactions implements LogObserver {
    */
   nextReadable(log: ObservedLog, offset: Offset, tiered: readonly ObservedBatch[] = []): Offset {
     if (!this.has(log.key)) return offset;
-    const { endOffset: tieredEnd = 0, leaderEpoch } = tiered.at(-1) ?? {};
-    const fold =
-      tieredEnd > log.endOffset
-        ? this.below(log, tieredEnd, leaderEpoch)
-        : this.below(log, log.endOffset);
+    const tieredEnd = tiered.at(-1)?.endOffset ?? 0;
+    const fold = this.after(log.key, (tieredEnd > log.endOffset ? tiered : log.batches).at(-1));
     const at = (base: Offset): ObservedBatch | undefined =>
       base < tieredEnd ? tiered.find(({ baseOffset }) => baseOffset === base) : log.at(base);
     let next = offset;

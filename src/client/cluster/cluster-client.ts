@@ -61,6 +61,7 @@ export class ClusterClient {
   readonly #closing = new AbortController();
   readonly #bootstrap: readonly BrokerAddress[];
   readonly #connections = new Map<string, Connection>();
+  readonly #addressWaiters: (() => void)[] = [];
   /** When each address last failed. A successful call removes the entry. */
   readonly #failedAtMs = new Map<string, number>();
   /** When each address last gave an unhelpful answer. */
@@ -114,6 +115,11 @@ export class ClusterClient {
   connection(brokerId: BrokerId): Connection | undefined {
     const address = this.cache.broker(brokerId);
     return address === undefined ? undefined : this.#connectionTo(address);
+  }
+
+  /** Resolves when metadata or a leader hint next brings broker addresses, or the client closes. */
+  nextAddresses(): Promise<void> {
+    return new Promise((resolve) => this.#addressWaiters.push(resolve));
   }
 
   /**
@@ -199,13 +205,16 @@ export class ClusterClient {
       this.cache.updateTopic(fresh);
     }
     this.#closeUnusedConnections();
+    this.#wakeAddressWaiters();
   }
 
   /** Applies the leader hint from an error. Returns false if it changes nothing. */
   takeHint(topic: string, partition: number, hint: LeaderHintMessage | null): boolean {
     if (hint === null) return false;
     const { brokerId: leader, host, leaderEpoch, port } = hint;
-    return this.cache.applyHint({ topic, partition, leader, leaderEpoch }, { host, port });
+    const isNew = this.cache.applyHint({ topic, partition, leader, leaderEpoch }, { host, port });
+    if (isNew) this.#wakeAddressWaiters();
+    return isNew;
   }
 
   /**
@@ -225,6 +234,11 @@ export class ClusterClient {
     this.observer.close();
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
+    this.#wakeAddressWaiters();
+  }
+
+  #wakeAddressWaiters(): void {
+    for (const wake of this.#addressWaiters.splice(0)) wake();
   }
 
   #probe(): void {

@@ -35,15 +35,20 @@ export class Reconnector {
 
   async #reconnect(brokerId: BrokerId): Promise<void> {
     const { timers } = this.#cluster.environment;
-    const sinceMs = this.#cluster.nowMs();
+    let sinceMs = this.#cluster.nowMs();
     while (!this.#closing.aborted) {
+      const connection = this.#cluster.connection(brokerId);
+      if (connection === undefined) {
+        // Metadata omits a fenced broker. The client may next hear of it as a new leader, and a
+        // backoff would then prolong the failover.
+        await this.#cluster.nextAddresses();
+        sinceMs = this.#cluster.nowMs();
+        continue;
+      }
       try {
-        const connection = this.#cluster.connection(brokerId);
-        if (connection !== undefined) {
-          await connection.ready(ATTEMPT_MS);
-          this.#onConnected(brokerId);
-          return;
-        }
+        await connection.ready(ATTEMPT_MS);
+        this.#onConnected(brokerId);
+        return;
       } catch (thrown) {
         if (!isUnreachable(toOttlaError(thrown))) throw thrown;
       }

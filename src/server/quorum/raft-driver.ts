@@ -95,6 +95,8 @@ export class RaftDriver implements MetadataLog {
   readonly #openedMs: number;
   #loggedNoLeader = false;
   #lastTickMs: number;
+  /** The last tick at which this node was a follower with a working stream to its leader. */
+  #followedMs = Number.NEGATIVE_INFINITY;
   #tickDebtMs = 0;
   #recovering: boolean;
   #closing: Promise<void> | undefined;
@@ -403,7 +405,7 @@ export class RaftDriver implements MetadataLog {
         this.#voters.maybeReplaceVoter(this.#raft, this.#peers);
       }
     }
-    this.#endSilentStreams(nowMs - SILENCE_MS);
+    this.#endSilentStreams(nowMs);
     this.#sender.forgetIdle(nowMs);
     this.#scheduleIfNeeded();
   }
@@ -425,13 +427,18 @@ export class RaftDriver implements MetadataLog {
    * that it replicates to. A node that does not hear its leader expects heartbeats or vote
    * responses from any voter.
    */
-  #endSilentStreams(sinceMs: number): void {
+  #endSilentStreams(nowMs: number): void {
     const { followers, leader, role, voters } = this.#raft;
+    const sinceMs = nowMs - SILENCE_MS;
+    if (leader !== undefined && this.#peers.isHeardSince(leader, sinceMs)) this.#followedMs = nowMs;
+    // Followers send nothing to each other. An election needs their idle streams, so the other
+    // nodes first get time to answer.
+    if (nowMs - this.#followedMs < this.#options.electionTimeoutMs) return;
     if (role === "leader") {
       this.#peers.endSilent(sinceMs, (node) =>
         followers.some((follower) => sameNode(follower.node, node)),
       );
-    } else if (leader === undefined || !this.#peers.isHeardSince(leader, sinceMs)) {
+    } else {
       this.#peers.endSilent(sinceMs, (node) => includesNode(voters, node));
     }
   }

@@ -244,9 +244,44 @@ test("silence is no reason to end a stream while the quorum is at rest, or after
   await cluster.time.pass(60_000);
   cluster.time.stall(15_000);
   await cluster.time.pass(5_000);
-  const told = [...cluster.hosts.values()].flatMap(({ incarnation }) => incarnation.logged);
-  expect(told.filter(({ message }) => /silent stream/.test(message))).toEqual([]);
+  expect(silentStreamsCount(cluster)).toBe(0);
 });
+
+test.each([[[1, 2, 3]], [[1, 2, 3, 4, 5]]])(
+  "the voters %j elect over the streams that were idle until the leader died",
+  async (voterIds) => {
+    // With this grace, the pre-vote would be sent before a closed stream is open again.
+    const cluster = new RaftCluster(voterIds, { reconnectGraceMs: 40 });
+    await cluster.startAll();
+    for (let round = 0; round < 5; round++) {
+      const { id } = await cluster.untilLeader();
+      await cluster.time.pass(11_000 + round * 37);
+      cluster.crash(id);
+      await cluster.untilLeader(200);
+      await cluster.start(id);
+      expect(silentStreamsCount(cluster)).toBe(0);
+    }
+  },
+);
+
+test("idle streams that have died behind a proxy are reopened for an election", async () => {
+  const cluster = new RaftCluster([1, 2, 3]);
+  await cluster.startAll();
+  const { id } = await cluster.untilLeader();
+  await cluster.time.pass(1_000);
+  const [left, right] = cluster.voterIds.filter((each) => each !== id);
+  cluster.network.swallow(`host${left}`, `host${right}`);
+  cluster.network.swallow(`host${right}`, `host${left}`);
+  await cluster.time.pass(11_000);
+  cluster.crash(id);
+  await cluster.untilLeader(2_500);
+  expect(silentStreamsCount(cluster)).toBeGreaterThan(0);
+});
+
+function silentStreamsCount(cluster: RaftCluster): number {
+  const logged = [...cluster.hosts.values()].flatMap(({ incarnation }) => incarnation.logged);
+  return logged.filter(({ message }) => message.startsWith("Closing a silent")).length;
+}
 
 test("snapshots compact the log; who is far behind is sent one", async () => {
   const cluster = new RaftCluster([1, 2, 3], { snapshotBytes: 100_000 });

@@ -8,13 +8,25 @@ import type { Checkpoint } from "./checkpoint.ts";
 const INTERVAL_BYTES = 16 * 1024 * 1024;
 /** Older ones would serve only a truncation that reaches far below the high watermark. */
 const KEPT_COUNT = 8;
+/**
+ * Replaying an interval of small batches takes up to a second, and a failover waits for a follower's
+ * truncation. A log therefore takes an interim checkpoint after this many batches.
+ */
+const INTERIM_BATCHES_COUNT = 4_096;
+/** A checkpoint holds every producer, so many producers make interim checkpoints rarer. */
+const INTERIM_BATCHES_PER_PRODUCER = 16;
+/** A truncation may remove the newest. They are counted apart, so that they displace no others. */
+const INTERIM_KEPT_COUNT = 2;
 
 export class CheckpointSchedule {
   readonly #replica: string;
   /** Ascending. */
   #offsets: Offset[];
-  /** Size of the active segment when the last checkpoint was taken. */
+  /** Size of the active segment at the last checkpoint that was not an interim one. */
   #coveredBytes: number;
+  /** Batches since the last checkpoint. */
+  #batchesCount = 0;
+  #interimOffsets: Offset[] = [];
 
   constructor(replica: string, offsets: readonly Offset[], active: Segment) {
     this.#replica = replica;
@@ -22,33 +34,51 @@ export class CheckpointSchedule {
     this.#coveredBytes = active.sizeBytes;
   }
 
-  isDue(active: Segment): boolean {
-    return active.sizeBytes - this.#coveredBytes >= INTERVAL_BYTES;
+  onBatchAdded(): void {
+    this.#batchesCount++;
+  }
+
+  isDue(active: Segment, producersCount: number): boolean {
+    const limit = Math.max(INTERIM_BATCHES_COUNT, INTERIM_BATCHES_PER_PRODUCER * producersCount);
+    return this.#batchesCount >= limit || this.#isIntervalOver(active);
   }
 
   /** Records that a checkpoint covers the whole active segment. */
   taken(active: Segment): void {
-    this.#coveredBytes = active.sizeBytes;
+    const isEarly = !active.isEmpty && !this.#isIntervalOver(active);
+    if (isEarly && this.#batchesCount >= INTERIM_BATCHES_COUNT) {
+      this.#interimOffsets.push(active.endOffset);
+    } else this.#coveredBytes = active.sizeBytes;
+    this.#batchesCount = 0;
   }
 
   /**
    * Returns the changes that drop the checkpoints in `(from, to)`, whose batches no longer exist.
    */
   forgetting(from: Offset, to: Offset): StateChange[] {
-    const isWithin = (offset: Offset): boolean => offset > from && offset < to;
-    const gone = this.#offsets.filter(isWithin);
-    this.#offsets = this.#offsets.filter((offset) => !isWithin(offset));
-    return gone.map((offset) => ({ type: "drop-checkpoint", replica: this.#replica, offset }));
+    return this.#dropping(this.#offsets.filter((offset) => offset > from && offset < to));
   }
 
   /** Returns the changes that store a checkpoint and drop the oldest ones. */
   storing(checkpoint: Checkpoint): StateChange[] {
-    const changes: StateChange[] = [{ type: "checkpoint", replica: this.#replica, checkpoint }];
     if (this.#offsets.at(-1) !== checkpoint.offset) this.#offsets.push(checkpoint.offset);
-    while (this.#offsets.length > KEPT_COUNT) {
-      const offset = this.#offsets.shift() as Offset;
-      changes.push({ type: "drop-checkpoint", replica: this.#replica, offset });
-    }
-    return changes;
+    const interim = this.#offsets.filter((offset) => this.#interimOffsets.includes(offset));
+    const regular = this.#offsets.filter((offset) => !interim.includes(offset));
+    return [
+      { type: "checkpoint", replica: this.#replica, checkpoint },
+      ...this.#dropping(regular.slice(0, -KEPT_COUNT)),
+      ...this.#dropping(interim.slice(0, -INTERIM_KEPT_COUNT)),
+    ];
+  }
+
+  #isIntervalOver(active: Segment): boolean {
+    return active.sizeBytes - this.#coveredBytes >= INTERVAL_BYTES;
+  }
+
+  #dropping(gone: readonly Offset[]): StateChange[] {
+    const isKept = (offset: Offset): boolean => !gone.includes(offset);
+    this.#offsets = this.#offsets.filter(isKept);
+    this.#interimOffsets = this.#interimOffsets.filter(isKept);
+    return gone.map((offset) => ({ type: "drop-checkpoint", replica: this.#replica, offset }));
   }
 }

@@ -97,6 +97,7 @@ export class LogState {
     this.layout.grow(bytes.length);
     this.#logEndOffset = active.endOffset;
     this.cache.push(batch);
+    this.#checkpoints.onBatchAdded();
     return timeIndex;
   }
 

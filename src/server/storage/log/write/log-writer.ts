@@ -259,7 +259,7 @@ export class LogWriter {
     const { isEmpty, sizeBytes } = state.layout.active;
     if (!isEmpty && bytes.length > state.config.segmentBytes - sizeBytes) this.#roll();
     const segment = state.layout.active;
-    if (state.checkpoints.isDue(segment)) {
+    if (state.checkpoints.isDue(segment, state.producers.size)) {
       this.#queue.push({ type: "checkpoint", checkpoint: state.takeCheckpoint() });
     }
     this.#hasTransactions ||= isTransactional(header);

@@ -56,6 +56,8 @@ interface Session {
 const TICK_MS = 100;
 /** A tick that is this late means that this process stalled, not that the brokers were silent. */
 const STALL_MS = 200;
+/** Node's timers can fire this much early. A dead broker would then be fenced a tick later. */
+const EARLY_TIMER_MS = 1;
 const SESSIONS_MAX = 4_096;
 
 export class Controller implements LeadershipListener {
@@ -236,7 +238,7 @@ export class Controller implements LeadershipListener {
     const { clock, timers } = this.#ports;
     this.#liveness.ended(session, clock.monotonicMs());
     if (session.heartbeat === undefined) return;
-    timers.after(this.#config.sessionReconnectMs, () => this.#fenceDeadBrokers());
+    timers.after(this.#config.sessionReconnectMs + EARLY_TIMER_MS, () => this.#fenceDeadBrokers());
   }
 
   #onHeartbeat(session: Session, heartbeat: Heartbeat): void {

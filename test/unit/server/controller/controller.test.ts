@@ -2,7 +2,7 @@
  * One voter's controller, with a log that commits when told and brokers that the test plays, on
  * virtual time: who is fenced when, what an answer waits for, and what a fallen controller forgets.
  */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
 import type {
   ControllerRequestName,
@@ -316,6 +316,16 @@ describe("fencing", () => {
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], leaderEpoch: 1 });
     expect(log.committed.length).toBe(entries + 1);
     expect(checkImage(loader.image)).toEqual([]);
+  });
+
+  it("does not wait for the next tick if its timer fires early", async () => {
+    const [first] = await cluster();
+    const { timers } = memory.ports;
+    const after = timers.after.bind(timers);
+    vi.spyOn(timers, "after").mockImplementationOnce((delayMs, call) => after(delayMs - 0.9, call));
+    first.breakStream();
+    await memory.world.runFor(155);
+    expect(fenced(1)).toBe(true);
   });
 
   it("spares a broker whose stream comes back in time", async () => {

@@ -43,11 +43,7 @@ const program = new Command("bench")
     "--only <names...>",
     `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
-  .option(
-    "--kills <n>",
-    "number of leader kills; the controller is killed 0.4 times as often",
-    "50",
-  )
+  .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
   .option("--records <n>", "records in the log for the cleaner benchmark", "2000000")
   .option(
@@ -95,12 +91,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),
   memory: () => idleMemory(runs),
-  failover: () =>
-    failover({
-      leaderKills: kills,
-      controllerKills: Math.round(kills * 0.4),
-      bystanderKills: Math.max(3, Math.round(kills / 10)),
-    }),
+  failover: () => failover(kills),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   groups: () => groups(runs),

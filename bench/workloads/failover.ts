@@ -1,101 +1,84 @@
 /**
- * kill -9 of a broker, again and again, under a steady trickle of writes with acks=all: how long the
- * killed broker's partition goes without an acknowledgement. Each write is a probe of its own, sent
- * every few milliseconds, so the gap is what an impatient producer sees.
+ * kill -9 of a partition's leader, again and again, under a steady trickle of writes with acks=all:
+ * how long the partition goes without an acknowledgement. One producer lives through all kills, and
+ * the rests between them vary, because backoffs and idle connections depend on what came before.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { type Cluster, startCluster } from "../../src/testing/index.ts";
-import { type Figure, quantile } from "../report.ts";
+import { startCluster } from "../../src/testing/index.ts";
+import { type Figure, summarize } from "../report.ts";
 
 const PROBE_PERIOD_MS = 5;
 const QUIET_MS = 1_000;
+const RESTS_SECONDS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11] as const;
+const BYSTANDER_KILLS_COUNT = 3;
 
-export interface FailoverOptions {
-  readonly leaderKills: number;
-  readonly controllerKills: number;
-  readonly bystanderKills: number;
+interface Kill {
+  readonly wasController: boolean;
+  readonly gapSeconds: number;
 }
 
-export async function failover(options: FailoverOptions): Promise<Figure[]> {
-  const leaderGaps: number[] = [];
-  const controllerGaps: number[] = [];
-  {
-    await using cluster = await startCluster({ brokers: 3 });
-    await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-    const assignment = [
-      [1, 2, 3],
-      [2, 3, 1],
-      [3, 1, 2],
-    ];
-    await admin.createTopics([{ name: "gap", assignment }]);
-    for (let kill = 0; kill < options.leaderKills; kill++) {
-      leaderGaps.push(await gapOfKill(cluster, admin, "leader"));
-    }
-    for (let kill = 0; kill < options.controllerKills; kill++) {
-      controllerGaps.push(await gapOfKill(cluster, admin, "leading controller"));
-    }
-  }
-  const bystanderGaps = await bystander(options.bystanderKills);
-  const sorted = [...leaderGaps].sort((left, right) => left - right);
-  const both = [...controllerGaps].sort((left, right) => left - right);
+export async function failover(killsCount: number): Promise<Figure[]> {
+  const kills = await killLeaders(killsCount);
+  const figure = (name: string, some: readonly Kill[]): Figure => ({
+    name: `${name}, ${some.length} kills`,
+    unit: "s",
+    values: some.map(({ gapSeconds }) => gapSeconds),
+  });
+  const all = figure("kill -9 of a leader", kills);
+  const { max, median } = summarize(all.values);
+  const controllers = kills.filter(({ wasController }) => wasController);
+  const others = kills.filter(({ wasController }) => !wasController);
   return [
-    {
-      name: `kill -9 of a leader that is not the controller, ${leaderGaps.length} kills, p50`,
-      unit: "s",
-      values: [quantile(sorted, 0.5)],
-    },
-    {
-      name: "the same, p99",
-      unit: "s",
-      values: [quantile(sorted, 0.99)],
-    },
-    {
-      name: `kill -9 of a leader that is also the controller, ${both.length} kills, p99`,
-      unit: "s",
-      values: [quantile(both, 0.99)],
-      note: `p50 ${quantile(both, 0.5).toFixed(2)} s`,
-    },
+    all,
+    { name: "the same, worst / median", unit: "x", values: [max / median], note: "target: 2" },
+    figure("leaders that were not the controller", others),
+    figure("leaders that were also the controller", controllers),
     {
       name: "kill -9 of the controller (five brokers, partition on others): longest gap",
       unit: "ms",
-      values: bystanderGaps,
+      values: await bystander(BYSTANDER_KILLS_COUNT),
     },
   ];
 }
 
-/** Seconds without an acknowledgement around one kill; the broker is started again afterwards. */
-async function gapOfKill(
-  cluster: Cluster,
-  admin: Admin,
-  target: "leader" | "leading controller",
-): Promise<number> {
-  const { controllerId } = await admin.describeCluster();
-  const other = (controllerId % 3) + 1;
-  const victim = target === "leader" ? other : controllerId;
-  await admin.electLeaders({ type: "preferred" });
-  await using probe = await Probe.start(cluster.bootstrapServers, "gap", victim - 1);
-  await probe.acknowledgedFor(QUIET_MS / 2);
-  probe.reset();
-  await cluster.killBroker(victim);
-  await probe.recovered(QUIET_MS);
-  const gap = probe.longestGapMs / 1000;
-  await cluster.startBroker(victim);
-  await whole(admin);
-  return gap;
+/** At least every third leader is also the controller. A killed broker is started again. */
+async function killLeaders(count: number): Promise<Kill[]> {
+  await using cluster = await startCluster({ brokers: 3 });
+  await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
+  await admin.createTopics([{ name: "gap", assignment: [[1, 2, 3]] }]);
+  await using probe = await Probe.start(cluster.bootstrapServers, "gap", 0);
+  const kills: Kill[] = [];
+  for (let kill = 0; kill < count; kill++) {
+    if (kill % 3 === 2) await electController(admin);
+    await sleep(1_000 * (RESTS_SECONDS[kill % RESTS_SECONDS.length] as number));
+    const { controllerId } = await admin.describeCluster();
+    const victim = await leaderOnceInSync(admin);
+    probe.reset();
+    await cluster.killBroker(victim);
+    await probe.recovered(QUIET_MS);
+    kills.push({ wasController: victim === controllerId, gapSeconds: probe.longestGapMs / 1_000 });
+    await cluster.startBroker(victim);
+    await leaderOnceInSync(admin);
+  }
+  return kills;
 }
 
-/** Settles once every partition's ISR is its replica set. */
-async function whole(admin: Admin): Promise<void> {
+/** Makes the active controller the partition's leader. */
+async function electController(admin: Admin): Promise<void> {
+  const { controllerId } = await admin.describeCluster();
+  const replicas = [controllerId, ...[1, 2, 3].filter((id) => id !== controllerId)];
+  await admin.alterPartitionReassignments([{ topic: "gap", partition: 0, replicas }]);
+  await admin.electLeaders({ type: "preferred" });
+}
+
+/** Returns the partition's leader once all replicas are in sync. */
+async function leaderOnceInSync(admin: Admin): Promise<number> {
   for (;;) {
     const [topic] = await admin.describeTopics(["gap"]);
-    if (
-      topic?.partitions.every(
-        (each) => each.leader !== -1 && each.isr.length === each.replicas.length,
-      )
-    ) {
-      return;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    const { leader = -1, isr = [] } = topic?.partitions[0] ?? {};
+    if (leader !== -1 && isr.length === 3) return leader;
+    await sleep(50);
   }
 }
 
@@ -108,10 +91,10 @@ async function bystander(kills: number): Promise<number[]> {
     const others = cluster.brokerIds.filter((id) => id !== controllerId).slice(0, 3);
     await admin.createTopics([{ name: "gap", assignment: [others] }]);
     await using probe = await Probe.start(cluster.bootstrapServers, "gap", 0);
-    await probe.acknowledgedFor(2 * QUIET_MS);
+    await sleep(2 * QUIET_MS);
     probe.reset();
     await cluster.killBroker(controllerId);
-    await probe.acknowledgedFor(3 * QUIET_MS);
+    await sleep(3 * QUIET_MS);
     gaps.push(probe.longestGapMs);
   }
   return gaps;
@@ -154,16 +137,11 @@ class Probe implements AsyncDisposable {
     this.#lastAck = performance.now();
   }
 
-  /** Waits for a time in which acknowledgements come; the gap so far is kept. */
-  async acknowledgedFor(durationMs: number): Promise<void> {
-    await new Promise((resolve) => setTimeout(resolve, durationMs));
-  }
-
   /** Settles once acknowledgements have come again after the longest gap, for `durationMs`. */
   async recovered(durationMs: number): Promise<void> {
     const began = performance.now();
     for (;;) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await sleep(50);
       const now = performance.now();
       if (now - began > durationMs && now - this.#lastAck < 100) return;
       if (now - began > 60_000) throw new Error("no acknowledgement for 60 s after a kill");

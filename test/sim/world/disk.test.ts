@@ -49,9 +49,16 @@ test("what a loss of power leaves has the shape that was asked for", async () =>
         await memory.world.settle(store.write([operation], { sync: false }));
       }
       memory.restart("power loss");
-      const left = await keys(memory, await open(memory));
+      const reopened = await open(memory);
+      const left = await keys(memory, reopened);
       expect(left).toContain("synced");
-      seen.add(left.filter((key) => key !== "synced").join(""));
+      const unsynced = left.filter((key) => key !== "synced").join("");
+      seen.add(unsynced);
+      // Like the real adapter, the store reports a hole until its next synced write.
+      await put(memory, reopened, "later", false);
+      expect(reopened.hasLostWrites).toBe(!"abcdef".startsWith(unsynced));
+      await put(memory, reopened, "later");
+      expect(reopened.hasLostWrites).toBe(false);
     }
   }
   expect(found.get("kept")).toEqual(new Set(["abcdef"]));

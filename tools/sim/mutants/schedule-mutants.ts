@@ -100,4 +100,12 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     scenario: "restored-schedules",
     seeds: "cluster",
   },
+  {
+    name: "index-with-a-hole-is-trusted",
+    file: "src/server/broker/schedule/schedule-index.ts",
+    find: "return store.hasLostWrites === true;",
+    replace: "return false;",
+    scenario: "schedule-index-with-a-hole",
+    seeds: "cluster",
+  },
 ];

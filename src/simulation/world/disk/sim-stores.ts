@@ -95,6 +95,10 @@ class SimStore implements KeyValueStore {
     this.#path = path;
   }
 
+  get hasLostWrites(): boolean {
+    return this.#state.hasLostWrites;
+  }
+
   get(key: Uint8Array): Promise<Uint8Array | undefined> {
     if (this.#closing !== undefined) return Promise.reject(this.#closed());
     const copy = key.slice();

@@ -81,6 +81,8 @@ export class StoreState {
   refusesWrites = false;
   /** The directory's manifest does not parse. */
   damaged = false;
+  /** A power loss left a hole. See `KeyValueStore.hasLostWrites`. */
+  hasLostWrites = false;
 
   get sizeBytes(): number {
     return this.#sizeBytes;
@@ -157,6 +159,7 @@ export class StoreState {
   perform(operations: readonly WriteOperation[], sync: boolean): void {
     this.#settled(operations);
     this.#apply(operations);
+    if (sync) this.hasLostWrites = false;
     // Memory holds what the journal lost, so that a table made of it loses nothing.
     if (this.#journalBytes + this.#walBytes > WRITE_BUFFER_BYTES) this.#startWal();
     else if (sync && this.#lostFrom === undefined) {
@@ -211,6 +214,7 @@ export class StoreState {
     // What comes before the first loss stays where it is: nobody needs to be told of it.
     const firstLost = kept.indexOf(false);
     if (firstLost >= 0) {
+      this.hasLostWrites ||= kept.includes(true, firstLost);
       this.#undoTo(firstLost);
       for (const [index, record] of records.entries()) {
         if (index > firstLost && kept[index] === true) this.#apply(record.operations);

@@ -331,6 +331,28 @@ const damagedIndex = scheduleScenario(
   },
 );
 
+const indexWithHole = scheduleScenario(
+  "schedule-index-with-a-hole",
+  "a power loss takes writes from the middle of a follower's index, which is rebuilt before it leads",
+  async (script, stage) => {
+    script.broker(SUCCESSOR).node.disk.powerLossShape = "hole";
+    // A hole in the last block is only a lost tail, so this may take another round.
+    for (let round = 0, hasHole = false; !hasHole; round++) {
+      script.expect("a power loss leaves a hole", round < 4);
+      for (let count = 0; count < 8; count++) {
+        const record = stage.record(`${round} ${count}`, 10_000, "must arrive");
+        await stage.done(stage.producer.send({ ...record, key: "x".repeat(30_000) }));
+        await script.wait(300);
+      }
+      script.losePower(SUCCESSOR);
+      hasHole = indexOf(script, SUCCESSOR).state.hasLostWrites;
+      script.start(SUCCESSOR);
+      await script.untilAtRest();
+    }
+    await script.stop(SCHEDULER);
+  },
+);
+
 const targetLosesData = scheduleScenario(
   "schedule-target-loses-data",
   "an unclean election takes a delivered record from the target, which then refuses the next sequence",
@@ -366,5 +388,6 @@ export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   outage,
   staleReplica,
   damagedIndex,
+  indexWithHole,
   targetLosesData,
 ];

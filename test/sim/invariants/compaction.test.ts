@@ -7,12 +7,12 @@ import { WALL_EPOCH_MS } from "../../../src/simulation/world/sim-timers.ts";
 import {
   bytesOf,
   emptied,
-  segmentPath,
   type Fixture,
   KEY,
   type MadeBatch,
   partitionState,
   play,
+  segmentPath,
   TOPIC,
 } from "../../../tools/sim/invariants/fixture.ts";
 import { cleanedIsCommitted } from "../../../tools/sim/invariants/partitions/p19-cleaned-committed.ts";

@@ -5,7 +5,11 @@ import { Liveness } from "../../../tools/sim/final-steps/liveness.ts";
 import { Fixture, raftNode } from "../../../tools/sim/invariants/fixture.ts";
 import { noFencingAfterStall } from "../../../tools/sim/invariants/liveness/l11-stalled-controller.ts";
 
-const plan: FaultPlan = { durationMs: 0, faults: [], heal: { mode: "core", draw: 0, rest: "hung" } };
+const plan: FaultPlan = {
+  durationMs: 0,
+  faults: [],
+  heal: { mode: "core", draw: 0, rest: "hung" },
+};
 
 async function started(): Promise<Fixture> {
   const fixture = new Fixture(() => ({}));
@@ -29,9 +33,18 @@ async function judgeCore(prepare: (fixture: Fixture) => void): Promise<string | 
 
 /** Broker 3 leads term 2 for 100 ms, and then broker 1 leads term 3. */
 function electTwice(fixture: Fixture): void {
-  for (const [id, term] of [[3, 2], [1, 3]] as const) {
+  for (const [id, term] of [
+    [3, 2],
+    [1, 3],
+  ] as const) {
     fixture.world.schedule(100 * term, "an election", () => {
-      const message = { type: "append-request", term, from: raftNode(id), to: raftNode(2), entries: [] };
+      const message = {
+        type: "append-request",
+        term,
+        from: raftNode(id),
+        to: raftNode(2),
+        entries: [],
+      };
       const from = fixture.process(id);
       fixture.cluster.network.sent({ from, to: "broker-2", channel: "raft", message, stream: {} });
     });
@@ -69,7 +82,13 @@ test("L11: an unread heartbeat counts only if the fenced process sent it", async
     await world.runFor(3_000);
     node.resumedMs = world.nowMs;
     const fields = { broker: 2, reason: "no heartbeat within the session timeout" };
-    node.onLog({ atMs: world.nowMs, node: node.name, level: "warn", message: "fencing a broker", fields });
+    node.onLog({
+      atMs: world.nowMs,
+      node: node.name,
+      level: "warn",
+      message: "fencing a broker",
+      fields,
+    });
     cluster.network.delivered({ from: "broker-2", to: fixture.process(1), ...heartbeat });
     return fixture.broken;
   };

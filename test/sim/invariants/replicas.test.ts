@@ -343,13 +343,15 @@ test("P6, S6: a high watermark beyond the log, a start beyond the high watermark
 });
 
 test("S6: a high watermark may arrive as its log is set aside, and not once there is another", async () => {
-  const script = (isMadeAnew: boolean, suffix = ".quarantined-1") => async (fixture: Fixture) => {
-    await fixture.cluster3();
-    const path = `/data/logs/${TOPIC}-0.${TOPIC_ID}`;
-    fixture.store(1, `${path}${suffix}/${"0".repeat(20)}`);
-    if (isMadeAnew) await fixture.batch(1, batch(0));
-    await fixture.savedHighWatermark(1, 2);
-  };
+  const script =
+    (isMadeAnew: boolean, suffix = ".quarantined-1") =>
+    async (fixture: Fixture) => {
+      await fixture.cluster3();
+      const path = `/data/logs/${TOPIC}-0.${TOPIC_ID}`;
+      fixture.store(1, `${path}${suffix}/${"0".repeat(20)}`);
+      if (isMadeAnew) await fixture.batch(1, batch(0));
+      await fixture.savedHighWatermark(1, 2);
+    };
   expect(await play(offsetsInOrder, script(false))).toBeUndefined();
   expect(await play(offsetsInOrder, script(false, ".deleted"))).toBeUndefined();
   expect(await play(offsetsInOrder, script(true))).toMatch(/^S6/);
@@ -400,20 +402,22 @@ test("P10: a high watermark that does not wait for a proposed member", async () 
   expect(await play(maximalIsr, script([], "INELIGIBLE_REPLICA"))).toBeUndefined();
   // Its first copy may have been granted.
   expect(await play(maximalIsr, script([], "INVALID_UPDATE_VERSION"))).toMatch(/^P10/);
-  const sentAway = (durableEnd: number, wasGranted = true) => async (fixture: Fixture) => {
-    await fixture.cluster3(partitionState({ isr: [1, 2] }));
-    for (const id of [1, 2]) await fixture.batch(id, batch(0));
-    const { image } = fixture;
-    const progress = { handle: 1, receivedEnd: 1, durableEnd, logStartOffset: 0 };
-    await fixture.emit(3, "onProgress", fetching(3), progress);
-    const change = { type: "partition-change", topicId: TOPIC_ID, partition: 0 } as const;
-    if (wasGranted) await fixture.commit({ ...change, isr: [1, 2, 3] });
-    await fixture.commit({ ...change, isr: [1, 2], replicas: [1, 2], directories: ["", ""] });
-    // The leader has not heard of either.
-    fixture.knows(1, image);
-    await propose(fixture);
-    await fixture.emit(1, "onHighWatermark", shown(1, 1));
-  };
+  const sentAway =
+    (durableEnd: number, wasGranted = true) =>
+    async (fixture: Fixture) => {
+      await fixture.cluster3(partitionState({ isr: [1, 2] }));
+      for (const id of [1, 2]) await fixture.batch(id, batch(0));
+      const { image } = fixture;
+      const progress = { handle: 1, receivedEnd: 1, durableEnd, logStartOffset: 0 };
+      await fixture.emit(3, "onProgress", fetching(3), progress);
+      const change = { type: "partition-change", topicId: TOPIC_ID, partition: 0 } as const;
+      if (wasGranted) await fixture.commit({ ...change, isr: [1, 2, 3] });
+      await fixture.commit({ ...change, isr: [1, 2], replicas: [1, 2], directories: ["", ""] });
+      // The leader has not heard of either.
+      fixture.knows(1, image);
+      await propose(fixture);
+      await fixture.emit(1, "onHighWatermark", shown(1, 1));
+    };
   expect(await play(maximalIsr, sentAway(0))).toMatch(/^P10/);
   expect(await play(maximalIsr, sentAway(1))).toBeUndefined();
   expect(await play(maximalIsr, sentAway(1, false))).toBeUndefined();
@@ -721,7 +725,12 @@ test("I3: a replica need not know a deleted batch that it copied without its pro
     await fixture.batch(2, made);
     await fixture.stored(1, emptied(bytesOf(made)));
     await fixture.head(1, { logStartOffset });
-    await fixture.emit(1, "onProduced", produceCall(fixture, 1, made), produced(-1, "UNKNOWN_PRODUCER_ID"));
+    await fixture.emit(
+      1,
+      "onProduced",
+      produceCall(fixture, 1, made),
+      produced(-1, "UNKNOWN_PRODUCER_ID"),
+    );
   };
   expect(await play(retries, script(0))).toMatch(/^I3/);
   expect(await play(retries, script(1))).toBeUndefined();
@@ -772,22 +781,24 @@ test("S2, S7: reports of what is not durable, and cuts that may come back", asyn
 });
 
 test("S3: a lost tail that is not reported", async () => {
-  const script = (mark: number, told: boolean, diskFails = false) => async (fixture: Fixture) => {
-    await fixture.cluster3();
-    await fixture.batch(2, batch(0));
-    fixture.durableMark(2, mark);
-    fixture.crash(2);
-    await fixture.boot(2);
-    if (diskFails) fixture.cluster.diskOf("broker-2").faultsCount++;
-    const lostReplicas = told ? [{ topicId: TOPIC_ID, partition: 0 }] : [];
-    await fixture.emit(2, "onControllerRequest", {
-      from: { node: "broker-2", boot: 2 },
-      to: "broker-1",
-      name: "register-broker",
-      body: { incarnationId: "x", lostReplicas },
-      image: fixture.image,
-    });
-  };
+  const script =
+    (mark: number, told: boolean, diskFails = false) =>
+    async (fixture: Fixture) => {
+      await fixture.cluster3();
+      await fixture.batch(2, batch(0));
+      fixture.durableMark(2, mark);
+      fixture.crash(2);
+      await fixture.boot(2);
+      if (diskFails) fixture.cluster.diskOf("broker-2").faultsCount++;
+      const lostReplicas = told ? [{ topicId: TOPIC_ID, partition: 0 }] : [];
+      await fixture.emit(2, "onControllerRequest", {
+        from: { node: "broker-2", boot: 2 },
+        to: "broker-1",
+        name: "register-broker",
+        body: { incarnationId: "x", lostReplicas },
+        image: fixture.image,
+      });
+    };
   expect(await play(lostTail, script(2, false))).toMatch(/^S3/);
   expect(await play(lostTail, script(2, true))).toBeUndefined();
   expect(await play(lostTail, script(2, false, true))).toBeUndefined();

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { wholeLogs } from "../../../tools/sim/observers/logs/whole-logs.ts";
 import { concatBytes } from "../../../src/core/base/bytes.ts";
 import { splitBatches } from "../../../src/core/record/batch.ts";
 import { encodeDocument } from "../../../src/core/tier/document.ts";
@@ -16,6 +15,7 @@ import {
   TOPIC_ID,
 } from "../../../tools/sim/invariants/fixture.ts";
 import { tieredStorage } from "../../../tools/sim/invariants/storage/u-tiered-storage.ts";
+import { wholeLogs } from "../../../tools/sim/observers/logs/whole-logs.ts";
 import type { RunContext } from "../../../tools/sim/observers/run-context.ts";
 
 const AT = { topicId: TOPIC_ID, partition: 0 };
@@ -77,7 +77,9 @@ test("U3: a named object is deleted", async () => {
 test("a whole log has each batch once, from the store or from the leader's disk", async () => {
   await play(withStore, async (fixture) => {
     const offsets = (): number[] =>
-      wholeLogs(fixture.cluster, TOPIC).flatMap(({ batches }) => batches.map(({ baseOffset }) => baseOffset));
+      wholeLogs(fixture.cluster, TOPIC).flatMap(({ batches }) =>
+        batches.map(({ baseOffset }) => baseOffset),
+      );
     await upload(fixture);
     expect(offsets()).toEqual([0, 1]);
     await fixture.dropBatch(1, 0);

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { batchKey } from "../../../src/server/storage/segments/keys.ts";
 import { NONE } from "../../../src/core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import {
@@ -13,15 +12,16 @@ import { buildMarker } from "../../../src/core/record/markers.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { encodeKey, encodeValue } from "../../../src/core/transaction/records.ts";
 import type { StoredState } from "../../../src/core/transaction/transaction.ts";
+import { batchKey } from "../../../src/server/storage/segments/keys.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
   emptied,
-  segmentPath,
   type Fixture,
   KEY,
   partitionState,
   play,
+  segmentPath,
   TOPIC,
   TOPIC_ID,
 } from "../../../tools/sim/invariants/fixture.ts";
@@ -123,7 +123,9 @@ test("T3: a decision that reached a replica's disk during a crash is replicated"
     await logStates(fixture, ["Empty", "Ongoing", "PrepareCommit"], [1]);
     fixture.crash(2);
     for (const { baseOffset, bytes } of fixture.cluster.logs.log("broker-1", KEY)?.batches ?? []) {
-      fixture.store(2, segmentPath(0)).perform([{ type: "put", key: batchKey(baseOffset), value: bytes }], true);
+      fixture
+        .store(2, segmentPath(0))
+        .perform([{ type: "put", key: batchKey(baseOffset), value: bytes }], true);
     }
     await write(fixture, marker(3, true));
   };
@@ -201,14 +203,19 @@ test("T8: a batch that a cleaner has emptied does not hold back the last stable 
 });
 
 test("markers and aborted records are unreadable also when only the store has them", async () => {
-  await play(() => ({}), async (fixture) => {
-    const { logs, transactions } = fixture.cluster;
-    await write(fixture, data(0), marker(1, false), data(2), marker(3, true));
-    const log = logs.log("broker-1", KEY)!;
-    const tiered = [...log.batches];
-    fixture.cluster.diskOf("broker-1").remove(segmentPath(0));
-    expect([0, 2, 3].map((offset) => transactions.nextReadable(log, offset, tiered))).toEqual([2, 2, 4]);
-  });
+  await play(
+    () => ({}),
+    async (fixture) => {
+      const { logs, transactions } = fixture.cluster;
+      await write(fixture, data(0), marker(1, false), data(2), marker(3, true));
+      const log = logs.log("broker-1", KEY)!;
+      const tiered = [...log.batches];
+      fixture.cluster.diskOf("broker-1").remove(segmentPath(0));
+      expect([0, 2, 3].map((offset) => transactions.nextReadable(log, offset, tiered))).toEqual([
+        2, 2, 4,
+      ]);
+    },
+  );
 });
 
 test("T9: an aborted batch that is not listed", async () => {

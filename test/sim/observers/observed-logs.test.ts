@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { CLEANED_SUFFIX } from "../../../src/server/storage/segments/swap.ts";
 import { readBatchHeader } from "../../../src/core/record/batch.ts";
 import { encodeFrame } from "../../../src/server/storage/journal/frames.ts";
 import { batchKey, segmentName } from "../../../src/server/storage/segments/keys.ts";
+import { CLEANED_SUFFIX } from "../../../src/server/storage/segments/swap.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,
@@ -61,23 +61,28 @@ test("deleting a damaged copy of a journaled batch is no truncation", async () =
   const script = async (fixture: Fixture): Promise<void> => {
     await commitBatches(fixture, 3);
     fixture.loseBatch(2, 2);
-    fixture.cluster.diskOf("broker-2").onStoreChange(segmentPath(0), batchKey(2), BATCHES[2], undefined);
+    fixture.cluster
+      .diskOf("broker-2")
+      .onStoreChange(segmentPath(0), batchKey(2), BATCHES[2], undefined);
     expect(fixture.cluster.logs.log("broker-2", KEY)?.endOffset).toBe(3);
   };
   expect(await play(truncation, script)).toBeUndefined();
 });
 
 test("a disk that is wiped during a swap of segments has no batches", async () => {
-  await play(() => ({}), async (fixture) => {
-    const { cluster } = fixture;
-    await fixture.compactedCluster3();
-    await fixture.batch(2, { base: 0, epoch: 0 });
-    fixture.store(2, segmentPath(0) + CLEANED_SUFFIX);
-    await fixture.swap(2, { base: 0, replaced: [0] });
-    cluster.diskOf("broker-2").remove(segmentPath(0));
-    expect(cluster.logs.log("broker-2", KEY)?.endOffset).toBe(1);
-    fixture.crash(2);
-    cluster.wipe(cluster.broker(2));
-    expect(cluster.logs.log("broker-2", KEY)?.batches).toEqual([]);
-  });
+  await play(
+    () => ({}),
+    async (fixture) => {
+      const { cluster } = fixture;
+      await fixture.compactedCluster3();
+      await fixture.batch(2, { base: 0, epoch: 0 });
+      fixture.store(2, segmentPath(0) + CLEANED_SUFFIX);
+      await fixture.swap(2, { base: 0, replaced: [0] });
+      cluster.diskOf("broker-2").remove(segmentPath(0));
+      expect(cluster.logs.log("broker-2", KEY)?.endOffset).toBe(1);
+      fixture.crash(2);
+      cluster.wipe(cluster.broker(2));
+      expect(cluster.logs.log("broker-2", KEY)?.batches).toEqual([]);
+    },
+  );
 });

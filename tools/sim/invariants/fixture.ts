@@ -11,7 +11,12 @@ import type { MetadataRecord, PartitionState } from "../../../src/core/metadata/
 import { encodeVoters } from "../../../src/core/raft/membership.ts";
 import type { RaftEntry, RaftMessage, RaftNode } from "../../../src/core/raft/messages.ts";
 import type { HardState } from "../../../src/core/raft/state.ts";
-import { type Batch, lastOffset, placeBatch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import {
+  type Batch,
+  lastOffset,
+  placeBatch,
+  readBatchHeader,
+} from "../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
 import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";

@@ -62,7 +62,8 @@ test("a database is reopened after a failed write, because LevelDB would lose la
   await ports.files.makeDirectory("/data");
   const open = vi.spyOn(ports.stores, "open");
   const pool = new StorePool(ports, new PendingOperations(ports.clock));
-  const use = (work: () => Promise<void>): Promise<void> => pool.use("/data/0", { active: true, create: true }, work);
+  const use = (work: () => Promise<void>): Promise<void> =>
+    pool.use("/data/0", { active: true, create: true }, work);
   await use(() => Promise.resolve());
   await expect(use(() => Promise.reject(new Error("EIO")))).rejects.toThrow("EIO");
   expect(open).toHaveBeenCalledTimes(1);

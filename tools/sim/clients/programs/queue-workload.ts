@@ -171,7 +171,11 @@ export class QueueWorkload {
 
   async #produce(instance: ClientInstance): Promise<void> {
     const { environment, prng, process: p } = instance;
-    const connection = { bootstrapServers: this.#bootstrapServers, environment, requestTimeoutMs: 3_000 };
+    const connection = {
+      bootstrapServers: this.#bootstrapServers,
+      environment,
+      requestTimeoutMs: 3_000,
+    };
     const options = { ...connection, deliveryTimeoutMs: 10_000 };
     const producer = new Producer(options);
     const history = this.#history;
@@ -187,13 +191,22 @@ export class QueueWorkload {
       const jobs = Array.from({ length: prng.between(1, 6) }, () => {
         const kind = prng.chance(1, 30) ? POISON : "job";
         const value = `${aborts ? ABORTED : kind}/${p}/${++sentCount}`;
-        const invoke = { key: historyKey(topic, partition), value, acks: "all", idempotent: true } as const;
+        const invoke = {
+          key: historyKey(topic, partition),
+          value,
+          acks: "all",
+          idempotent: true,
+        } as const;
         const of = history.write({ p, f: "send", type: "invoke", ...invoke });
         return { of, record: { topic, partition, value, ...(isScheduled && { deliverAt }) } };
       });
       let sends: readonly Promise<{ readonly offset: number }>[];
       if (transacts) {
-        transactor ??= new Producer({ ...options, transactionalId: topic, transactionTimeoutMs: 10_000 });
+        transactor ??= new Producer({
+          ...options,
+          transactionalId: topic,
+          transactionTimeoutMs: 10_000,
+        });
         const committed = transactor.transaction(async (transaction) => {
           const sent = await Promise.all(jobs.map(({ record }) => transaction.send(record)));
           if (aborts) throw new Error(ABORTED);
@@ -208,7 +221,8 @@ export class QueueWorkload {
       } else sends = jobs.map(({ record }) => producer.send(record));
       for (const [index, sent] of (await Promise.allSettled(sends)).entries()) {
         const line = { p, f: "send", of: jobs[index]!.of } as const;
-        if (sent.status === "rejected") history.write({ ...line, type: "info", error: errorCode(sent.reason) });
+        if (sent.status === "rejected")
+          history.write({ ...line, type: "info", error: errorCode(sent.reason) });
         // A scheduled record's offset is in the internal topic.
         else if (isScheduled || sent.value.offset < 0) history.write({ ...line, type: "ok" });
         else history.write({ ...line, type: "ok", offset: sent.value.offset });

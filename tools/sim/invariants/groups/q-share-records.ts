@@ -161,7 +161,10 @@ export class ShareRecordInvariants implements Invariant {
     for (const { batches, key, partition } of wholeLogs(this.#context, this.#names.topic)) {
       const dead = new Set(this.deadLetters(partition));
       const fold = this.#context.transactions.after(key, batches.at(-1));
-      const readable = batches.filter(({ producerId, baseOffset }) => endOf(fold, producerId, baseOffset)?.marker.committed !== false);
+      const readable = batches.filter(
+        ({ producerId, baseOffset }) =>
+          endOf(fold, producerId, baseOffset)?.marker.committed !== false,
+      );
       for (const { offset } of readable.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
         if (!dead.has(offset) && this.#record(key, offset).acceptancesCount === 0) {
           this.#fail("Q3 every record is accepted or dead-lettered", key, offset, "is neither");

@@ -8,3 +8,6 @@ for (const name of Object.keys(process.env)) {
 
 // The next file may run in the same worker.
 afterAll(() => void vi.unstubAllEnvs().useRealTimers());
+
+// Each broker's logger listens to these for good, and a shared worker creates many loggers.
+for (const emitter of [process, process.stdout]) emitter.setMaxListeners(0);

@@ -1,14 +1,14 @@
 /** Consumers in groups, on real brokers: shares, places, callbacks, and what is refused. */
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { systemClock } from "../../src/adapters/system/system-clock.ts";
-import { systemTimers } from "../../src/adapters/system/system-timers.ts";
-import { ChangeSignal } from "../../src/client/change-signal.ts";
-import { GrpcTransport } from "../../src/client/cluster/grpc-transport.ts";
-import type { MetadataResponse } from "../../src/client/cluster/messages.ts";
-import type { Connection, Transport } from "../../src/client/cluster/transport.ts";
-import { Consumer, type OttlaError } from "../../src/client/index.ts";
-import type { Timers } from "../../src/ports/clock.ts";
-import { eventually } from "../../tools/support/eventually.ts";
+import { expect, it } from "vitest";
+import { systemClock } from "../../../src/adapters/system/system-clock.ts";
+import { systemTimers } from "../../../src/adapters/system/system-timers.ts";
+import { ChangeSignal } from "../../../src/client/change-signal.ts";
+import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
+import type { MetadataResponse } from "../../../src/client/cluster/messages.ts";
+import type { Connection, Transport } from "../../../src/client/cluster/transport.ts";
+import { Consumer, type OttlaError } from "../../../src/client/index.ts";
+import type { Timers } from "../../../src/ports/clock.ts";
+import { eventually } from "../../../tools/support/eventually.ts";
 import {
   fill,
   HeldAnswers,
@@ -19,17 +19,9 @@ import {
   type TextMessage,
   textConsumer,
   Worker,
-} from "../support/consume.ts";
-import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
-import { LoneMember } from "../support/group-member.ts";
-
-let { bootstrapServers, cluster, admin, producer, stop } = {} as GroupCluster;
-
-beforeAll(async () => {
-  ({ bootstrapServers, cluster, admin, producer, stop } = await startGroupCluster());
-});
-
-afterAll(() => stop());
+} from "../../support/consume.ts";
+import { LoneMember } from "../../support/group-member.ts";
+import { admin, bootstrapServers, cluster, producer } from "./cluster.ts";
 
 function codeOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(

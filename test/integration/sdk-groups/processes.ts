@@ -5,10 +5,10 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { eventually } from "../../tools/support/eventually.ts";
-import { fill, makeTopic } from "../support/consume.ts";
-import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
+import { afterAll, expect, it } from "vitest";
+import { eventually } from "../../../tools/support/eventually.ts";
+import { fill, makeTopic } from "../../support/consume.ts";
+import { admin, cluster, producer } from "./cluster.ts";
 
 const TOPIC = "work";
 const PARTITIONS = 6;
@@ -52,7 +52,6 @@ interface Line {
   readonly offset: number;
 }
 
-let { cluster, admin, producer, stop } = {} as GroupCluster;
 const members: MemberProcess[] = [];
 
 class MemberProcess {
@@ -61,7 +60,7 @@ class MemberProcess {
   readonly #ended: Promise<void>;
 
   constructor() {
-    const client = new URL("../../dist/client/index.js", import.meta.url).href;
+    const client = new URL("../../../dist/client/index.js", import.meta.url).href;
     const bootstrap = cluster.bootstrapServers.join();
     const argv = ["--input-type=module", "-e", MEMBER, client, bootstrap];
     this.#child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "inherit"] });
@@ -86,13 +85,8 @@ class MemberProcess {
   }
 }
 
-beforeAll(async () => {
-  ({ cluster, admin, producer, stop } = await startGroupCluster());
-});
-
 afterAll(async () => {
   await Promise.all(members.map((member) => member.kill()));
-  await stop();
 });
 
 async function areSettled(membersCount: number): Promise<boolean> {

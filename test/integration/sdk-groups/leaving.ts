@@ -1,31 +1,23 @@
 /** Consumers that leave their group while other parts of their program go on with them. */
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { systemTimers } from "../../src/adapters/system/system-timers.ts";
-import type { OttlaError } from "../../src/client/index.ts";
-import type { Timers } from "../../src/ports/clock.ts";
-import { eventually } from "../../tools/support/eventually.ts";
-import { HeldAnswers, makeTopic, textConsumer } from "../support/consume.ts";
-import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
-
-let { bootstrapServers, admin, stop } = {} as GroupCluster;
-
-beforeAll(async () => {
-  ({ bootstrapServers, admin, stop } = await startGroupCluster());
-});
-
-afterAll(() => stop());
+import { expect, it } from "vitest";
+import { systemTimers } from "../../../src/adapters/system/system-timers.ts";
+import type { OttlaError } from "../../../src/client/index.ts";
+import type { Timers } from "../../../src/ports/clock.ts";
+import { eventually } from "../../../tools/support/eventually.ts";
+import { HeldAnswers, makeTopic, textConsumer } from "../../support/consume.ts";
+import { admin, bootstrapServers } from "./cluster.ts";
 
 it("who is being closed begins nothing any more, and leaves", async () => {
-  await makeTopic(admin, "closing", 1);
-  const consumer = textConsumer({ bootstrapServers, groupId: "closing" });
+  await makeTopic(admin, "left-closing", 1);
+  const consumer = textConsumer({ bootstrapServers, groupId: "left-closing" });
   const begun: Promise<unknown>[] = [];
   const onRevoked = (): void => {
-    begun.push(consumer.subscribe({ topics: ["closing"] }));
-    begun.push(consumer.assign([{ topic: "closing", partition: 0 }]));
+    begun.push(consumer.subscribe({ topics: ["left-closing"] }));
+    begun.push(consumer.assign([{ topic: "left-closing", partition: 0 }]));
   };
-  await consumer.subscribe({ topics: ["closing"], onRevoked });
+  await consumer.subscribe({ topics: ["left-closing"], onRevoked });
   await consumer.close();
-  const [group] = await admin.describeGroups(["closing"]);
+  const [group] = await admin.describeGroups(["left-closing"]);
   expect(group?.members).toEqual([]);
   const settled = await Promise.allSettled(begun);
   const codes = settled.map((each) => ("reason" in each ? (each.reason as OttlaError).code : ""));
@@ -33,15 +25,15 @@ it("who is being closed begins nothing any more, and leaves", async () => {
 });
 
 it("what is read by hand stays, however hastily the group was left before", async () => {
-  await makeTopic(admin, "by-hand", 1);
-  const at = { topic: "by-hand", partition: 0 };
+  await makeTopic(admin, "left-by-hand", 1);
+  const at = { topic: "left-by-hand", partition: 0 };
   await using consumer = textConsumer({
     bootstrapServers,
-    groupId: "by-hand",
+    groupId: "left-by-hand",
     groupInstanceId: "one",
   });
   const onRevoked = () => new Promise<void>(() => undefined);
-  await consumer.subscribe({ topics: ["by-hand"], onRevoked });
+  await consumer.subscribe({ topics: ["left-by-hand"], onRevoked });
   await consumer.unsubscribe({ timeoutMs: 50 });
   await consumer.assign([{ ...at, offset: 0 }]);
   await consumer.endOffsets([at]);

@@ -1,6 +1,6 @@
 /** Several partitions at once in a group: what is committed, what a rebalance waits for, and how long. */
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { eventually } from "../../tools/support/eventually.ts";
+import { expect, it } from "vitest";
+import { eventually } from "../../../tools/support/eventually.ts";
 import {
   fill,
   makeTopic,
@@ -8,16 +8,8 @@ import {
   type TextMessage,
   textConsumer,
   Worker,
-} from "../support/consume.ts";
-import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
-
-let { bootstrapServers, admin, producer, stop } = {} as GroupCluster;
-
-beforeAll(async () => {
-  ({ bootstrapServers, admin, producer, stop } = await startGroupCluster());
-});
-
-afterAll(() => stop());
+} from "../../support/consume.ts";
+import { admin, bootstrapServers, producer } from "./cluster.ts";
 
 /** A handler that stands still at one message until it is let go. */
 class Gate {

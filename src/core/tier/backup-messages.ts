@@ -40,6 +40,14 @@ export interface PartitionEnd extends TopicPartition {
 export type CaptureResult = PartitionBackup | ItemError | null;
 
 export interface BackupCalls {
+  /**
+   * Pins the records against deletion until they are uploaded, and returns the log start offsets. Null
+   * for a partition that the broker does not lead. Release 0.3.0 answers with INVALID_REQUEST.
+   */
+  readonly pin: {
+    readonly request: readonly TopicPartition[];
+    readonly reply: readonly (Offset | null)[];
+  };
   /** Delays new commit decisions, and answers once the earlier ones have all their markers. */
   readonly hold: { readonly request: HoldCommits; readonly reply: readonly CommitsReport[] };
   readonly release: { readonly request: null; readonly reply: readonly CommitsReport[] };

@@ -277,7 +277,8 @@ export class ReplicaHost {
   }
 
   #retain(log: PartitionLog, nowMs: number, confirmedEnd: Offset): Promise<void> {
-    const at = { nowMs, confirmedEnd, highWatermark: this.highWatermark };
+    const isPinned = this.#leader?.isPinned() === true;
+    const at = { nowMs, confirmedEnd, isPinned, highWatermark: this.highWatermark };
     return this.#tier.applyRetention(log, this.#assignment.config, at);
   }
 

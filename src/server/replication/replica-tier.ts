@@ -122,19 +122,26 @@ export class ReplicaTier implements TieredRecords {
   applyRetention(
     log: PartitionLog,
     { tiering }: TopicConfig,
-    at: { readonly nowMs: number; readonly highWatermark: Offset; readonly confirmedEnd: Offset },
+    at: {
+      readonly nowMs: number;
+      readonly highWatermark: Offset;
+      readonly confirmedEnd: Offset;
+      readonly isPinned: boolean;
+    },
   ): Promise<void> {
     const { nowMs, highWatermark, confirmedEnd } = at;
+    // Local retention goes on during a backup, because it deletes only what the store has.
+    const deletableEnd = at.isPinned ? 0 : highWatermark;
     const committed = this.committed();
     if (tiering === undefined && committed === undefined) {
-      return log.applyRetention(nowMs, highWatermark);
+      return log.applyRetention(nowMs, deletableEnd);
     }
     this.#retentions ??= new Serial();
     return this.#retentions.run(async () => {
       const isJoined = committed !== undefined && continuesRemote(log, committed);
       if (isJoined) await log.raiseLogStart(Math.min(committed.startOffset, highWatermark));
       if (tiering === undefined || tiering.copyDisabled) {
-        return log.applyRetention(nowMs, highWatermark);
+        return log.applyRetention(nowMs, deletableEnd);
       }
       const storedEnd = isJoined ? Math.min(confirmedEnd, committed.endOffset) : 0;
       return log.applyRetention(nowMs, highWatermark, {

@@ -186,6 +186,7 @@ export interface PartitionLog {
    * it. The part of a segment that is below it is freed in the background, if it is large enough.
    */
   raiseLogStart(offset: Offset): Promise<void>;
+  readonly isDiskFull: boolean;
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */
   offsetForTimestamp(timestamp: number, upTo: Offset): Promise<TimestampedOffset | undefined>;
   /** The record with the largest timestamp below `upTo`. */

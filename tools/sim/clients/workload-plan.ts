@@ -132,7 +132,7 @@ export function drawWorkload(prng: Prng, features: Features, minIsr: number): Wo
 }
 
 function drawClients(prng: Prng, features: Features, minIsr: number): WorkloadPlan {
-  const admin = features.has("admin") ? drawAdmin(prng.fork("admin")) : undefined;
+  const admin = features.has("admin") ? drawAdmin(prng.fork("admin"), features) : undefined;
   const compaction = prng.fork("compaction");
   const segments = prng.fork("segments");
   const isCompacted = features.has("compaction");
@@ -349,11 +349,11 @@ function drawCleaner(prng: Prng): Readonly<Record<string, string>> {
   };
 }
 
-function drawAdmin(prng: Prng): Omit<AdminPlan, "protocol"> {
+function drawAdmin(prng: Prng, features: Features): Omit<AdminPlan, "protocol"> {
   return {
     intervalMs: prng.pick([50, 300, 1_500]),
     churns: prng.chance(1, 2),
-    deletes: prng.chance(1, 3),
+    deletes: prng.chance(features.has("backups") ? 2 : 1, 3),
     flips: prng.chance(1, 2),
     elects: prng.chance(1, 2),
     grows: prng.chance(1, 3),

@@ -159,6 +159,9 @@ const SEEN = [
   "offset-not-available",
   "offset-found-by-timestamp",
   "records-deleted",
+  "records-restored",
+  "log-start-restored",
+  "group-offsets-restored",
 ] as const;
 
 export type ProbeName =

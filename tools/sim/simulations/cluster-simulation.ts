@@ -7,6 +7,7 @@
 import { Prng } from "../../../src/core/base/prng.ts";
 import type { StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
 import type { TimelineLine, World } from "../../../src/simulation/world/world.ts";
+import { BackupWorkload, drawBackupProperties } from "../backups/backup-workload.ts";
 import { ACL_PROPERTIES } from "../clients/programs/acl-users.ts";
 import { AclWorkload } from "../clients/programs/acl-workload.ts";
 import { JobWorkload } from "../clients/programs/job-workload.ts";
@@ -106,6 +107,7 @@ function draw(seed: number, prng: Prng): Drawn {
       kafkaListener: workload.kafkaListener,
       properties: new Map(
         Object.entries({
+          ...(features.has("backups") ? drawBackupProperties(prng.fork("backups")) : {}),
           ...workload.properties,
           ...(features.has("acls") ? ACL_PROPERTIES : {}),
           ...(features.has("queues") ? QUEUE_PROPERTIES : {}),
@@ -149,6 +151,7 @@ class Run implements Play {
   readonly #queue: QueueWorkload | undefined;
   readonly #schedules: ScheduleWorkload | undefined;
   readonly #jobs: JobWorkload | undefined;
+  readonly #backups: BackupWorkload | undefined;
   readonly #commitStale: () => void;
   #unknown: string | undefined;
 
@@ -177,10 +180,14 @@ class Run implements Play {
       ? new ScheduleWorkload(cluster, this.#own("schedules"), features.has("transactions"))
       : undefined;
     this.#jobs = features.has("jobs") ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
+    this.#backups = features.has("backups")
+      ? new BackupWorkload(cluster, this.#own("backups"), this.#probes)
+      : undefined;
     const faults = world.prng.fork("nemesis");
     const plan = drawPlan({
       prng: faults,
-      allowed: options.faults ?? (features.has("tiered") ? [...FAULTS, "store-trouble"] : FAULTS),
+      allowed:
+        options.faults ?? (cluster.bucket !== undefined ? [...FAULTS, "store-trouble"] : FAULTS),
       durationMs: options.faultsMs ?? FAULTS_MS,
       brokersCount: drawn.shape.brokersCount,
       mayExceedLossBudget: options.faults === undefined,
@@ -204,6 +211,7 @@ class Run implements Play {
     this.#queue?.start();
     this.#acls?.start();
     this.#jobs?.start();
+    this.#backups?.start();
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
     this.#jobs?.stop();
@@ -226,6 +234,7 @@ class Run implements Play {
       "T10 every transaction ends",
       () => hangingIn(this.#cluster) === undefined,
     );
+    await this.#backups?.drain(waitUntil);
     await this.#waitUntil("the cluster comes to rest", () => this.#cluster.atRest);
     await this.#waitUntil(
       "deleted replicas leave the disks",
@@ -252,6 +261,7 @@ class Run implements Play {
     this.#judge();
     this.#cluster.rest();
     this.#cluster.finish();
+    await this.#backups?.restore(waitUntil, this.#workload.lines);
     if (world.failure !== undefined) throw world.failure;
   }
 

@@ -21,6 +21,7 @@ const TABLE = {
   schedules: { percent: 35, description: "scheduled and cancelled records" },
   jobs: { percent: 30, description: "rebalances and decommissions of brokers" },
   tiered: { percent: 40, description: "tiered topics, and faults of the object store" },
+  backups: { percent: 30, description: "restore points, restored and compared at the end" },
   acls: { percent: 25, description: "an authorizer, and changes of ACLs" },
   light: { percent: 40, description: "fewer records, with as many faults" },
 } as const;

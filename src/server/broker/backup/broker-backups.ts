@@ -49,6 +49,7 @@ export class BrokerBackups implements BackupApi {
       leaderHere,
       transactions,
       deliveryHold: options.deliveryHold,
+      pin: (leader) => this.#tiering().uploader.pin(leader),
       capture: (leader, endOffset) => this.#tiering().uploader.capture(leader, endOffset),
     });
     lifecycle.onBackupStream = (stream) => {

@@ -230,6 +230,10 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#truncation.resetTo(offset, producers);
   }
 
+  get isDiskFull(): boolean {
+    return this.#context.directory.full;
+  }
+
   raiseLogStart(offset: Offset): Promise<void> {
     return this.#retention.raiseLogStart(offset);
   }

@@ -1,7 +1,7 @@
 /** Has the leaders upload every partition up to its end in the cut. */
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { type BrokerId, NONE } from "../../../core/model/ids.ts";
+import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
 import { type CutProblem, earlierBackup } from "../../../core/tier/backup-cut.ts";
 import type { CaptureResult, PartitionEnd } from "../../../core/tier/backup-messages.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
@@ -33,7 +33,7 @@ const NO_LEADER: ItemError = { code: "LEADER_NOT_AVAILABLE", message: "it is off
 export async function captureCut(
   { clock, timers }: Pick<Ports, "clock" | "timers">,
   cluster: BackupCluster,
-  { ends, snapshot }: Cut,
+  { ends, snapshot, starts }: Cut,
 ): Promise<Captured> {
   const captured: Captured = { partitions: [], problems: [] };
   let open: Upload[] = [];
@@ -51,6 +51,7 @@ export async function captureCut(
     for (const [upload, result] of results) {
       if (result !== null && !("code" in result)) {
         captured.partitions.push(result);
+        captured.problems.push(...deletionProblems(upload, result, starts));
         continue;
       }
       const problem = problemOf(upload, result, clock.monotonicMs());
@@ -65,6 +66,17 @@ export async function captureCut(
     }
   }
   return captured;
+}
+
+/** A pin can lapse, and a new leader has none. Only this check proves that nothing was deleted. */
+function deletionProblems(
+  { label }: Upload,
+  { partition, startOffset, topicId }: PartitionBackup,
+  starts: Cut["starts"],
+): CutProblem[] {
+  if (startOffset <= (starts.get(partitionKey(topicId, partition)) ?? 0)) return [];
+  const text = `records of ${label} below offset ${startOffset} were deleted before their upload`;
+  return [{ kind: "unavailable", text }];
 }
 
 /** Omits the partitions of topics that have been deleted. */

@@ -1,7 +1,7 @@
 /** One attempt at a consistent cut: a metadata snapshot, and an end offset for every partition. */
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { NONE, type Offset, partitionKey } from "../../../core/model/ids.ts";
 import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import {
@@ -26,6 +26,8 @@ export interface CutEnd extends CutPartition {
 
 export interface Cut {
   readonly snapshot: MetadataImage;
+  /** The log start offsets before the cut, by `partitionKey`. A missing one counts as 0. */
+  readonly starts: ReadonlyMap<string, Offset>;
   readonly ends: readonly CutEnd[];
   /** Empty if the cut is consistent. */
   readonly problems: readonly CutProblem[];
@@ -41,6 +43,12 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const excluded = excludedTopics(before);
   const offline = offlinePartitions(before, excluded);
   const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
+  // A consumer may delete what it has committed, so the starts are read before the positions.
+  const starts = await pinRecords(cluster, [
+    ...positionPartitions(before),
+    ...userPartitions(before, excluded),
+    ...partitionsOfTopic(before, SCHEMAS_TOPIC),
+  ]);
   // Schedulers send nothing meanwhile, so no record is both pending and delivered in the cut.
   const holding = [...coordinators, ...partitionsOfTopic(before, SCHEDULED_TOPIC)];
   const held = await askCoordinators(cluster, holding, "hold", {
@@ -67,7 +75,26 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
       ? [NO_QUORUM]
       : metadataProblems(before, [...coordinators, ...ends], after)),
   ];
-  return { snapshot, ends, problems };
+  return { snapshot, starts, ends, problems };
+}
+
+async function pinRecords(
+  cluster: BackupCluster,
+  partitions: readonly CutPartition[],
+): Promise<Map<string, Offset>> {
+  const led = partitions.filter(({ leader }) => leader !== NONE);
+  const calls = callsByLeader(led).map(async ([leader, some]) => {
+    const asked = some.map(({ partition, topicId }) => ({ topicId, partition }));
+    const reply = await cluster.ask(leader, "pin", asked);
+    // Backups must go on during an upgrade, so a leader of release 0.3.0 may upload from any offset.
+    const isOld = "code" in reply && reply.code === "INVALID_REQUEST";
+    const offsets = "code" in reply ? [] : reply;
+    return some.map(({ partition, topicId }, index) => {
+      const start = isOld ? Number.POSITIVE_INFINITY : (offsets[index] ?? 0);
+      return [partitionKey(topicId, partition), start] as const;
+    });
+  });
+  return new Map((await Promise.all(calls)).flat());
 }
 
 async function askCoordinators<Name extends "hold" | "release">(

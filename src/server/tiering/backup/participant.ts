@@ -34,6 +34,8 @@ export interface ParticipantOptions {
   };
   /** Pauses the delivery of scheduled records. */
   readonly deliveryHold?: { begin(holdMs: number): void; release(): void } | undefined;
+  /** Returns the log start offset. */
+  readonly pin: (leader: LeaderReplica) => Offset;
   readonly capture: (leader: LeaderReplica, endOffset: Offset) => Promise<PartitionBackup>;
 }
 
@@ -59,6 +61,8 @@ export class BackupParticipant {
   async answer(call: BackupCall): Promise<BackupReply | ItemError> {
     try {
       switch (call.name) {
+        case "pin":
+          return await this.#pin(call.request);
         case "hold":
           return await this.#hold(call.request);
         case "release":
@@ -73,6 +77,16 @@ export class BackupParticipant {
     } catch (thrown) {
       return itemOf(thrown);
     }
+  }
+
+  async #pin(partitions: readonly TopicPartition[]): Promise<(Offset | null)[]> {
+    const { image, leaderHere, pin } = this.#options;
+    // A pin holds only while this broker's metadata has a running backup.
+    await this.#until(() => isBackupRunning(image()), LEADER_WAIT_MS);
+    return partitions.map(({ partition, topicId }) => {
+      const leader = leaderHere(topicId, partition);
+      return leader === undefined ? null : pin(leader);
+    });
   }
 
   async #hold({ excluded, holdMs, offline }: HoldCommits): Promise<CommitsReport[]> {

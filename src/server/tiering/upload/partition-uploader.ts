@@ -42,6 +42,8 @@ export interface UploadResources extends CopyResources {
 const ROUND_OBJECTS_COUNT = 16;
 /** A compacted log must not fill the disk while the store is down. */
 const CLEANER_WAIT_MS = 3_600_000;
+/** Nor must a backup suspend retention for good. */
+const PIN_MS = 3_600_000;
 /** The log or its copy changed during a round. The next one starts from the new state. */
 const OVERTAKEN: ReadonlySet<ErrorCode> = new Set([
   "OFFSET_OUT_OF_RANGE",
@@ -77,12 +79,17 @@ export class PartitionUploader {
   /** The latest revision for which objects were written. They cannot be swept until it is used. */
   #writtenRevision = 0;
   #dueSinceMs: number | undefined;
+  #pinnedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(shared: UploadResources, leader: LeaderReplica) {
     this.leader = leader;
     this.#shared = shared;
     this.commits = new PartitionCommits(leader, shared.watch, shared.batcher);
     this.#guard = new CompactionGuard(leader, () => this.#cleanerLimit());
+    leader.isPinned = () =>
+      shared.backupAgeMs() !== undefined &&
+      shared.ports.clock.monotonicMs() < this.#pinnedUntilMs &&
+      !leader.log.isDiskFull;
   }
 
   /** The bytes that should be in the store and are not, and for how long an upload has been due. */
@@ -110,6 +117,13 @@ export class PartitionUploader {
     this.#dueSinceMs = undefined;
   }
 
+  /** See `Uploader.pin`. */
+  pin(): Offset {
+    const { policyOf, ports } = this.#shared;
+    this.#pinnedUntilMs = ports.clock.monotonicMs() + PIN_MS;
+    return planUpload(this.commits.remote, this.leader.log, policyOf(this.leader)).startOffset;
+  }
+
   /** See `Uploader.capture`. */
   capture(cut: Offset): Promise<PartitionBackup> {
     return this.#work.run(async () => {
@@ -124,6 +138,7 @@ export class PartitionUploader {
       const needsTail = Math.max(round.from, startOffset) < cut;
       const tail = needsTail ? await this.#shared.withStore(() => this.#storeTail(round, cut)) : [];
       const tailBytes = tail.reduce((sum, { dataBytes }) => sum + dataBytes, 0);
+      this.#pinnedUntilMs = Number.NEGATIVE_INFINITY;
       return {
         topicId: name.topicId,
         partition: name.partition,
@@ -241,6 +256,7 @@ export class PartitionUploader {
     if (object.endOffset <= startOffset) return true;
     const { config, log } = this.leader;
     if (kept?.tiered !== true || !config.cleanupPolicy.includes("delete")) return false;
+    if (this.leader.isPinned()) return false;
     const logBytes = remoteBytes + untieredBytes(log, kept.endOffset);
     return isExpired(object, config, { nowMs: this.#shared.ports.clock.wallMs(), logBytes });
   }

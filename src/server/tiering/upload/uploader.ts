@@ -108,6 +108,11 @@ export class Uploader {
     else this.#backupSinceMs ??= this.#ports.clock.monotonicMs();
   }
 
+  /** Delays the deletion of the partition's records until `capture` has them. Returns the log start. */
+  pin(leader: LeaderReplica): Offset {
+    return this.#partitionOf(leader).pin();
+  }
+
   /**
    * Uploads what the store lacks of the partition below `endOffset`, and returns the entry for a restore
    * point. It may be called for all partitions at once, and again after a failure. It rejects with

@@ -1,8 +1,12 @@
 /** A backup's cut under transactions and failovers, and the life of restore points. */
+
+import { Admin, Producer } from "../../../../src/client/index.ts";
 import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { readMarker } from "../../../../src/core/record/markers.ts";
+import type { BackupUp } from "../../../../src/core/tier/backup-messages.ts";
+import { processOn } from "../../backups/restored-cluster.ts";
 import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
@@ -48,10 +52,20 @@ function cutsRepeated(script: Script): number {
   return script.said(/needs another cut/).length;
 }
 
-/** The topic's leader has read its end, and its answer reaches the controller after `meanwhile`. */
 async function slowCut(script: Script, meanwhile: () => Promise<void>): Promise<PointSummary> {
   const id = await startBackup(script);
+  await delayCut(script, meanwhile);
+  return await pointOf(script, id);
+}
+
+/** The topic's leader has read its end, and its answer reaches the controller after `meanwhile`. */
+async function delayCut(script: Script, meanwhile: () => Promise<unknown>): Promise<void> {
   const leader = script.cluster.nodeOf(2);
+  await script.untilSent(
+    "the leader is asked for its end",
+    ({ channel, message, to }) =>
+      channel === "backup" && to === leader && (message as BackupUp).call.name === "watermarks",
+  );
   await script.untilSent(
     "the leader reports its end",
     ({ channel, from }) => channel === "backup" && from.node.name === leader,
@@ -59,7 +73,6 @@ async function slowCut(script: Script, meanwhile: () => Promise<void>): Promise<
   script.mute([2], [1]);
   await meanwhile();
   script.unmute([2], [1]);
-  return await pointOf(script, id);
 }
 
 const amidMarkers = scenario(
@@ -239,6 +252,89 @@ const outage = scenario(
   },
 );
 
+/** A topic on the script's replicas whose records may be deleted. */
+async function shortLived(script: Script, topic: string, configs: Record<string, string> = {}) {
+  const { options } = processOn(script.cluster, topic);
+  const [admin, producer] = [new Admin(options), new Producer(options)];
+  const place = { topic, partition: 0 };
+  const created = admin.createTopics([{ name: topic, assignment: [script.replicas], configs }]);
+  await settle(script, `${topic} exists`, created);
+  return {
+    send: () => settle(script, "a record is sent", producer.send({ topic, value: "record" })),
+    async start(): Promise<number | undefined> {
+      const listed = admin.listOffsets([{ ...place, offset: "beginning" }]);
+      return (await settle(script, "the start is listed", listed))[0]?.offset;
+    },
+    deleteAll: (timeoutMs: number) =>
+      script.clients.call(2, "delete records", (api) =>
+        api.deleteRecords([{ ...place, beforeOffset: NONE }], timeoutMs),
+      ),
+    async expectKept(point: PointSummary): Promise<void> {
+      const { length } = await batchesIn(script, point, topic);
+      script.expectEqual(
+        `the point has the record of ${topic}`,
+        [length, point.incomplete],
+        [1, null],
+      );
+      await script.wait(1_000);
+      script.expectEqual("the record is deleted afterwards", await this.start(), 1);
+    },
+  };
+}
+
+const pinned = scenario(
+  "backup-delays-deletions",
+  "retention, also of a tiered topic, and DeleteRecords wait until a backup has the records",
+  {
+    ...PLAIN,
+    properties: { ...STORE, "remote.log.manager.task.interval.ms": "100" },
+    overrides: { retentionCheckIntervalMs: 100 },
+  },
+  async (script) => {
+    const local = { "retention.ms": "1000", "segment.ms": "100" };
+    const tiered = { ...local, "remote.storage.enable": "true" };
+    for (const [name, configs] of Object.entries({ local, tiered, purged: {} })) {
+      const topic = await shortLived(script, name, configs);
+      await topic.send();
+      await script.wait(600);
+      const point = await slowCut(script, () => {
+        if (name === "purged") topic.deleteAll(30_000);
+        return script.wait(1_000);
+      });
+      await topic.expectKept(point);
+    }
+  },
+);
+
+const overtaken = scenario(
+  "backup-overtaken-by-deletions",
+  "a deletion that cannot wait causes another cut, and one in every attempt an incomplete point",
+  PLAIN,
+  async (script) => {
+    const topic = await shortLived(script, "purged");
+    const overtake = async (): Promise<void> => {
+      await topic.send();
+      const deletion = topic.deleteAll(400);
+      await script.until("the deletion ends", () => deletion.settled);
+      script.expectEqual("it succeeds in time", deletion.value?.[0]?.error, undefined);
+    };
+    await topic.send();
+    const point = await slowCut(script, overtake);
+    script.expectEqual(
+      "the second cut is complete",
+      [cutsRepeated(script), point.incomplete],
+      [1, null],
+    );
+    await topic.send();
+    const id = await startBackup(script);
+    for (let attempt = 1; attempt <= 6; attempt++) {
+      await delayCut(script, () => overtake().then(topic.send));
+    }
+    const reason = (await pointOf(script, id)).incomplete ?? "";
+    script.expect("the point names the loss", /purged-0 .* were deleted/.test(reason), reason);
+  },
+);
+
 export const BACKUP_SCENARIOS: readonly Scenario[] = [
   amidMarkers,
   busyProducer,
@@ -247,4 +343,6 @@ export const BACKUP_SCENARIOS: readonly Scenario[] = [
   incremental,
   expiry,
   outage,
+  pinned,
+  overtaken,
 ];

@@ -11,12 +11,9 @@ import {
   type RestoreOptions,
 } from "../../../../src/server/tiering/restore/restore.ts";
 import type { RestoreBatches } from "../../../../src/server/tiering/restore/target.ts";
-import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
-import { startProductionBroker } from "../../../../src/simulation/cluster/production-broker.ts";
-import { SimTransport } from "../../../../src/simulation/transport/sim-transport.ts";
-import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
-import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
-import { Cluster } from "../../cluster/cluster.ts";
+import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { clusterBeside, processOn } from "../../backups/restored-cluster.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import { allInvariants } from "../../invariants/all.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
@@ -36,19 +33,6 @@ const SHAPE = {
 };
 const OUTPUTS = ["left", "right"];
 const GROUP = "billing";
-
-/** A process on a new machine, and the options of its SDK clients. */
-function processOn(cluster: Cluster, name: string) {
-  const { world } = cluster;
-  const node = new SimNode({ world, name, prng: world.prng.fork(name) });
-  cluster.network.attach(node);
-  const { ports } = createIncarnation(node, cluster.network, cluster.bucket);
-  const { clock, codecs, network, random, timers } = ports;
-  const transport = new SimTransport({ clock, network, timers });
-  const environment = { clock, timers, random, codecs, transport };
-  const options = { bootstrapServers: bootstrapServers(cluster.shape), environment };
-  return { node, ports, options };
-}
 
 /** Runs the command. `onAppended` sees each request that added records. */
 function startRestore(
@@ -117,11 +101,10 @@ async function expectOutputs(script: Script, cluster: Cluster, what: string, wan
 
 /** Three new machines on a network of their own, with the same bucket. */
 async function newCluster(script: Script): Promise<Cluster> {
-  const cluster = new Cluster({
-    world: script.world,
-    shape: { ...script.cluster.shape, brokersCount: 3, votersCount: 3 },
-    startBroker: (ports, config) =>
-      startProductionBroker(ports, { ...config, clusterId: "UmVzdG9yZWRDbHVzdGVyAA" }),
+  const cluster = clusterBeside(script.cluster, {
+    ...script.cluster.shape,
+    brokersCount: 3,
+    votersCount: 3,
   });
   const invariants = allInvariants(cluster);
   cluster.watch([...invariants, highWatermarkTap(invariants)]);

@@ -1,7 +1,10 @@
 /** A cluster of a release is upgraded to the current build under load, then rolled back. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
-import { HIGHEST_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
+import {
+  HIGHEST_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
+} from "../../../src/core/model/metadata-version.ts";
 import { type Build, buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
@@ -17,6 +20,7 @@ function keysOf({ acknowledged, name }: Writer): string[] {
 /** The tests are the steps of one scenario, and run in order. */
 export function testRollingUpgrade(release: Release): void {
   const load = new Load();
+  const objectStore = release.formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
   let released: Build;
   let current: Build;
   let cluster: MixedCluster;
@@ -24,11 +28,15 @@ export function testRollingUpgrade(release: Release): void {
 
   beforeAll(async () => {
     [released, current] = await Promise.all([buildRelease(release), loadBuild(REPOSITORY)]);
-    cluster = await MixedCluster.create(BROKERS.length, {
-      "offsets.topic.num.partitions": "3",
-      // Each build also has to read the other's metadata snapshots.
-      "metadata.log.max.record.bytes.between.snapshots": "2048",
-    });
+    cluster = await MixedCluster.create(
+      BROKERS.length,
+      {
+        "offsets.topic.num.partitions": "3",
+        // Each build also has to read the other's metadata snapshots.
+        "metadata.log.max.record.bytes.between.snapshots": "2048",
+      },
+      { objectStore },
+    );
     await Promise.all(BROKERS.map((id) => cluster.start(id, released)));
     admin = new released.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
     const assignment = [
@@ -61,6 +69,8 @@ export function testRollingUpgrade(release: Release): void {
       .poll(async () => (await partitions()).map(({ leader }) => leader))
       .toEqual(BROKERS);
     await load.progress();
+    // Controllers and leaders of both builds make backups together, and continue each other's objects.
+    if (objectStore) expect(await admin.createBackup()).toMatchObject({ incomplete: null });
   }
 
   it("serves the current SDK and command", async () => {
@@ -108,6 +118,7 @@ export function testRollingUpgrade(release: Release): void {
     await load.stopWriting();
     expect(load.failures).toEqual([]);
     await expectEveryRecord();
+    if (objectStore) expect((await admin.verifyBackup()).damaged).toEqual([]);
   });
 
   it("has delivered every record to the group once, and stored its offsets", async () => {

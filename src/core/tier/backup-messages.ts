@@ -41,7 +41,7 @@ export type CaptureResult = PartitionBackup | ItemError | null;
 
 export interface BackupCalls {
   /**
-   * Pins the records against deletion until they are uploaded, and returns the log start offsets. Null
+   * Pins the records against DeleteRecords until they are uploaded, and returns the log start offsets. Null
    * for a partition that the broker does not lead. Release 0.3.0 answers with INVALID_REQUEST.
    */
   readonly pin: {

@@ -19,6 +19,7 @@ import {
   type Offset,
   type ProducerId,
 } from "../../core/model/ids.ts";
+import { RetentionHold } from "../../core/tier/retention-hold.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { FollowerReplica, type LogChange } from "./follower-replica.ts";
@@ -38,6 +39,7 @@ export interface Assignment {
 
 /** The host's interface to the rest of the broker. The replica manager implements it. */
 export interface ReplicaOwner extends TierOwner {
+  readonly runningBackupId: string | undefined;
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
@@ -86,6 +88,7 @@ export class ReplicaHost {
   readonly #ports: Ports;
   readonly #owner: ReplicaOwner;
   readonly #tier: ReplicaTier;
+  readonly #retentionHold = new RetentionHold();
   readonly #abort = new AbortController();
   #assignment: Assignment;
   /** A reopened log may lead only in epochs above the last one known before it was reopened. */
@@ -277,8 +280,13 @@ export class ReplicaHost {
   }
 
   #retain(log: PartitionLog, nowMs: number, confirmedEnd: Offset): Promise<void> {
-    const isPinned = this.#leader?.isPinned() === true;
-    const at = { nowMs, confirmedEnd, isPinned, highWatermark: this.highWatermark };
+    const backupId = this.#owner.runningBackupId;
+    const isHeld = this.#retentionHold.isHeld(
+      backupId,
+      log.isDiskFull,
+      this.#ports.clock.monotonicMs(),
+    );
+    const at = { nowMs, confirmedEnd, isHeld, highWatermark: this.highWatermark };
     return this.#tier.applyRetention(log, this.#assignment.config, at);
   }
 

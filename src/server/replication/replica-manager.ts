@@ -220,6 +220,10 @@ export class ReplicaManager implements ReplicaOwner {
 
   // ---- ReplicaOwner ----
 
+  get runningBackupId(): string | undefined {
+    return this.#image?.backups?.running?.id;
+  }
+
   tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
     const log = this.#image?.remoteLogs.get(topicId)?.get(partition);
     return log?.tiered === true ? log : undefined;

@@ -126,12 +126,12 @@ export class ReplicaTier implements TieredRecords {
       readonly nowMs: number;
       readonly highWatermark: Offset;
       readonly confirmedEnd: Offset;
-      readonly isPinned: boolean;
+      readonly isHeld: boolean;
     },
   ): Promise<void> {
     const { nowMs, highWatermark, confirmedEnd } = at;
     // Local retention goes on during a backup, because it deletes only what the store has.
-    const deletableEnd = at.isPinned ? 0 : highWatermark;
+    const deletableEnd = at.isHeld ? 0 : highWatermark;
     const committed = this.committed();
     if (tiering === undefined && committed === undefined) {
       return log.applyRetention(nowMs, deletableEnd);

@@ -64,7 +64,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: "retention-ignores-a-backup",
     file: "src/server/replication/replica-tier.ts",
-    find: "at.isPinned ? 0 : highWatermark",
+    find: "at.isHeld ? 0 : highWatermark",
     replace: "highWatermark",
     scenario: "backup-delays-deletions",
     seeds,
@@ -72,9 +72,25 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: "tiered-retention-ignores-a-backup",
     file: "src/server/tiering/upload/partition-uploader.ts",
-    find: "if (this.leader.isPinned()) return false;",
-    replace: "",
+    find: "watch.image().backups?.running?.id",
+    replace: "undefined",
     scenario: "backup-delays-deletions",
+    seeds,
+  },
+  {
+    name: "follower-retention-ignores-a-backup",
+    file: "src/server/replication/replica-host.ts",
+    find: "this.#owner.runningBackupId",
+    replace: "this.#leader && this.#owner.runningBackupId",
+    scenario: "backup-holds-retention-to-its-end",
+    seeds,
+  },
+  {
+    name: "retention-resumes-between-attempts",
+    file: "src/server/tiering/upload/partition-uploader.ts",
+    find: "watch.image().backups?.running?.id",
+    replace: "this.#isPinned ? watch.image().backups?.running?.id : undefined",
+    scenario: "backup-holds-retention-to-its-end",
     seeds,
   },
   {

@@ -2,6 +2,7 @@
  * Keeps one partition's remote log up to date, for one leader epoch. The work is done in rounds. A round
  * drops expired objects, stores a few new ones, writes the manifest and commits it.
  */
+
 import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
@@ -9,6 +10,7 @@ import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import { type Origin, objectName, type PartitionObjectKind } from "../../../core/tier/keys.ts";
 import { EMPTY_MANIFEST, type ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
+import { RetentionHold } from "../../../core/tier/retention-hold.ts";
 import {
   bytesFrom,
   isExpired,
@@ -42,8 +44,6 @@ export interface UploadResources extends CopyResources {
 const ROUND_OBJECTS_COUNT = 16;
 /** A compacted log must not fill the disk while the store is down. */
 const CLEANER_WAIT_MS = 3_600_000;
-/** Nor must a backup suspend retention for good. */
-const PIN_MS = 3_600_000;
 /** The log or its copy changed during a round. The next one starts from the new state. */
 const OVERTAKEN: ReadonlySet<ErrorCode> = new Set([
   "OFFSET_OUT_OF_RANGE",
@@ -79,7 +79,8 @@ export class PartitionUploader {
   /** The latest revision for which objects were written. They cannot be swept until it is used. */
   #writtenRevision = 0;
   #dueSinceMs: number | undefined;
-  #pinnedUntilMs = Number.NEGATIVE_INFINITY;
+  #isPinned = false;
+  readonly #retentionHold = new RetentionHold();
 
   constructor(shared: UploadResources, leader: LeaderReplica) {
     this.leader = leader;
@@ -87,9 +88,7 @@ export class PartitionUploader {
     this.commits = new PartitionCommits(leader, shared.watch, shared.batcher);
     this.#guard = new CompactionGuard(leader, () => this.#cleanerLimit());
     leader.isPinned = () =>
-      shared.backupAgeMs() !== undefined &&
-      shared.ports.clock.monotonicMs() < this.#pinnedUntilMs &&
-      !leader.log.isDiskFull;
+      shared.backupAgeMs() !== undefined && this.#isPinned && !leader.log.isDiskFull;
   }
 
   /** The bytes that should be in the store and are not, and for how long an upload has been due. */
@@ -119,8 +118,8 @@ export class PartitionUploader {
 
   /** See `Uploader.pin`. */
   pin(): Offset {
-    const { policyOf, ports } = this.#shared;
-    this.#pinnedUntilMs = ports.clock.monotonicMs() + PIN_MS;
+    const { policyOf } = this.#shared;
+    this.#isPinned = true;
     return planUpload(this.commits.remote, this.leader.log, policyOf(this.leader)).startOffset;
   }
 
@@ -138,7 +137,7 @@ export class PartitionUploader {
       const needsTail = Math.max(round.from, startOffset) < cut;
       const tail = needsTail ? await this.#shared.withStore(() => this.#storeTail(round, cut)) : [];
       const tailBytes = tail.reduce((sum, { dataBytes }) => sum + dataBytes, 0);
-      this.#pinnedUntilMs = Number.NEGATIVE_INFINITY;
+      this.#isPinned = false;
       return {
         topicId: name.topicId,
         partition: name.partition,
@@ -256,9 +255,12 @@ export class PartitionUploader {
     if (object.endOffset <= startOffset) return true;
     const { config, log } = this.leader;
     if (kept?.tiered !== true || !config.cleanupPolicy.includes("delete")) return false;
-    if (this.leader.isPinned()) return false;
+    const { ports, watch } = this.#shared;
+    const backupId = watch.image().backups?.running?.id;
+    if (this.#retentionHold.isHeld(backupId, log.isDiskFull, ports.clock.monotonicMs()))
+      return false;
     const logBytes = remoteBytes + untieredBytes(log, kept.endOffset);
-    return isExpired(object, config, { nowMs: this.#shared.ports.clock.wallMs(), logBytes });
+    return isExpired(object, config, { nowMs: ports.clock.wallMs(), logBytes });
   }
 
   async #rewrite(round: Round, uploads: boolean): Promise<void> {

@@ -108,7 +108,7 @@ export class Uploader {
     else this.#backupSinceMs ??= this.#ports.clock.monotonicMs();
   }
 
-  /** Delays the deletion of the partition's records until `capture` has them. Returns the log start. */
+  /** Delays DeleteRecords until `capture` has the partition's records. Returns the log start. */
   pin(leader: LeaderReplica): Offset {
     return this.#partitionOf(leader).pin();
   }

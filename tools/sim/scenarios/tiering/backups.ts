@@ -282,18 +282,20 @@ async function shortLived(script: Script, topic: string, configs: Record<string,
   };
 }
 
+const PROMPT_RETENTION = {
+  ...PLAIN,
+  properties: { ...STORE, "remote.log.manager.task.interval.ms": "100" },
+  overrides: { retentionCheckIntervalMs: 100 },
+};
+const ONE_SECOND = { "retention.ms": "1000", "segment.ms": "100" };
+const EXPIRING = { local: ONE_SECOND, tiered: { ...ONE_SECOND, "remote.storage.enable": "true" } };
+
 const pinned = scenario(
   "backup-delays-deletions",
   "retention, also of a tiered topic, and DeleteRecords wait until a backup has the records",
-  {
-    ...PLAIN,
-    properties: { ...STORE, "remote.log.manager.task.interval.ms": "100" },
-    overrides: { retentionCheckIntervalMs: 100 },
-  },
+  PROMPT_RETENTION,
   async (script) => {
-    const local = { "retention.ms": "1000", "segment.ms": "100" };
-    const tiered = { ...local, "remote.storage.enable": "true" };
-    for (const [name, configs] of Object.entries({ local, tiered, purged: {} })) {
+    for (const [name, configs] of Object.entries({ ...EXPIRING, purged: {} })) {
       const topic = await shortLived(script, name, configs);
       await topic.send();
       await script.wait(600);
@@ -303,6 +305,28 @@ const pinned = scenario(
       });
       await topic.expectKept(point);
     }
+  },
+);
+
+const heldToTheEnd = scenario(
+  "backup-holds-retention-to-its-end",
+  "records that expire during a backup are in the point, also after a failover and another cut",
+  PROMPT_RETENTION,
+  async (script) => {
+    const topics = [];
+    for (const [name, configs] of Object.entries(EXPIRING)) {
+      topics.push(await shortLived(script, name, configs));
+    }
+    const purged = await shortLived(script, "purged");
+    for (const topic of [purged, ...topics]) await topic.send();
+    await script.wait(500);
+    const point = await slowCut(script, async () => {
+      purged.deleteAll(400);
+      await script.wait(1_000);
+      script.kill(2);
+    });
+    script.expect("the backup takes another cut", cutsRepeated(script) > 0);
+    for (const topic of topics) await topic.expectKept(point);
   },
 );
 
@@ -344,5 +368,6 @@ export const BACKUP_SCENARIOS: readonly Scenario[] = [
   expiry,
   outage,
   pinned,
+  heldToTheEnd,
   overtaken,
 ];

@@ -46,6 +46,7 @@ test.each([
     ["--with", "transforms", "--without", "transactions"],
     "no seed has transforms without transactions",
   ],
+  [["--with", "light", "--with", "groups", "--without", "light"], "with and without light"],
   [["--with", "groups", "--raft"], "cannot be used with"],
   [["--scenario", "no-such-story"], "no such scenario"],
   [["--plan", "/no/such/file"], "cannot be read"],

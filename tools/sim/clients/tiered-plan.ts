@@ -1,11 +1,22 @@
 /** The settings that make the records of tiered topics remote within a run. */
 import type { Prng } from "../../../src/core/base/prng.ts";
-import type { TopicConfigs, WorkloadPlan } from "./workload-plan.ts";
+
+type TopicConfigs = Readonly<Record<string, string>>;
+
+/** The part of `WorkloadPlan` that matters here. That type depends on this file. */
+interface Settings {
+  readonly topics: readonly {
+    readonly keysCount?: number | undefined;
+    readonly configs: TopicConfigs;
+  }[];
+  readonly sideConfigs: TopicConfigs;
+  readonly properties?: Readonly<Record<string, string>>;
+}
 
 export const STORE_URL = "s3://sim/tiered?region=sim";
 
 /** Tiers every topic that is not compacted. */
-export function withTiering(plan: WorkloadPlan, prng: Prng): WorkloadPlan {
+export function withTiering<Plan extends Settings>(plan: Plan, prng: Prng): Plan {
   const topics = plan.topics.map((topic) =>
     topic.keysCount === undefined
       ? { ...topic, configs: { ...topic.configs, ...drawTiering(prng, ["3000", "20000"]) } }

@@ -64,10 +64,10 @@ function faultNames(text: string): readonly string[] {
   }
 }
 
-function featureNames(text: string): readonly Feature[] {
+function featureNames(text: string, earlier: readonly Feature[] = []): readonly Feature[] {
   const names = text.split(",").map((name) => name.trim());
   const unknown = names.find((name) => !Object.hasOwn(FEATURES, name));
-  if (unknown === undefined) return names as Feature[];
+  if (unknown === undefined) return [...earlier, ...(names as Feature[])];
   throw new InvalidArgumentError(`"${unknown}" is none of ${FEATURE_NAMES.join(", ")}.`);
 }
 

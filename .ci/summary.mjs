@@ -26,7 +26,10 @@ for (const { text } of read(".vitest.json")) {
   passed += report.numPassedTests;
   failed += report.numFailedTests;
   for (const { status, fullName } of report.testResults.flatMap((file) => file.assertionResults)) {
-    if (status !== "passed" && status !== "failed") console.log(`SKIPPED TEST ${fullName}`);
+    if (status === "passed" || status === "failed") continue;
+    // A test skips itself when a program is missing, which must not pass for a success.
+    console.log(`SKIPPED TEST ${fullName}`);
+    failed++;
   }
   for (const file of report.testResults.filter(({ status }) => status !== "passed")) {
     if (file.message) {

@@ -13,6 +13,7 @@ import { ratiosTable } from "../../../bench/peers/tables.ts";
 import { kloadProgram } from "../../../bench/peers/toolchain.ts";
 import { summarize } from "../../../bench/report.ts";
 import { partitionOfKey } from "../../../src/core/base/murmur2.ts";
+import { HAS_BASH } from "../../support/bash.ts";
 
 function tableOf(measured: Partial<Record<Side, Readings>>): string {
   const journal = new Journal();
@@ -74,7 +75,7 @@ describe("options", () => {
   });
 });
 
-describe.runIf(process.platform === "linux")("a missing program", () => {
+describe.runIf(process.platform === "linux" && HAS_BASH)("a missing program", () => {
   let home = "";
   beforeEach(() => {
     home = mkdtempSync(join(tmpdir(), "ottla-bench-"));

@@ -7,6 +7,7 @@ import { makeProgram } from "../../../src/cli/program.ts";
 import { runProgram } from "../../../src/cli/root-command.ts";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 import { EXIT, exitCodeOf } from "../../../src/main/exit-codes.ts";
+import { HAS_BASH } from "../../support/bash.ts";
 
 const PATHS = [
   "dev",
@@ -71,7 +72,7 @@ describe("a wrong command line", () => {
 });
 
 describe("completion", () => {
-  it("offers nouns, verbs and options in bash", () => {
+  it.runIf(HAS_BASH)("offers nouns, verbs and options in bash", () => {
     const script = `${completionScript(makeProgram(), "bash")}
       COMP_WORDS=(ottla topic cr); COMP_CWORD=2; _ottla; echo "\${COMPREPLY[*]}"
       COMP_WORDS=(ottla --x topic create --part); COMP_CWORD=4; _ottla; echo "\${COMPREPLY[*]}"

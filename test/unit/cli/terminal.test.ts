@@ -7,6 +7,7 @@ import { commandName } from "../../../src/cli/dev/command-name.ts";
 import { note, printable } from "../../../src/cli/output.ts";
 import { makeProgram } from "../../../src/cli/program.ts";
 import { formatSize } from "../../../src/cli/topic/topic-usage.ts";
+import { HAS_BASH } from "../../support/bash.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -57,7 +58,7 @@ it.each([
   expect(commandName({ script, environment, directory: "/app" })).toBe(expected);
 });
 
-it.each([
+it.runIf(HAS_BASH).each([
   ["topic list --output j", "json"],
   ["topic create -r", "-r"],
   ["config al", "alter"],

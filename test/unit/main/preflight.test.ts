@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { chmod, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -5,10 +6,12 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { checkMachine, type Machine, MEMORY_LEAST_BYTES } from "../../../src/main/preflight.ts";
 
 const MIB = 1024 * 1024;
+/** Root's own temporary directory may be closed to other users. */
+const PARENT = process.getuid?.() === 0 ? "/tmp" : tmpdir();
 let directory: string;
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "ottla-preflight-"));
+  directory = await mkdtemp(join(PARENT, "ottla-preflight-"));
 });
 
 afterEach(async () => {
@@ -18,6 +21,21 @@ afterEach(async () => {
 function machine(given: { readonly memoryBytes?: number; readonly freeBytes?: number }): Machine {
   const { memoryBytes = Number.POSITIVE_INFINITY, freeBytes = 1024 * MIB } = given;
   return { memoryBytes, userId: process.getuid?.(), freeBytes: async () => freeBytes };
+}
+
+/** The error of the check, or null. Root may write anywhere, so a child process first gives that up. */
+async function refusalOfPlainUser(): Promise<unknown> {
+  await chmod(directory, 0o777);
+  const script = `
+    import { checkMachine } from "${new URL("../../../dist/main/preflight.js", import.meta.url)}";
+    if (process.getuid?.() === 0) process.setuid(65534);
+    const machine = { memoryBytes: Infinity, userId: process.getuid?.(), freeBytes: async () => 2 ** 30 };
+    await checkMachine({ logDirs: [process.argv[1]] }, machine).then(
+      () => console.log("null"),
+      ({ code, field, message }) => console.log(JSON.stringify({ code, field, message })),
+    );`;
+  const words = ["--input-type=module", "--eval", script, directory];
+  return JSON.parse(execFileSync(process.execPath, words, { encoding: "utf8" }));
 }
 
 describe("checkMachine", () => {
@@ -50,16 +68,15 @@ describe("checkMachine", () => {
     await checkMachine(config, full);
   });
 
-  it.skipIf(process.getuid?.() === 0)("takes the root of a file system", async () => {
+  it("takes the root of a file system", async () => {
     await mkdir(join(directory, "lost+found"), { mode: 0 });
-    await checkMachine({ logDirs: [directory] }, machine({}));
+    expect(await refusalOfPlainUser()).toBeNull();
   });
 
-  // Who may do everything is refused nothing.
-  it.skipIf(process.getuid?.() === 0)("names what belongs to somebody else", async () => {
+  it("names what belongs to somebody else", async () => {
     await mkdir(join(directory, "raft"));
     await chmod(join(directory, "raft"), 0o555);
-    await expect(checkMachine({ logDirs: [directory] }, machine({}))).rejects.toMatchObject({
+    expect(await refusalOfPlainUser()).toMatchObject({
       code: "DIRECTORY_DENIED",
       field: "log.dirs",
       message: expect.stringContaining(join(directory, "raft")),

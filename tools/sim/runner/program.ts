@@ -27,8 +27,11 @@ const SHRINK_RUNS_MAX = 80;
 const SHRINK_SECONDS_MAX = 180;
 /** Failures shrunk per campaign. Shrinking is slow, and the first failures get read first. */
 const SHRINKS_MAX = 3;
-/** CPU time limit of one run: a base, plus an amount per virtual second of faults. */
-const LIMIT_SECONDS = 60;
+/**
+ * CPU time limit of one run: a base, plus an amount per virtual second of faults. It only ends a run
+ * that hangs. A seed with most features needs about a minute on a slow core.
+ */
+const LIMIT_SECONDS = 180;
 const LIMIT_PER_VIRTUAL_SECOND = 1;
 
 interface Options {

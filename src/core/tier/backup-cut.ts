@@ -46,8 +46,18 @@ const SHOWN_PROBLEMS_COUNT = 5;
 /** The topics with `backup.enable=false`. Other topics depend on the cluster's own, so those stay. */
 export function excludedTopics(image: MetadataImage): TopicId[] {
   return [...image.topics.values()]
-    .filter(({ name }) => !CLUSTER_TOPICS.includes(name) && !isBackedUp(image, name))
+    .filter(({ name }) => isExcluded(image, name))
     .map(({ id }) => id);
+}
+
+function isExcluded(image: MetadataImage, topic: string): boolean {
+  return !CLUSTER_TOPICS.includes(topic) && !isBackedUp(image, topic);
+}
+
+/** The id of the running backup, if it includes the topic's records. */
+export function runningBackupOf(image: MetadataImage, topic: string): string | undefined {
+  const id = image.backups?.running?.id;
+  return id === undefined || isExcluded(image, topic) ? undefined : id;
 }
 
 /** These say which records were consumed or delivered, so the cut reads them before the records. */

@@ -3,7 +3,7 @@ const HOLD_MS = 3_600_000;
 
 /**
  * Decides whether one replica's retention waits for a running backup. It waits until the backup ends,
- * and on followers too, because another attempt may need the records from a new leader.
+ * because another attempt may need the records again.
  */
 export class RetentionHold {
   #sinceMs: number | undefined;

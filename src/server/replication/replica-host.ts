@@ -39,7 +39,7 @@ export interface Assignment {
 
 /** The host's interface to the rest of the broker. The replica manager implements it. */
 export interface ReplicaOwner extends TierOwner {
-  readonly runningBackupId: string | undefined;
+  runningBackupOf(topic: string): string | undefined;
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
@@ -280,14 +280,18 @@ export class ReplicaHost {
   }
 
   #retain(log: PartitionLog, nowMs: number, confirmedEnd: Offset): Promise<void> {
-    const backupId = this.#owner.runningBackupId;
-    const isHeld = this.#retentionHold.isHeld(
-      backupId,
-      log.isDiskFull,
-      this.#ports.clock.monotonicMs(),
-    );
+    const isHeld = this.#isRetentionHeld(log);
     const at = { nowMs, confirmedEnd, isHeld, highWatermark: this.highWatermark };
     return this.#tier.applyRetention(log, this.#assignment.config, at);
+  }
+
+  #isRetentionHeld({ isDiskFull }: PartitionLog): boolean {
+    const { clock, objects } = this.#ports;
+    if (objects === undefined) return false;
+    // A follower's metadata may be too old to show a backup, so it only follows the leader's log start.
+    if (this.#leader === undefined && this.#tier.committed() === undefined) return !isDiskFull;
+    const backupId = this.#owner.runningBackupOf(this.name.topic);
+    return this.#retentionHold.isHeld(backupId, isDiskFull, clock.monotonicMs());
   }
 
   #onLogStartRaised(): void {

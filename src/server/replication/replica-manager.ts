@@ -5,6 +5,7 @@
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
+import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
@@ -24,6 +25,7 @@ import {
 } from "../../core/model/ids.ts";
 import type { ReplicationDown, ReplicationUp } from "../../core/replica/messages.ts";
 import { ProducerHistory } from "../../core/replica/producer-history.ts";
+import { runningBackupOf } from "../../core/tier/backup-cut.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -100,6 +102,8 @@ export class ReplicaManager implements ReplicaOwner {
   #throttledOf: MetadataImage | undefined;
   readonly #jobThrottle = new JobThrottle();
   #lastCheckMs = 0;
+  /** The last retention check fell into a backup, and is repeated when that ends. */
+  #isRetentionPostponed = false;
   #retaining = false;
   #retainingLocally = false;
   #closed = false;
@@ -200,6 +204,7 @@ export class ReplicaManager implements ReplicaOwner {
       }
     }
     this.#fetchers.onMetadata(image);
+    if (this.#isRetentionPostponed && !isBackupRunning(image)) this.#startRetention();
   }
 
   async close(): Promise<void> {
@@ -220,8 +225,8 @@ export class ReplicaManager implements ReplicaOwner {
 
   // ---- ReplicaOwner ----
 
-  get runningBackupId(): string | undefined {
-    return this.#image?.backups?.running?.id;
+  runningBackupOf(topic: string): string | undefined {
+    return this.#image && runningBackupOf(this.#image, topic);
   }
 
   tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
@@ -488,6 +493,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#removeStrays();
     this.#startLocalRetention();
     if (this.#retaining) return;
+    this.#isRetentionPostponed = this.#image !== undefined && isBackupRunning(this.#image);
     this.#retaining = true;
     this.#retain()
       .finally(() => {

@@ -7,6 +7,7 @@ import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
+import { runningBackupOf } from "../../../core/tier/backup-cut.ts";
 import { type Origin, objectName, type PartitionObjectKind } from "../../../core/tier/keys.ts";
 import { EMPTY_MANIFEST, type ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
@@ -256,7 +257,7 @@ export class PartitionUploader {
     const { config, log } = this.leader;
     if (kept?.tiered !== true || !config.cleanupPolicy.includes("delete")) return false;
     const { ports, watch } = this.#shared;
-    const backupId = watch.image().backups?.running?.id;
+    const backupId = runningBackupOf(watch.image(), this.leader.name.topic);
     if (this.#retentionHold.isHeld(backupId, log.isDiskFull, ports.clock.monotonicMs()))
       return false;
     const logBytes = remoteBytes + untieredBytes(log, kept.endOffset);

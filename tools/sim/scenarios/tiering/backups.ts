@@ -320,13 +320,39 @@ const heldToTheEnd = scenario(
     const purged = await shortLived(script, "purged");
     for (const topic of [purged, ...topics]) await topic.send();
     await script.wait(500);
+    // The next leader does not hear of the backup until the records have expired.
+    script.mute([1], [3]);
     const point = await slowCut(script, async () => {
       purged.deleteAll(400);
       await script.wait(1_000);
+      script.unmute([1], [3]);
       script.kill(2);
     });
     script.expect("the backup takes another cut", cutsRepeated(script) > 0);
     for (const topic of topics) await topic.expectKept(point);
+  },
+);
+
+const postponed = scenario(
+  "backup-postpones-a-retention-check",
+  "a retention check during a backup applies to excluded topics at once, and to others at its end",
+  { ...PLAIN, overrides: { retentionCheckIntervalMs: 5_000 } },
+  async (script) => {
+    const included = await shortLived(script, "included", ONE_SECOND);
+    const excluded = await shortLived(script, "excluded", {
+      ...ONE_SECOND,
+      "backup.enable": "false",
+    });
+    // The first deletion shows when the checks run.
+    await excluded.send();
+    while ((await excluded.start()) === 0) await script.wait(50);
+    for (const topic of [included, excluded]) await topic.send();
+    await script.wait(4_300);
+    const point = await slowCut(script, async () => {
+      await script.wait(1_000);
+      script.expectEqual("the excluded topic does not wait", await excluded.start(), 2);
+    });
+    await included.expectKept(point);
   },
 );
 
@@ -369,5 +395,6 @@ export const BACKUP_SCENARIOS: readonly Scenario[] = [
   outage,
   pinned,
   heldToTheEnd,
+  postponed,
   overtaken,
 ];

@@ -114,7 +114,7 @@ function isTrue(value: string | undefined): boolean {
   return value?.trim().toLowerCase() === "true";
 }
 
-function brokerSources(
+export function brokerSources(
   { configs }: MetadataImage,
   { nodeId, properties }: AskingNode,
 ): ConfigSources {

@@ -8,6 +8,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../model/ids.ts";
+import type { TopicDefaults } from "./inherited-settings.ts";
 import type { PartitionBackup } from "./restore-point.ts";
 
 /** The commits of one loaded partition of `__transaction_state`. */
@@ -40,6 +41,8 @@ export interface PartitionEnd extends TopicPartition {
 export type CaptureResult = PartitionBackup | ItemError | null;
 
 export interface BackupCalls {
+  /** Release 0.3.0 answers with INVALID_REQUEST. */
+  readonly defaults: { readonly request: null; readonly reply: { readonly topic: TopicDefaults } };
   /**
    * Pins the records against DeleteRecords until they are uploaded, and returns the log start offsets. Null
    * for a partition that the broker does not lead. Release 0.3.0 answers with INVALID_REQUEST.

@@ -2,7 +2,8 @@
  * A restore point is a consistent cut of a cluster. Its contents are stored first. The small summary
  * follows, and the point exists from then on.
  */
-import type { Offset, TopicPartition } from "../model/ids.ts";
+import type { Offset, TopicId, TopicPartition } from "../model/ids.ts";
+import type { TopicDefaults } from "./inherited-settings.ts";
 import type { ObjectEntry } from "./manifest.ts";
 
 export type { PointSummary } from "../metadata/backups.ts";
@@ -12,6 +13,11 @@ export interface PointContents {
   readonly metadata: string;
   /** A topic of the snapshot has no entry here if it has `backup.enable=false`. */
   readonly partitions: readonly PartitionBackup[];
+  /**
+   * The settings that each topic took from its leaders. A topic or setting that is absent had the built-in
+   * default. Undefined if a broker of release 0.3.0 took part, or no leader answered.
+   */
+  readonly inheritedSettings?: Readonly<Record<TopicId, TopicDefaults>> | undefined;
 }
 
 /** The offsets `[startOffset, endOffset)` of one partition. Its objects may hold more at either end. */

@@ -1,13 +1,14 @@
 /** Assembles a broker's parts of a backup: its operations, its answers to the controller, and the job. */
 
 import { type BackupSettings, type Backups, backupsOf } from "../../../core/metadata/backups.ts";
-import { remoteSettingsOf } from "../../../core/metadata/remote-settings.ts";
+import { brokerSources, remoteSettingsOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../../core/model/metadata-version.ts";
 import { isBackupLate } from "../../../core/tier/backup-schedule.ts";
+import { topicDefaults } from "../../../core/tier/inherited-settings.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import { BackupJob } from "../../tiering/backup/backup-job.ts";
@@ -46,6 +47,7 @@ export class BrokerBackups implements BackupApi {
     const image = () => loader.image;
     const participant = new BackupParticipant(ports, {
       image,
+      topicDefaults: () => topicDefaults(brokerSources(image(), config)),
       leaderHere,
       transactions,
       deliveryHold: options.deliveryHold,

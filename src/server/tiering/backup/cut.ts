@@ -1,7 +1,7 @@
 /** One attempt at a consistent cut: a metadata snapshot, and an end offset for every partition. */
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { NONE, type Offset, partitionKey } from "../../../core/model/ids.ts";
+import { type BrokerId, NONE, type Offset, partitionKey } from "../../../core/model/ids.ts";
 import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import {
@@ -17,6 +17,7 @@ import {
   userPartitions,
 } from "../../../core/tier/backup-cut.ts";
 import type { BackupCalls, CommitsReport } from "../../../core/tier/backup-messages.ts";
+import type { TopicDefaults } from "../../../core/tier/inherited-settings.ts";
 import { type BackupCluster, callsByLeader } from "./backup-cluster.ts";
 
 export interface CutEnd extends CutPartition {
@@ -29,6 +30,8 @@ export interface Cut {
   /** The log start offsets before the cut, by `partitionKey`. A missing one counts as 0. */
   readonly starts: ReadonlyMap<string, Offset>;
   readonly ends: readonly CutEnd[];
+  /** Those of each leader. Empty if they are not known. */
+  readonly defaults: ReadonlyMap<BrokerId, TopicDefaults>;
   /** Empty if the cut is consistent. */
   readonly problems: readonly CutProblem[];
 }
@@ -43,6 +46,7 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const excluded = excludedTopics(before);
   const offline = offlinePartitions(before, excluded);
   const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
+  const askingDefaults = readDefaults(cluster, before);
   // A consumer may delete what it has committed, so the starts are read before the positions.
   const starts = await pinRecords(cluster, [
     ...positionPartitions(before),
@@ -67,15 +71,34 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const after = await cluster.confirmedImage();
   const ends = [...positions, ...records, ...schemas];
   const exists = ({ topicId }: CutPartition): boolean => (after ?? snapshot).topics.has(topicId);
+  const { defaults, unanswered } = await askingDefaults;
   const problems = [
     ...offline.map(offlineProblem),
     ...ends.filter((end) => end.endOffset === null && exists(end)).map(missingEnd),
     ...commitProblems(coordinators, held, released),
+    ...unanswered,
     ...(confirmed === undefined || after === undefined
       ? [NO_QUORUM]
       : metadataProblems(before, [...coordinators, ...ends], after)),
   ];
-  return { snapshot, starts, ends, problems };
+  return { snapshot, starts, ends, defaults, problems };
+}
+
+async function readDefaults(
+  cluster: BackupCluster,
+  { topics }: MetadataImage,
+): Promise<{ defaults: Cut["defaults"]; unanswered: CutProblem[] }> {
+  const states = [...topics.values()].flatMap(({ partitions }) => partitions);
+  const leaders = [...new Set(states.map(({ leader }) => leader))].filter((id) => id !== NONE);
+  const calls = leaders.map(async (id) => [id, await cluster.ask(id, "defaults", null)] as const);
+  const defaults = new Map<BrokerId, TopicDefaults>();
+  const unanswered: CutProblem[] = [];
+  for (const [id, reply] of await Promise.all(calls)) {
+    if (!("code" in reply)) defaults.set(id, reply.topic);
+    else if (reply.code === "INVALID_REQUEST") return { defaults: new Map(), unanswered: [] };
+    else unanswered.push({ kind: "unavailable", text: `broker ${id} did not report its settings` });
+  }
+  return { defaults, unanswered };
 }
 
 async function pinRecords(

@@ -16,6 +16,7 @@ import {
   snapshotToStore,
   verdictOn,
 } from "../../../core/tier/backup-cut.ts";
+import { inheritedSettings } from "../../../core/tier/inherited-settings.ts";
 import { pointId, timeOfPointId } from "../../../core/tier/keys.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -23,7 +24,7 @@ import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { Bucket } from "../bucket.ts";
 import type { BackupCluster } from "./backup-cluster.ts";
 import { captureCut } from "./capture.ts";
-import { NO_QUORUM, takeCut } from "./cut.ts";
+import { type Cut, NO_QUORUM, takeCut } from "./cut.ts";
 
 type PointPorts = Pick<Ports, "clock" | "logger" | "random" | "timers">;
 
@@ -37,6 +38,7 @@ interface Draft {
   readonly createdMs: number;
   readonly snapshot: MetadataImage;
   readonly partitions: readonly PartitionBackup[];
+  readonly defaults: Cut["defaults"];
   readonly incomplete: string | null;
 }
 
@@ -90,14 +92,17 @@ async function attemptPoint(
   const snapshot = snapshotToStore(cut.snapshot, after);
   const partitions = captured.partitions.filter(({ topicId }) => snapshot.topics.has(topicId));
   const incomplete = problems.length === 0 ? null : describeProblems(problems);
-  return { problems, draft: { createdMs, snapshot, partitions, incomplete } };
+  return {
+    problems,
+    draft: { createdMs, snapshot, partitions, defaults: cut.defaults, incomplete },
+  };
 }
 
 async function storePoint(
   ports: PointPorts,
   cluster: BackupCluster,
   bucket: Bucket,
-  { createdMs, incomplete, partitions, snapshot }: Draft,
+  { createdMs, defaults, incomplete, partitions, snapshot }: Draft,
 ): Promise<PointSummary> {
   // Ids keep their order when the clock is set back, or another controller's is behind.
   const previous = backupsOf(cluster.image()).last?.point.id;
@@ -112,7 +117,11 @@ async function storePoint(
     sizeBytes: partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     incomplete,
   };
-  await bucket.writeContents(summary.id, { metadata: await textOf(ports, snapshot), partitions });
+  await bucket.writeContents(summary.id, {
+    metadata: await textOf(ports, snapshot),
+    partitions,
+    inheritedSettings: defaults.size === 0 ? undefined : inheritedSettings(snapshot, defaults),
+  });
   // The contents protect their objects from now on. Until now, the running backup must have done so.
   await confirmed(ports, cluster);
   await bucket.writeSummary(summary);

@@ -21,12 +21,14 @@ import type {
   LedPartition,
   PartitionEnd,
 } from "../../../core/tier/backup-messages.ts";
+import type { TopicDefaults } from "../../../core/tier/inherited-settings.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 
 export interface ParticipantOptions {
   readonly image: () => MetadataImage;
+  readonly topicDefaults: () => TopicDefaults;
   readonly leaderHere: (topicId: TopicId, partition: PartitionIndex) => LeaderReplica | undefined;
   readonly transactions: {
     readonly commitHold: { readonly isIdle: boolean; begin(holdMs: number): void; release(): void };
@@ -61,6 +63,8 @@ export class BackupParticipant {
   async answer(call: BackupCall): Promise<BackupReply | ItemError> {
     try {
       switch (call.name) {
+        case "defaults":
+          return { topic: this.#options.topicDefaults() };
         case "pin":
           return await this.#pin(call.request);
         case "hold":

@@ -11,7 +11,12 @@ import type { Segment } from "../segments/segment.ts";
 import { Serial } from "../serial.ts";
 import type { LogCompaction } from "./log-compaction.ts";
 import { raiseEpochStart, removeDirectory } from "./log-loading.ts";
-import { expiredCount, isBatchExpired, isWorthTrimming } from "./retention-policy.ts";
+import {
+  expiredCount,
+  isBatchExpired,
+  isHeldByFuture,
+  isWorthTrimming,
+} from "./retention-policy.ts";
 import { PrefixScan, trimSegment } from "./segment-trimmer.ts";
 import type { LogParts, LogWriter } from "./write/log-writer.ts";
 
@@ -62,12 +67,14 @@ export class LogRetention {
     const deletes = state.config.cleanupPolicy.includes("delete");
     const { active } = layout;
     const config = (): TopicConfig => (limits ? { ...state.config, ...limits } : state.config);
+    const isLocal = limits !== undefined;
     const isUnneeded =
       deletes &&
       active.endOffset <= committedEnd &&
       (active.endOffset <= state.logStartOffset ||
-        expiredCount([active], config(), { nowMs, logBytes: 0 }) === 1);
-    if (isUnneeded) await this.#roll(active);
+        expiredCount([active], config(), { nowMs, logBytes: 0, isLocal }) === 1);
+    const isHeld = deletes && isLocal && isHeldByFuture(active, limits.retentionMs, nowMs);
+    if (isUnneeded || isHeld) await this.#roll(active);
     else if (writer.rollIfDue(nowMs, false)) await writer.flush();
     if (!deletes) return;
     const highWatermark = Math.min(committedEnd, limits?.upTo ?? committedEnd);
@@ -77,7 +84,9 @@ export class LogRetention {
       const droppable = layout.segments.filter(
         (segment) => segment.sealed && segment.endOffset <= highWatermark,
       );
-      const count = expiredCount(droppable, config(), { nowMs, logBytes: layout.sizeBytes });
+      // After a restart, only the next segment tells when a segment had its last append.
+      const moment = { nowMs, logBytes: layout.sizeBytes, isLocal };
+      const count = Math.min(droppable.length, expiredCount(layout.segments, config(), moment));
       // A segment that was active when the log start passed it is dropped here.
       const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
       const [first] = droppable;

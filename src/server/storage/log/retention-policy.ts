@@ -8,6 +8,8 @@ export interface RetentionMoment {
   readonly nowMs: number;
   /** Size of the whole log. */
   readonly logBytes: number;
+  /** True for a tiered log's local retention, which deletes only what the object store has. */
+  readonly isLocal?: boolean;
 }
 
 /**
@@ -18,7 +20,7 @@ export interface RetentionMoment {
 export function expiredCount(
   segments: readonly Segment[],
   config: TopicConfig,
-  { nowMs, logBytes }: RetentionMoment,
+  { nowMs, logBytes, isLocal = false }: RetentionMoment,
 ): number {
   const { retentionMs, retentionBytes, segmentMs } = config;
   let byTime = 0;
@@ -26,12 +28,14 @@ export function expiredCount(
     for (const [index, segment] of segments.entries()) {
       if (segment.isEmpty) break;
       let { maxTimestamp } = segment;
-      if (maxTimestamp < 0) {
+      if (maxTimestamp < 0 || isLocal) {
         // Records without timestamps age from the last append, as they do on Kafka by the file's
         // modification time. That append came before the segment was rolled.
         const nextMs = segments[index + 1]?.createdMs ?? -1;
         const rolledMs = nextMs < 0 ? segment.createdMs + segmentMs : nextMs;
-        maxTimestamp = segment.lastAppendBound(Math.min(nowMs, rolledMs));
+        const appendedMs = segment.lastAppendBound(Math.min(nowMs, rolledMs));
+        // So do uploaded records with a future timestamp, as in Kafka (KAFKA-20609).
+        maxTimestamp = maxTimestamp < 0 ? appendedMs : Math.min(maxTimestamp, appendedMs);
       }
       if (maxTimestamp >= nowMs - retentionMs) break;
       byTime++;
@@ -47,6 +51,18 @@ export function expiredCount(
     }
   }
   return Math.max(byTime, bySize);
+}
+
+/**
+ * Whether a future timestamp delays the local retention of the active segment. That batch expires only
+ * with its segment, which does not age while appends continue, so the segment has to roll.
+ */
+export function isHeldByFuture(
+  { createdMs, maxTimestamp }: Segment,
+  retentionMs: number,
+  nowMs: number,
+): boolean {
+  return retentionMs >= 0 && maxTimestamp > nowMs && createdMs < nowMs - retentionMs;
 }
 
 /**

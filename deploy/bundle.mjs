@@ -15,12 +15,15 @@ export const BUNDLE_OPTIONS = { platform: "node", external: /^[^./]/ };
 const IN_COMMAND = new Set([
   ...["@grpc/grpc-js", "classic-level", "cli-progress", "commander", "lossless-json", "pino"],
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
+  ...["http-proxy-agent", "https-proxy-agent"],
 ]);
 /** Imports of those packages that stay installed files: the way to each, from this package. */
 const LEFT_INSTALLED = [
   { importer: /classic-level.[\w-]+\.js$/, name: "./binding", way: ["classic-level"] },
   { importer: /grpc-js/, name: "@grpc/proto-loader", way: ["@grpc/grpc-js"] },
 ];
+/** Optional imports of those packages, for features that Ottla does not use. */
+const NOT_INSTALLED = ["kerberos", "supports-color"];
 const INSTALLED = "\0installed:";
 
 /**
@@ -30,6 +33,7 @@ const INSTALLED = "\0installed:";
 export async function bundleCommand() {
   const bundle = await rolldown({
     platform: "node",
+    external: NOT_INSTALLED,
     input: ["dist/cli/ottla.cjs", "dist/cli/main.js"],
     plugins: [
       { name: "dependencies", resolveId: resolveDependency, load: loadInstalled },

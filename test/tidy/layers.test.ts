@@ -54,7 +54,7 @@ const LAYERS = {
   "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(
     `${COMMON} ${core("record raft metadata replica")} ports server/scheduling adapters/grpc gen`,
-    `${GRPC} ${CODECS} classic-level aws4fetch pino prom-client re2js jose`,
+    `${GRPC} ${CODECS} classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
   ),
   schema: layer(
     "core/model ports adapters/workers",

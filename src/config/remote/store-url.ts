@@ -4,6 +4,7 @@ import { quoteValue } from "../secrets.ts";
 
 export const STORE_URL = "remote.log.storage.url";
 
+const ENCRYPTIONS = ["AES256", "aws:kms", "aws:kms:dsse"] as const;
 const ROLE_SOURCES = ["web-identity", "container", "instance"] as const;
 export type RoleSource = (typeof ROLE_SOURCES)[number];
 
@@ -25,6 +26,11 @@ export interface S3Location {
   readonly addressing: "path" | "virtual";
   /** `static`: the standard environment variables, else the shared credentials file. */
   readonly credentials: "static" | RoleSource;
+  /** The PEM file of the authorities that replace Node's own for this store. */
+  readonly caFile: string | undefined;
+  /** Server-side encryption. Undefined leaves it to the bucket's default. */
+  readonly sse: (typeof ENCRYPTIONS)[number] | undefined;
+  readonly kmsKeyId: string | undefined;
 }
 
 export type StoreLocation = DirectoryLocation | S3Location;
@@ -32,7 +38,7 @@ export type StoreLocation = DirectoryLocation | S3Location;
 type Refuse = (problem: string, expected: string) => never;
 
 const FORMS = "s3://BUCKET/PREFIX?region=NAME&endpoint=URL or file:///DIRECTORY";
-const PARAMETERS = ["endpoint", "region", "addressing", "credentials"];
+const PARAMETERS = ["endpoint", "region", "addressing", "credentials", "ca", "sse", "kmsKeyId"];
 const KEYS_ELSEWHERE = "the keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead";
 /** S3 limits a key to 1,024 bytes, and Ottla's keys follow the prefix. */
 const PREFIX_CHARACTERS = 512;
@@ -75,7 +81,7 @@ function s3Location(url: URL, refuse: Refuse): S3Location {
   const parameters = url.searchParams;
   for (const name of parameters.keys()) {
     if (!PARAMETERS.includes(name)) {
-      const isSecret = /key|secret|token|password/i.test(name);
+      const isSecret = /key|secret|token|password/i.test(name) && !/kms/i.test(name);
       refuse(
         `has the parameter ${quoteValue(name)}`,
         isSecret ? KEYS_ELSEWHERE : oneOf(PARAMETERS),
@@ -96,13 +102,25 @@ function s3Location(url: URL, refuse: Refuse): S3Location {
       "?region=NAME, such as eu-west-1, or ?endpoint=URL for a store other than Amazon's",
     );
   }
-  const domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
-  const endpoint = endpointOf(given ?? `https://s3.${region}.${domain}`, refuse);
+  const endpoint = endpointOf(given ?? amazonEndpoint("s3", region), refuse);
   // Amazon's certificate does not cover a host name with a dot in its bucket.
   const usual = given === null && !bucket.includes(".") ? "virtual" : "path";
   const addressing = choice("addressing", ["path", "virtual"]) ?? usual;
   if (addressing === "virtual" && /^[\d.]+$|^\[/.test(endpoint.hostname)) {
     refuse("has addressing=virtual and an IP address", "a host name in endpoint");
+  }
+  const caFile = parameters.get("ca") ?? undefined;
+  if (caFile === "") refuse("has an empty ca", "the path of a file of PEM certificates");
+  if (caFile !== undefined && endpoint.protocol === "http:") {
+    refuse("has ca and an endpoint without TLS", "https:// in endpoint");
+  }
+  const kmsKeyId = parameters.get("kmsKeyId") ?? undefined;
+  const sse = choice("sse", ENCRYPTIONS) ?? (kmsKeyId === undefined ? undefined : "aws:kms");
+  if (kmsKeyId !== undefined && !/^[!-~]{1,2048}$/.test(kmsKeyId)) {
+    refuse(`has the kmsKeyId ${quoteValue(kmsKeyId)}`, "the id, ARN or alias of a KMS key");
+  }
+  if (kmsKeyId !== undefined && sse === "AES256") {
+    refuse("has kmsKeyId and sse=AES256", "sse=aws:kms or sse=aws:kms:dsse with a KMS key");
   }
   return {
     kind: "s3",
@@ -113,7 +131,14 @@ function s3Location(url: URL, refuse: Refuse): S3Location {
     region,
     addressing,
     credentials: choice("credentials", ["static", ...ROLE_SOURCES]) ?? "static",
+    caFile,
+    sse,
+    kmsKeyId,
   };
+}
+
+export function amazonEndpoint(service: "s3" | "sts", region: string): string {
+  return `https://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }
 
 function endpointOf(text: string, refuse: Refuse): URL {

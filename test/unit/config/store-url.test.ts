@@ -26,6 +26,12 @@ test.each([
   ["s3://logs?regoin=r", "one of endpoint, region"],
   ["s3://logs?region=r&region=s", "repeats region"],
   ["s3://logs?region=r&credentials=any", "one of static, web-identity"],
+  ["s3://logs?region=r&sse=kms", "one of AES256, aws:kms"],
+  ["s3://logs?region=r&sse=AES256&kmsKeyId=k", "has kmsKeyId and sse=AES256"],
+  ["s3://logs?region=r&kmsKeyId=", "the id, ARN or alias"],
+  ["s3://logs?region=r&kms-key-id=k", "sse, kmsKeyId"],
+  ["s3://logs?region=r&ca=", "has an empty ca"],
+  ["s3://logs?endpoint=http://store&ca=/ca.crt", "an endpoint without TLS"],
 ])("refuses %s", (url, message) => {
   expect(() => parseStoreUrl(url)).toThrow(message);
 });

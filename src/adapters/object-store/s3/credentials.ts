@@ -2,10 +2,15 @@
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import type { RoleSource, S3Location } from "../../../config/remote/store-url.ts";
+import {
+  amazonEndpoint,
+  type RoleSource,
+  type S3Location,
+} from "../../../config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { loadPackage } from "../../system/load-package.ts";
 import { CallLimit } from "../call-limit.ts";
+import { routeTo } from "./route.ts";
 
 export interface Keys {
   readonly accessKeyId: string;
@@ -34,7 +39,6 @@ export class Credentials {
   #dueMs = 0;
   #fetching: Promise<Keys> | undefined;
 
-  /** Throws INVALID_CONFIG if a role is asked for and AWS's package is missing. */
   constructor({ credentials, region }: S3Location, environment: NodeJS.ProcessEnv) {
     this.#fetch =
       credentials === "static" ? () => staticKeys(environment) : roleKeys(credentials, region);
@@ -112,18 +116,14 @@ function profileOf(text: string, name: string): ReadonlyMap<string, string> {
 
 /** AWS's providers read their own settings from `process.env`. */
 function roleKeys(source: RoleSource, region: string): () => Promise<Keys> {
-  let provider: Provider;
-  try {
-    provider = loadPackage<Record<string, Provider>>(PROVIDERS)[PROVIDER_OF[source]] as Provider;
-  } catch (cause) {
-    const message = `credentials=${source} needs the package ${PROVIDERS}: install it beside ottla`;
-    throw new OttlaError("INVALID_CONFIG", message, { cause });
-  }
   const calls = new CallLimit(2);
-  const endpoint = process.env.AWS_ENDPOINT_URL_STS;
-  const options = { clientConfig: endpoint ? { region, endpoint } : { region } };
   const late = () => new Error(`no answer within ${TIMEOUT_MS} ms`);
   return async () => {
+    const provider = providerOf(source);
+    // The other sources are local to the machine, and never use a proxy.
+    const options = {
+      clientConfig: source === "web-identity" ? await stsConfig(region) : { region },
+    };
     try {
       // A provider caches its answer, so each refresh takes a new one.
       return await calls.run(async () => provider(options)(), TIMEOUT_MS, late);
@@ -132,6 +132,24 @@ function roleKeys(source: RoleSource, region: string): () => Promise<Keys> {
       throw new OttlaError("REMOTE_STORAGE_UNAVAILABLE", message, { cause });
     }
   };
+}
+
+function providerOf(source: RoleSource): Provider {
+  try {
+    return loadPackage<Record<string, Provider>>(PROVIDERS)[PROVIDER_OF[source]] as Provider;
+  } catch (cause) {
+    const message = `credentials=${source} needs the package ${PROVIDERS}: install it beside ottla`;
+    throw new OttlaError("INVALID_CONFIG", message, { cause });
+  }
+}
+
+async function stsConfig(region: string): Promise<object> {
+  const endpoint = process.env.AWS_ENDPOINT_URL_STS;
+  if (endpoint && !URL.canParse(endpoint)) throw wrong("AWS_ENDPOINT_URL_STS is not a URL");
+  const target = new URL(endpoint || amazonEndpoint("sts", region));
+  const { agent, proxy } = await routeTo(target, process.env);
+  const requestHandler = { httpAgent: agent, httpsAgent: agent };
+  return { region, ...(endpoint && { endpoint }), ...(proxy && { requestHandler }) };
 }
 
 function wrong(problem: string): OttlaError {

@@ -3,10 +3,12 @@ import http from "node:http";
 import https from "node:https";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { groupsOf } from "../store-calls.ts";
+import type { Route } from "./route.ts";
 
 export interface HttpRequest {
   readonly method: "GET" | "PUT" | "DELETE";
   readonly url: URL;
+  readonly route: Route;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: readonly Uint8Array[];
   /** The largest successful response that is accepted. */
@@ -25,17 +27,13 @@ export interface HttpResponse {
 /** Hashing or encrypting so many bytes takes about half a millisecond. */
 export const STEP_BYTES = 256 * 1024;
 const ERROR_BYTES = 64 * 1024;
-/** S3 closes a connection after about 20 idle seconds. */
-const POOL = { keepAlive: true, maxSockets: 64, maxFreeSockets: 8, timeout: 5_000 };
-const AGENTS = { http: new http.Agent(POOL), https: new https.Agent(POOL) };
 
 /** Rejects with Node's error if there is no complete response. Redirects are not followed. */
 export function exchange(request: HttpRequest): Promise<HttpResponse> {
   const { method, url, headers, timeoutMs, idleMs } = request;
-  const outgoing =
-    url.protocol === "https:"
-      ? https.request(url, { method, headers, agent: AGENTS.https, timeout: idleMs })
-      : http.request(url, { method, headers, agent: AGENTS.http, timeout: idleMs });
+  const { agent, ca } = request.route;
+  const options = { method, headers, agent, ca, timeout: idleMs };
+  const outgoing = (url.protocol === "https:" ? https : http).request(url, options);
   let timer: NodeJS.Timeout;
   const outcome = new Promise<HttpResponse>((resolve, reject) => {
     const fail = (error: unknown): void => {
@@ -52,7 +50,14 @@ export function exchange(request: HttpRequest): Promise<HttpResponse> {
         if (!outgoing.writableEnded) outgoing.destroy();
       }, fail);
     });
-    send(outgoing, request.body).catch(fail);
+    // The agent replays only the first bytes of a refused tunnel's response, which would look like a reset.
+    outgoing.on("proxyConnect", ({ statusCode: status = 200 }: { statusCode?: number }) => {
+      if (status >= 300) resolve({ status, headers: {}, body: Buffer.alloc(0) });
+    });
+    // A proxy agent rewrites the head until it has a socket. After a refused tunnel, that is read-only.
+    outgoing.once("socket", ({ writable }) => {
+      if (writable) send(outgoing, request.body).catch(fail);
+    });
   });
   return outcome.finally(() => clearTimeout(timer));
 }

@@ -7,10 +7,13 @@ export interface Failure {
   readonly kind: "transient" | "throttled" | "expired" | "config";
   readonly reason: string;
   readonly retryAfterMs?: number;
+  /** The server's certificate was refused. */
+  readonly isUntrusted?: boolean;
 }
 
 /** These come with a 4xx status. The last two mean that the body was damaged on its way. */
 const TRANSIENT_CODES = ["RequestTimeout", "OperationAborted", "BadDigest", "IncompleteBody"];
+const THROTTLED_CODES = ["SlowDown", "ThrottlingException", "KMS.ThrottlingException"];
 const EXPIRED_CODES = ["ExpiredToken", "TokenRefreshRequired"];
 const NOT_S3 = "check that endpoint is the address of an S3 API";
 const ADVICE: Readonly<Record<string, string>> = {
@@ -45,7 +48,7 @@ export function failureOfResponse(response: HttpResponse): Failure {
     .filter((part) => part !== undefined && part !== "")
     .map((part) => short(part as string))
     .join(" ");
-  if (code === "SlowDown" || status === 429 || status === 503) {
+  if (THROTTLED_CODES.includes(code) || status === 429 || status === 503) {
     const retryAfterMs = 1_000 * Number(headers["retry-after"]) || 0;
     return { kind: "throttled", reason: said, retryAfterMs };
   }
@@ -55,6 +58,13 @@ export function failureOfResponse(response: HttpResponse): Failure {
   const isPassing =
     (status >= 500 && status !== 501) || status === 408 || code === "TemporaryRedirect";
   if (isPassing || TRANSIENT_CODES.includes(code)) return { kind: "transient", reason: said };
+  if (status === 407) {
+    return { kind: "config", reason: `${said}: check the user and password in the proxy's URL` };
+  }
+  if (code.startsWith("KMS.") || message?.includes("kms:")) {
+    const advice = "check kmsKeyId; the credentials need kms:GenerateDataKey and kms:Decrypt";
+    return { kind: "config", reason: `${said}: ${advice}` };
+  }
   const region = textOf(xml, "Region") ?? headers["x-amz-bucket-region"];
   const advice = REGION_CODES.includes(code)
     ? `set region to ${region === undefined ? "the bucket's region" : short(String(region))}`
@@ -74,9 +84,10 @@ export function failureOfConnection(thrown: unknown): Failure {
   // An AggregateError, from trying each address of a host, has no message.
   const reason = short(message || code);
   if (/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/.test(code)) {
-    const advice = "for a private CA, name its certificate in NODE_EXTRA_CA_CERTS";
+    const advice = "for a private CA, add ca=FILE to the URL, or set NODE_EXTRA_CA_CERTS";
     return {
       kind: "config",
+      isUntrusted: true,
       reason: `the store's certificate is not accepted (${reason}); ${advice}`,
     };
   }

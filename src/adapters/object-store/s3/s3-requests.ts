@@ -7,6 +7,7 @@ import { deadlineMs, unavailable } from "../store-calls.ts";
 import { Credentials } from "./credentials.ts";
 import { exchange, type HttpRequest, type HttpResponse } from "./exchange.ts";
 import { type Failure, failureOfConnection } from "./failures.ts";
+import { type Route, routeTo } from "./route.ts";
 
 export interface S3Options {
   readonly environment: NodeJS.ProcessEnv;
@@ -27,6 +28,8 @@ export interface S3Call<Result> extends Pick<HttpRequest, "method" | "responseBy
   /** The expected size of the transfer, which extends the deadline. */
   readonly bytes: number;
   readonly read: (response: HttpResponse) => Outcome<Result>;
+  /** Called if the store refuses a retry. It returns the result if an earlier attempt took effect. */
+  readonly recover?: () => Promise<{ readonly result: Result } | undefined>;
 }
 
 export type Outcome<Result> = { readonly result: Result } | Failure;
@@ -38,16 +41,19 @@ const RETRY_AFTER_MAX_MS = 20_000;
 export class S3Requests {
   readonly #location: S3Location;
   readonly #credentials: Credentials;
+  readonly #environment: NodeJS.ProcessEnv;
   readonly #idleMs: number;
   readonly #backoffMs: number;
   /** The signer derives a key for each day and secret. */
   readonly #signingKeys = new Map<string, ArrayBuffer>();
   /** After the store has asked for fewer requests, all calls wait until then. */
   #throttledUntilMs = 0;
+  #route: Route | undefined;
 
   constructor(location: S3Location, options: S3Options) {
     this.#location = location;
     this.#credentials = new Credentials(location, options.environment);
+    this.#environment = options.environment;
     this.#idleMs = options.idleMs ?? 20_000;
     this.#backoffMs = options.backoffMs ?? 100;
   }
@@ -59,11 +65,16 @@ export class S3Requests {
     for (let attempt = 1; ; attempt++) {
       const waitMs = Math.max(nextMs, this.#throttledUntilMs) - performance.now();
       if (waitMs > 0) await sleep(waitMs);
-      const outcome = await this.#attempt(call, endMs);
+      const route = await this.#currentRoute();
+      const outcome = await this.#attempt(call, route, endMs);
       if ("result" in outcome) return outcome.result;
-      const { kind, reason } = outcome;
+      const { kind } = outcome;
+      const reason = outcome.reason + (route.proxy ? ` (through the proxy ${route.proxy})` : "");
+      if (outcome.isUntrusted) this.#route = undefined;
       if (kind === "expired" || kind === "config") this.#credentials.forget();
       if (kind === "config" || (kind === "expired" && attempt > 1)) {
+        const recovered = attempt > 1 ? await call.recover?.() : undefined;
+        if (recovered !== undefined) return recovered.result;
         throw new OttlaError(
           "INVALID_CONFIG",
           `cannot ${call.what} in ${this.#location.url}: ${reason}`,
@@ -77,13 +88,24 @@ export class S3Requests {
     }
   }
 
+  /** The CA file is read again after a certificate was refused, so a new CA needs no restart. */
+  async #currentRoute(): Promise<Route> {
+    const location = this.#location;
+    this.#route ??= await routeTo(urlOf(location, { key: "" }), this.#environment, location.caFile);
+    return this.#route;
+  }
+
   #delayMs({ kind, retryAfterMs = 0 }: Failure, attempt: number): number {
     const mostMs =
       this.#backoffMs * 2 ** (attempt - 1) * (kind === "throttled" ? THROTTLED_FACTOR : 1);
     return Math.max((mostMs * (1 + Math.random())) / 2, Math.min(retryAfterMs, RETRY_AFTER_MAX_MS));
   }
 
-  async #attempt<Result>(call: S3Call<Result>, endMs: number): Promise<Outcome<Result>> {
+  async #attempt<Result>(
+    call: S3Call<Result>,
+    route: Route,
+    endMs: number,
+  ): Promise<Outcome<Result>> {
     const { method, responseBytes, body = [] } = call;
     const url = urlOf(this.#location, call);
     const { accessKeyId, secretAccessKey, sessionToken = "" } = await this.#credentials.get();
@@ -102,7 +124,16 @@ export class S3Requests {
     }).sign();
     const headers = Object.fromEntries(signed.headers);
     const timeoutMs = Math.max(1, Math.round(endMs - performance.now()));
-    const request = { method, url, headers, body, responseBytes, timeoutMs, idleMs: this.#idleMs };
+    const request = {
+      method,
+      url,
+      route,
+      headers,
+      body,
+      responseBytes,
+      timeoutMs,
+      idleMs: this.#idleMs,
+    };
     return exchange(request).then(call.read, failureOfConnection);
   }
 }

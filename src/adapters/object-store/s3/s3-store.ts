@@ -5,15 +5,10 @@
 import { createHash } from "node:crypto";
 import type { S3Location } from "../../../config/remote/store-url.ts";
 import type { ByteRange, ObjectPage, ObjectStore } from "../../../ports/object-store.ts";
-import { checkFolder, checkKey, listing, PAGE_COUNT, sizeOf } from "../store-calls.ts";
-import { type HttpResponse, stepsOf } from "./exchange.ts";
-import { errorCodeOf, failureOfResponse, notS3 } from "./failures.ts";
-import { type Outcome, type S3Options, S3Requests } from "./s3-requests.ts";
-import { elementsOf, textOf } from "./xml.ts";
-
-interface Listing extends ObjectPage {
-  readonly folders: readonly string[];
-}
+import { checkFolder, checkKey, listing, PAGE_COUNT, sizeOf, unavailable } from "../store-calls.ts";
+import { stepsOf } from "./exchange.ts";
+import { deletedOf, type Listing, listingOf, objectOf, storedOf } from "./responses.ts";
+import { type S3Options, S3Requests } from "./s3-requests.ts";
 
 const OBJECT_BYTES = 2 ** 30;
 const XML_BYTES = 8 * 2 ** 20;
@@ -23,34 +18,33 @@ const USUAL_OBJECT_BYTES = 64 * 2 ** 20;
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #prefix: string;
+  readonly #putHeaders: Readonly<Record<string, string>>;
   readonly #requests: S3Requests;
 
   constructor(location: S3Location, options: S3Options) {
     this.url = location.url;
     this.#prefix = location.prefix;
+    this.#putHeaders = putHeadersOf(location);
     this.#requests = new S3Requests(location, options);
   }
 
   async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
     checkKey(key);
-    const md5 = createHash("md5");
-    for await (const step of stepsOf(parts)) md5.update(step);
+    const md5 = await md5Of(parts);
     const bytes = sizeOf(parts);
     await this.#requests.call({
       what: `write ${key}`,
       method: "PUT",
       key: this.#prefix + key,
-      headers: {
-        "content-length": String(bytes),
-        "content-md5": md5.digest("base64"),
-        "content-type": "application/octet-stream",
-      },
+      headers: { "content-length": String(bytes), "content-md5": md5, ...this.#putHeaders },
       body: parts,
       bytes,
       responseBytes: XML_BYTES,
-      read: (response) => {
-        if (response.status !== 200) return failureOfResponse(response);
-        return response.headers.etag === undefined ? notS3("has no ETag") : { result: undefined };
+      read: storedOf,
+      // A locked bucket refuses the retry of a PUT whose response was lost.
+      recover: async () => {
+        const stored = await this.get(key).catch(() => undefined);
+        return stored && (await md5Of([stored])) === md5 ? { result: undefined } : undefined;
       },
     });
   }
@@ -59,7 +53,7 @@ export class S3Store implements ObjectStore {
     checkKey(key);
     // HTTP has no empty range.
     const last = range && Math.max(range.start, range.end - 1);
-    return this.#requests.call({
+    const read = await this.#requests.call({
       what: `read ${key}`,
       method: "GET",
       key: this.#prefix + key,
@@ -68,6 +62,15 @@ export class S3Store implements ObjectStore {
       responseBytes: OBJECT_BYTES,
       read: (response) => objectOf(response, range),
     });
+    if (read?.doubtfulBytes === undefined) return read?.bytes;
+    // A caller would take a proxy's page for a damaged object, so a listing has to confirm the size.
+    const { objects } = await this.#list("", undefined, { prefix: this.#prefix + key });
+    if (objects.find((one) => one.key === key)?.sizeBytes === read.doubtfulBytes) return read.bytes;
+    throw unavailable(
+      this.url,
+      `read ${key}`,
+      "the response is not the object that the store lists",
+    );
   }
 
   async list(folder: string, continuation?: string): Promise<ObjectPage> {
@@ -94,10 +97,7 @@ export class S3Store implements ObjectStore {
       key: this.#prefix + key,
       bytes: 0,
       responseBytes: XML_BYTES,
-      read: (response) =>
-        response.status < 300 || isMissing(response)
-          ? { result: undefined }
-          : failureOfResponse(response),
+      read: deletedOf,
     });
   }
 
@@ -125,52 +125,16 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** A missing bucket, and a server that is not S3, also answer 404. */
-function isMissing(response: HttpResponse): boolean {
-  return response.status === 404 && errorCodeOf(response) === "NoSuchKey";
+async function md5Of(parts: readonly Uint8Array[]): Promise<string> {
+  const md5 = createHash("md5");
+  for await (const step of stepsOf(parts)) md5.update(step);
+  return md5.digest("base64");
 }
 
-function objectOf(response: HttpResponse, range?: ByteRange): Outcome<Uint8Array | undefined> {
-  const { status, body, headers } = response;
-  const bytes = new Uint8Array(body.buffer, body.byteOffset, body.length);
-  // A server may ignore the range, and send the whole object.
-  if (status === 200) return { result: bytes.subarray(range?.start, range?.end) };
-  if (status === 206 && range !== undefined) {
-    if (!headers["content-range"]?.startsWith(`bytes ${range.start}-`))
-      return notS3("has another range");
-    return { result: bytes.subarray(0, Math.max(0, range.end - range.start)) };
-  }
-  if (status === 416) return { result: new Uint8Array(0) };
-  return isMissing(response) ? { result: undefined } : failureOfResponse(response);
-}
-
-/** A listing that looked complete but was not could get objects deleted, so every doubt is a failure. */
-function listingOf(response: HttpResponse, prefix: string, token?: string): Outcome<Listing> {
-  if (response.status !== 200) return failureOfResponse(response);
-  const text = response.body.toString();
-  const [xml] = elementsOf(text, "ListBucketResult");
-  if (xml === undefined) {
-    // S3 documents that a listing with the status 200 may hold invalid XML.
-    const isCut = /<(ListBucketResult|Error)\b/.test(text);
-    return isCut
-      ? { kind: "transient", reason: "the listing is incomplete" }
-      : notS3("is no listing");
-  }
-  const isTruncated = textOf(xml, "IsTruncated") === "true";
-  const continuation = isTruncated ? textOf(xml, "NextContinuationToken") : undefined;
-  if (isTruncated && (!continuation || continuation === token)) return notS3("names no next page");
-  const objects = elementsOf(xml, "Contents").map((entry) => ({
-    key: textOf(entry, "Key")?.slice(prefix.length) ?? "",
-    sizeBytes: Number(textOf(entry, "Size")),
-    modifiedMs: Date.parse(textOf(entry, "LastModified") ?? ""),
-  }));
-  if (objects.some(({ sizeBytes, modifiedMs }) => Number.isNaN(sizeBytes + modifiedMs))) {
-    return notS3("lists an object without its size or time");
-  }
-  const folders = elementsOf(xml, "CommonPrefixes").map(
-    (entry) => textOf(entry, "Prefix")?.slice(prefix.length) ?? "",
-  );
-  // Consoles create a folder as an empty object whose key ends with a slash.
-  const files = objects.filter(({ key }) => key !== "" && !key.endsWith("/"));
-  return { result: { objects: files, folders, continuation } };
+function putHeadersOf({ sse, kmsKeyId }: S3Location): Record<string, string> {
+  return {
+    "content-type": "application/octet-stream",
+    ...(sse && { "x-amz-server-side-encryption": sse }),
+    ...(kmsKeyId && { "x-amz-server-side-encryption-aws-kms-key-id": kmsKeyId }),
+  };
 }

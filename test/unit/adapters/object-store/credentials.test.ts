@@ -135,6 +135,14 @@ describe("a role", () => {
     expect(sts.seen[0]?.body.toString()).toContain("WebIdentityToken=the-token");
   });
 
+  it("of a web identity is asked for through the proxy", async () => {
+    const proxy = await mockServer(answer(403));
+    vi.stubEnv("http_proxy", proxy.endpoint).stubEnv("no_proxy", "other.test");
+    const { signer, sts } = await webIdentity(answer(500));
+    await expect(signer()).rejects.toThrow("no credentials from the source");
+    expect([proxy.seen[0]?.url, sts.seen]).toEqual([`${sts.endpoint}/`, []]);
+  });
+
   it("that is refused names its source and the reason", async () => {
     const error = "<Error><Code>AccessDenied</Code><Message>not trusted</Message></Error>";
     const { signer } = await webIdentity(answer(403, `<ErrorResponse>${error}</ErrorResponse>`));

@@ -23,6 +23,10 @@ export function s3Error(status: number, code: string, more = ""): Answer {
 
 export const STORED = answer(200, "", { etag: '"e"' });
 
+export function object(body: string): Answer {
+  return answer(200, body, { etag: '"e"', "content-type": "application/octet-stream" });
+}
+
 /** The last answer repeats. */
 export async function mockServer(...answers: readonly Answer[]) {
   const seen: Seen[] = [];

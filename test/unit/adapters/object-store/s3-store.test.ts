@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type S3Options, urlOf } from "../../../../src/adapters/object-store/s3/s3-requests.ts";
 import { S3Store } from "../../../../src/adapters/object-store/s3/s3-store.ts";
 import { parseStoreUrl, type S3Location } from "../../../../src/config/remote/store-url.ts";
-import { type Answer, answer, mockServer, STORED, s3Error } from "./mock-server.ts";
+import { type Answer, answer, mockServer, object, STORED, s3Error } from "./mock-server.ts";
 
 const environment = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
 const BYTES = [Uint8Array.of(1, 2, 3)];
@@ -77,6 +77,29 @@ describe("a put", () => {
     ]);
   });
 
+  it("succeeds on a locked bucket after a lost response, if the same bytes are stored", async () => {
+    const attempts: Answer[] = [(response) => response.destroy(), s3Error(403, "AccessDenied")];
+    await (await storeWith(...attempts, object("\x01\x02\x03"))).store.put("k", BYTES);
+    for (const other of [object("abc"), s3Error(404, "NoSuchKey")]) {
+      const { store } = await storeWith(...attempts, other);
+      await expect(store.put("k", BYTES)).rejects.toThrow("AccessDenied");
+    }
+  });
+
+  it("signs its request for encryption, which a get must not repeat", async () => {
+    const { endpoint, seen } = await mockServer(STORED, object("a"));
+    const key = "arn:aws:kms:eu-west-1:111122223333:key/abc";
+    const store = storeAt(`${endpoint}&kmsKeyId=${key}`);
+    await store.put("k", BYTES);
+    await store.get("k");
+    expect(seen[0]?.headers).toMatchObject({
+      "x-amz-server-side-encryption": "aws:kms",
+      "x-amz-server-side-encryption-aws-kms-key-id": key,
+      authorization: expect.stringContaining("x-amz-server-side-encryption-aws-kms-key-id"),
+    });
+    expect(JSON.stringify(seen[1]?.headers)).not.toContain("encryption");
+  });
+
   it("gives up after five attempts", async () => {
     const { store, seen } = await storeWith(
       s3Error(503, "SlowDown", "<Message>Reduce &amp; wait</Message>"),
@@ -98,6 +121,7 @@ describe("a put", () => {
     ["the access key id is wrong", s3Error(403, "InvalidAccessKeyId")],
     ["s3:ListBucket", s3Error(403, "AccessDenied")],
     ["create the bucket", s3Error(404, "NoSuchBucket")],
+    ["check kmsKeyId", s3Error(400, "KMS.NotFoundException")],
     ["clock", s3Error(403, "RequestTimeTooSkewed")],
     [
       "set region to eu-west-1",
@@ -131,7 +155,40 @@ describe("a put", () => {
   });
 });
 
+const PAGE = { etag: '"e"', "content-type": "text/html" };
+
+it.each<[string, Answer]>([
+  ["a plain 404", answer(404, "no such route")],
+  ["a page", answer(200, "<html>", PAGE)],
+  ["a part of a page", answer(206, "<h", { ...PAGE, "content-range": "bytes 0-1/6" })],
+  ["a page that is too short", answer(416, "<html>", PAGE)],
+  ["a bare OK", answer(200, "OK")],
+  ["a redirect", answer(302, "", { location: "/login" })],
+])("no call takes %s for the store's answer", async (_name, response) => {
+  const { store } = await storeWith(response);
+  const reads = [
+    store.get("k"),
+    store.get("k", { start: 0, end: 2 }),
+    store.list(""),
+    store.folders(""),
+  ];
+  for (const outcome of await Promise.allSettled([
+    ...reads,
+    store.put("k", BYTES),
+    store.delete("k"),
+  ])) {
+    expect(outcome).toMatchObject({ reason: failure("INVALID_CONFIG", "address of an S3 API") });
+  }
+});
+
 describe("a get", () => {
+  it("accepts an unusual body only if the store lists an object of its size", async () => {
+    const listed = listing(entry("pre/k"));
+    const { store } = await storeWith(answer(200, "damaged"), listed, answer(200), listed);
+    expect(await store.get("k")).toHaveLength(7);
+    await expect(store.get("k")).rejects.toMatchObject({ code: "REMOTE_STORAGE_UNAVAILABLE" });
+  });
+
   it("takes only NoSuchKey for a missing object", async () => {
     const { store } = await storeWith(
       s3Error(404, "NoSuchKey"),
@@ -147,12 +204,12 @@ describe("a get", () => {
     const cut: Answer = (response) => {
       response.writeHead(200, { "content-length": "5" }).write("ab", () => response.destroy());
     };
-    const { store } = await storeWith(cut, answer(200, "abcde"));
+    const { store } = await storeWith(cut, object("abcde"));
     expect(await store.get("k")).toHaveLength(5);
   });
 
   it("cuts the range out itself if the server ignores it", async () => {
-    const { store, seen } = await storeWith(answer(200, "abcde"));
+    const { store, seen } = await storeWith(object("abcde"));
     expect(await store.get("k", { start: 1, end: 3 })).toEqual(Uint8Array.of(98, 99));
     expect(seen[0]?.headers.range).toBe("bytes=1-2");
   });

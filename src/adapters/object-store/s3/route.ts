@@ -1,0 +1,51 @@
+/** How requests reach a server: the connection pool, the proxy and the trusted certificates. */
+import { X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import http from "node:http";
+import https from "node:https";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { proxyFor } from "./proxy.ts";
+
+export interface Route {
+  readonly agent: http.Agent;
+  /** In PEM. Undefined for Node's own authorities. */
+  readonly ca: string | undefined;
+  /** The proxy's origin, for messages. */
+  readonly proxy: string | undefined;
+}
+
+/** S3 closes a connection after about 20 idle seconds. */
+const POOL = { keepAlive: true, maxSockets: 64, maxFreeSockets: 8, timeout: 5_000 };
+const AGENTS = { http: new http.Agent(POOL), https: new https.Agent(POOL) };
+/** A proxy agent's timeout also limits the wait for a tunnel. */
+const PROXY_TIMEOUT_MS = 15_000;
+
+/** Rejects with INVALID_CONFIG. A route needs no closing, because its idle connections time out. */
+export async function routeTo(
+  target: URL,
+  environment: NodeJS.ProcessEnv,
+  caFile?: string,
+): Promise<Route> {
+  const isSecure = target.protocol === "https:";
+  const ca = caFile === undefined ? undefined : await readAuthorities(caFile);
+  const proxy = proxyFor(target, environment);
+  if (proxy === undefined) return { agent: isSecure ? AGENTS.https : AGENTS.http, ca, proxy };
+  const options = { ...POOL, timeout: PROXY_TIMEOUT_MS, headers: proxy.headers, ca };
+  const agent = isSecure
+    ? new (await import("https-proxy-agent")).HttpsProxyAgent(proxy.origin, options)
+    : new (await import("http-proxy-agent")).HttpProxyAgent(proxy.origin, options);
+  return { agent, ca, proxy: proxy.origin };
+}
+
+async function readAuthorities(path: string): Promise<string> {
+  try {
+    const pem = await readFile(path, "utf8");
+    // TLS would ignore a file without a certificate.
+    new X509Certificate(pem);
+    return pem;
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    const message = `the object store's ca=${path} cannot be read (${code}); expected a file of PEM certificates`;
+    throw new OttlaError("INVALID_CONFIG", message, { cause });
+  }
+}

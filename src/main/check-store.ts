@@ -1,22 +1,44 @@
 /** Opens a broker's object store, and finds a wrong URL, key or bucket before anything is stored. */
 import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
+import type { BrokerConfig } from "../config/broker-config.ts";
 import { STORE_URL } from "../config/remote/store-url.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { Ports } from "../ports/ports.ts";
+import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 
-/** The longest that a silent store delays the start. */
+/** The longest that a silent store delays the start of a new node. */
 const CHECK_MS = 5_000;
 /** No cluster has this id, so the listing is empty. */
 const EMPTY_FOLDER = "start-check/";
 
-/** Rejects with INVALID_CONFIG. A store that is merely down only causes a warning. */
+/**
+ * A new node rejects with INVALID_CONFIG if the store refuses it. A node that has data must serve it
+ * whatever the store answers, so it only warns, and does not wait for the answer.
+ */
 export async function openCheckedStore(
-  { logger, timers }: Pick<Ports, "logger" | "timers">,
+  { files, logger, timers }: Pick<Ports, "files" | "logger" | "timers">,
   url: string,
+  { logDirs, metadataLogDir }: Pick<BrokerConfig, "logDirs" | "metadataLogDir">,
 ): Promise<ObjectStore> {
   const store = await openObjectStore(url);
-  const problem = await new Promise<OttlaError | undefined>((resolve) => {
+  const directories = logDirs.concat(metadataLogDir ?? []);
+  const isNew = (await storedFormatVersion(files, directories)) === undefined;
+  const checked = problemOf(store, timers).then((problem) => {
+    if (problem === undefined) return;
+    if (isNew && problem.code === "INVALID_CONFIG") {
+      const message = `${STORE_URL} cannot be used: ${problem.message}`;
+      throw new OttlaError("INVALID_CONFIG", message, { field: STORE_URL, cause: problem });
+    }
+    const fields = { url: store.url, code: problem.code, reason: problem.message };
+    logger.warn("the object store does not answer; the broker starts, and keeps trying", fields);
+  });
+  if (isNew) await checked;
+  return store;
+}
+
+function problemOf(store: ObjectStore, timers: Ports["timers"]): Promise<OttlaError | undefined> {
+  return new Promise((resolve) => {
     const timer = timers.after(CHECK_MS, () => {
       resolve(new OttlaError("REMOTE_STORAGE_UNAVAILABLE", `no answer within ${CHECK_MS} ms`));
     });
@@ -29,13 +51,4 @@ export async function openCheckedStore(
       (thrown: unknown) => settle(toOttlaError(thrown)),
     );
   });
-  if (problem?.code === "INVALID_CONFIG") {
-    const message = `${STORE_URL} cannot be used: ${problem.message}`;
-    throw new OttlaError("INVALID_CONFIG", message, { field: STORE_URL, cause: problem });
-  }
-  if (problem !== undefined) {
-    const fields = { url: store.url, reason: problem.message };
-    logger.warn("the object store does not answer; the broker starts, and keeps trying", fields);
-  }
-  return store;
 }

@@ -124,7 +124,8 @@ class RunningBroker {
   static async start(ports: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
     const acceptors = await loadTls(config, ports);
-    const objects = config.remote && (await openCheckedStore(ports, config.remote.location.url));
+    const objects =
+      config.remote && (await openCheckedStore(ports, config.remote.location.url, config));
     const gateway = new GatewayHost(ports, config);
     const file = auditSettingsOf(config)?.file;
     const auditLogger = file === undefined ? undefined : auditFile(file, ports.logger);

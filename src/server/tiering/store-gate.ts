@@ -33,7 +33,6 @@ export class StoreGate implements ObjectStore {
   #retryMs = FIRST_RETRY_MS;
   #warnAtMs: number | undefined;
   #problem = "this node has not joined the cluster yet";
-  #isMarked = false;
   #isVerified = false;
   #isClosed = false;
 
@@ -100,10 +99,7 @@ export class StoreGate implements ObjectStore {
     return this.#store.folders(folder);
   }
 
-  async #check(clusterId: ClusterId, image: () => Image): Promise<void> {
-    const folder = `${clusterId}/nodes/`;
-    if (!this.#isMarked) await this.#store.put(`${folder}${this.#self}`, [utf8(`${this.#self}\n`)]);
-    this.#isMarked = true;
+  async #keysIn(folder: string): Promise<ReadonlySet<string>> {
     const keys = new Set<string>();
     let continuation: string | undefined;
     do {
@@ -111,7 +107,18 @@ export class StoreGate implements ObjectStore {
       for (const { key } of page.objects) keys.add(key);
       ({ continuation } = page);
     } while (continuation !== undefined);
-    this.#isMarked = keys.has(`${folder}${this.#self}`);
+    return keys;
+  }
+
+  async #check(clusterId: ClusterId, image: () => Image): Promise<void> {
+    const folder = `${clusterId}/nodes/`;
+    const mark = `${folder}${this.#self}`;
+    let keys = await this.#keysIn(folder);
+    // A locked bucket refuses to overwrite the mark of an earlier start.
+    if (!keys.has(mark)) {
+      await this.#store.put(mark, [utf8(`${this.#self}\n`)]);
+      keys = await this.#keysIn(folder);
+    }
     const missing = [...image().brokers.values()]
       .filter(({ id, fenced }) => !fenced && !keys.has(`${folder}${id}`))
       .map(({ id }) => id)

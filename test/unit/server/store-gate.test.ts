@@ -66,3 +66,15 @@ it("opens once a store that was down is back, unless it was closed", async () =>
   await world.runFor(10_000);
   expect([gate.isVerified, closed.isVerified]).toEqual([true, false]);
 });
+
+it("opens on a locked bucket after a lost response, and again after a restart", async () => {
+  const { world, bucket, startNode } = setUp({ 1: false });
+  bucket.lockMs = Number.POSITIVE_INFINITY;
+  bucket.faults = { lostAnswerPercent: 50 };
+  for (const _start of [1, 2]) {
+    const gate = startNode(1);
+    await world.runFor(60_000);
+    expect(gate.isVerified).toBe(true);
+  }
+  expect(bucket.callsCount.put).toBe(1);
+});

@@ -46,6 +46,8 @@ export class SimBucket {
   /** Called after each change that a process asked for. */
   readonly onChange: ((change: BucketChange) => void)[] = [];
   faults: BucketFaults = {};
+  /** A retention lock: an object younger than this cannot be overwritten or deleted. */
+  lockMs = 0;
   /** Small, so that callers page. */
   pageCount = 20;
   /** Calls that were made, by method. */

@@ -106,6 +106,13 @@ export class SimObjectStore implements ObjectStore {
     });
   }
 
+  #isLocked(key: string): boolean {
+    const { lockMs, objects, world } = this.#bucket;
+    const object = objects.get(key);
+    if (lockMs === 0 || object === undefined) return false;
+    return WALL_EPOCH_MS + world.nowMs - object.modifiedMs < lockMs;
+  }
+
   #fateOf(method: Method, key: string): Fate {
     const { prng, callsCount, faults: all } = this.#bucket;
     callsCount[method]++;
@@ -122,6 +129,10 @@ export class SimObjectStore implements ObjectStore {
     const answerMs = effectMs + prng.between(1, 10);
     if (faults.denied === true) {
       const message = `cannot ${method} ${key} in ${this.url}: access is denied`;
+      return { effectMs: undefined, answerMs, error: new OttlaError("INVALID_CONFIG", message) };
+    }
+    if ((method === "put" || method === "delete") && this.#isLocked(key)) {
+      const message = `cannot ${method} ${key} in ${this.url}: the object is locked`;
       return { effectMs: undefined, answerMs, error: new OttlaError("INVALID_CONFIG", message) };
     }
     if (strikes(faults.hangPercent)) return timeout(undefined);

@@ -152,6 +152,13 @@ backup:
   retentionMs: 604800000
   # A Secret whose keys become variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   credentialsSecret: ""
+  # A Secret whose key ca.crt has the store's private CA.
+  caSecret: ""
+  # The id, ARN or alias of the KMS key with which S3 encrypts the objects.
+  kmsKeyId: ""
+  # HTTPS_PROXY and HTTP_PROXY. If the URL has a password, set those in credentialsSecret instead.
+  proxy: ""
+  noProxy: ""
 
 # `ottla monitor`, which probes every broker as a client.
 monitor:

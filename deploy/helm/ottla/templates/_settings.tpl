@@ -60,7 +60,13 @@
 {{- end }}
 
 {{- with $v.backup }}{{ if .url }}
-{{- $_ := set $s "remote.log.storage.url" .url }}
+{{- $url := .url }}
+{{- if and (or .caSecret .kmsKeyId) (not (regexMatch "^s3://.+[?]." $url)) }}
+{{- fail "backup.caSecret and backup.kmsKeyId need an s3:// URL with a region or endpoint in backup.url" }}
+{{- end }}
+{{- if .caSecret }}{{ $url = print $url "&ca=/etc/ottla/store/ca.crt" }}{{ end }}
+{{- with .kmsKeyId }}{{ $url = print $url "&kmsKeyId=" . }}{{ end }}
+{{- $_ := set $s "remote.log.storage.url" $url }}
 {{- $_ := set $s "backup.interval.ms" .intervalMs }}
 {{- $_ := set $s "backup.retention.ms" .retentionMs }}
 {{- end }}{{ end }}

@@ -81,6 +81,13 @@ spec:
             - { name: OTTLA_BOOTSTRAP_SERVERS, value: "{{ $name }}:9192,{{ $name }}-0.{{ $name }}-brokers:9192" }
             {{- include "ottla.loginEnv" "admin" | nindent 12 }}
             {{- end }}
+            {{- with $v.backup.proxy }}
+            - { name: HTTPS_PROXY, value: {{ quote . }} }
+            - { name: HTTP_PROXY, value: {{ quote . }} }
+            {{- end }}
+            {{- with $v.backup.noProxy }}
+            - { name: NO_PROXY, value: {{ quote . }} }
+            {{- end }}
             {{- with $v.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- with $v.backup.credentialsSecret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
@@ -122,6 +129,9 @@ spec:
             - { name: login, mountPath: /etc/ottla/login, readOnly: true }
             - { name: tls, mountPath: /etc/ottla/tls{{ if not $copies }}/current{{ end }}, readOnly: true }
             {{- end }}
+            {{- if $v.backup.caSecret }}
+            - { name: store-ca, mountPath: /etc/ottla/store, readOnly: true }
+            {{- end }}
             {{- with $v.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- if $copies }}
         # Pods share one template, so their volume has the Secrets of all brokers. This container has no
@@ -153,6 +163,10 @@ spec:
               {{- end }}
         {{- else if $secure }}
         - { name: tls, secret: { secretName: {{ quote $v.security.tls.sharedSecret }}, defaultMode: 288 } }
+        {{- end }}
+        {{- with $v.backup.caSecret }}
+        # Optional, because a broker with data has to start without its store.
+        - { name: store-ca, secret: { secretName: {{ quote . }}, optional: true, items: [{ key: ca.crt, path: ca.crt }] } }
         {{- end }}
         {{- with $v.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:

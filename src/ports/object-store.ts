@@ -14,10 +14,10 @@ export interface ObjectStore {
    */
   readonly isVerified?: boolean;
   /**
-   * Stores the concatenation of `parts` atomically and durably. After a rejection, the object may
+   * Stores the concatenated bytes atomically and durably. After a rejection, the object may
    * still appear at any later time.
    */
-  put(key: string, parts: readonly Uint8Array[]): Promise<void>;
+  put(key: string, body: ObjectBody): Promise<void>;
   /** Undefined if there is no such object. A range that passes the object's end is cut there. */
   get(key: string, range?: ByteRange): Promise<Uint8Array | undefined>;
   /** One page of the objects at any depth below `folder`, which ends with "/". In no particular order. */
@@ -27,6 +27,20 @@ export interface ObjectStore {
   /** Succeeds if there is no such object. */
   delete(key: string): Promise<void>;
 }
+
+export type ObjectBody = readonly Uint8Array[] | ObjectStream;
+
+/**
+ * A large body. The store takes one piece at a time and keeps none, so pieces die young. If `pieces` or
+ * `pace` rejects, the put rejects with that error. Waiting for them does not count towards its deadline.
+ */
+export interface ObjectStream {
+  readonly pieces: AsyncIterable<readonly Uint8Array[]>;
+  readonly pace: Pace;
+}
+
+/** Waits until bytes may be sent, also for a retry. Returns how many: from 1 to `wantedBytes`. */
+export type Pace = (wantedBytes: number) => Promise<number>;
 
 export interface ByteRange {
   readonly start: number;

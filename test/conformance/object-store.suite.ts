@@ -1,6 +1,8 @@
+import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { byCodeUnits } from "../../src/core/security/order.ts";
 import type { ListedObject, ObjectStore } from "../../src/ports/object-store.ts";
+import { streamOf } from "./object-stream.ts";
 
 export interface ObjectStoreSubject {
   /** An empty store. */
@@ -34,6 +36,30 @@ export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreS
       expect(await store.get("a/b")).toEqual(bytesOf(""));
       expect(await store.get("a/c")).toBeUndefined();
       expect(await store.get("other/c", { start: 0, end: 1 })).toBeUndefined();
+    });
+
+    it("stores a stream, and paces each of its bytes", async () => {
+      const { store } = await fresh();
+      const bytes = randomBytes(1_500_001);
+      const stream = streamOf(bytes);
+      await store.put("a", stream);
+      expect(bytes.equals((await store.get("a")) as Uint8Array)).toBe(true);
+      expect(stream.pacedBytes).toBe(bytes.length);
+    });
+
+    it("stores nothing of a stream that fails, and rejects with its error", async () => {
+      const { store } = await fresh();
+      const error = new Error("stop");
+      async function* pieces() {
+        yield [bytesOf("one")];
+        throw error;
+      }
+      for (const failing of [{ pieces: pieces() }, { pace: () => Promise.reject(error) }]) {
+        await expect(store.put("a", { ...streamOf(bytesOf("one")), ...failing })).rejects.toBe(
+          error,
+        );
+      }
+      expect(await store.get("a")).toBeUndefined();
     });
 
     it.each([

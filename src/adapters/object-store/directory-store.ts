@@ -9,19 +9,25 @@ import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/p
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { OttlaError } from "../../core/model/errors.ts";
-import type { ByteRange, ListedObject, ObjectPage, ObjectStore } from "../../ports/object-store.ts";
+import type {
+  ByteRange,
+  ListedObject,
+  ObjectBody,
+  ObjectPage,
+  ObjectStore,
+} from "../../ports/object-store.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import { CallLimit } from "./call-limit.ts";
 import {
   checkFolder,
   checkKey,
   deadlineMs,
-  groupsOf,
   listing,
   PAGE_COUNT,
-  sizeOf,
+  pacedGroupsOf,
   unavailable,
 } from "./store-calls.ts";
+import { SYNC_BYTES, TemporaryFile } from "./temporary-file.ts";
 
 /** Holds the files that are being written. No key starts with a dot. */
 const UPLOADING = ".uploading";
@@ -29,8 +35,6 @@ const UPLOADING = ".uploading";
 const ABANDONED_MS = 86_400_000;
 /** A hung mount blocks one thread of Node's pool per call, and the logs need the others. */
 const CALLS_COUNT = 3;
-/** Syncing a large object in steps keeps the fsyncs of logs on the same disk short. */
-const SYNC_BYTES = 8 * 2 ** 20;
 const RENAME_ATTEMPTS = 10;
 
 export class DirectoryStore implements ObjectStore {
@@ -46,18 +50,28 @@ export class DirectoryStore implements ObjectStore {
     this.#root = fileURLToPath(url);
   }
 
-  put(key: string, parts: readonly Uint8Array[]): Promise<void> {
-    return this.#call(`write ${key}`, sizeOf(parts), async () => {
-      const path = this.#pathOf(key);
-      const temporary = join(await this.#uploading(), randomUUID());
-      try {
-        await writeDurably(temporary, parts);
-        await this.#moveInto(temporary, path);
-      } catch (thrown) {
-        await rm(temporary, { force: true });
-        throw thrown;
+  /** Each step is a call of its own, so a paced put holds no thread and meets no deadline while it waits. */
+  async put(key: string, body: ObjectBody): Promise<void> {
+    const path = this.#pathOf(key);
+    const what = `write ${key}`;
+    const { pieces, pace } = "pieces" in body ? body : { pieces: [body], pace: undefined };
+    const directory = await this.#call(what, 0, () => this.#uploading());
+    const file = new TemporaryFile(join(directory, randomUUID()));
+    try {
+      for await (const piece of pieces) {
+        for await (const group of pacedGroupsOf(piece, SYNC_BYTES, pace)) {
+          await this.#call(what, SYNC_BYTES, () => file.append(group));
+        }
       }
-    });
+      await this.#call(what, SYNC_BYTES, async () => {
+        await file.finish();
+        await this.#moveInto(file.path, path);
+      });
+    } catch (thrown) {
+      // The mount may hang, so the caller does not wait. A later process removes a file that remains.
+      this.#calls.run(() => file.discard(), ABANDONED_MS, Error).catch(() => {});
+      throw thrown;
+    }
   }
 
   get(key: string, range?: ByteRange): Promise<Uint8Array | undefined> {
@@ -224,20 +238,5 @@ async function makeDirectory(path: string): Promise<void> {
     await mkdir(path);
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
-  }
-}
-
-async function writeDurably(path: string, parts: readonly Uint8Array[]): Promise<void> {
-  const file = await open(path, "wx");
-  try {
-    for (const group of groupsOf(parts, SYNC_BYTES)) {
-      const { bytesWritten } = await file.writev(group);
-      if (bytesWritten !== sizeOf(group))
-        throw new Error("the write was cut short: is the disk full?");
-      await file.datasync();
-    }
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }

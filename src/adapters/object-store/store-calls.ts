@@ -1,5 +1,6 @@
 /** What the adapters of the object store have in common. */
 import { OttlaError } from "../../core/model/errors.ts";
+import type { Pace } from "../../ports/object-store.ts";
 
 /** Objects in a page of a listing; S3's maximum. */
 export const PAGE_COUNT = 1_000;
@@ -45,19 +46,38 @@ export function* groupsOf(
   parts: readonly Uint8Array[],
   groupBytes: number,
 ): Generator<Uint8Array[]> {
-  let group: Uint8Array[] = [];
-  let free = groupBytes;
-  for (const part of parts) {
-    for (let at = 0; at < part.length; ) {
-      const piece = part.subarray(at, at + free);
-      group.push(piece);
-      at += piece.length;
-      free -= piece.length;
-      if (free > 0) continue;
-      yield group;
-      group = [];
-      free = groupBytes;
-    }
+  const take = takerOf(parts);
+  for (let left = sizeOf(parts); left > 0; left -= groupBytes) yield take(groupBytes);
+}
+
+/** Like `groupsOf`, but `pace` decides when each group comes, and may make it smaller. */
+export async function* pacedGroupsOf(
+  parts: readonly Uint8Array[],
+  groupBytes: number,
+  pace: Pace | undefined,
+): AsyncGenerator<Uint8Array[]> {
+  const take = takerOf(parts);
+  for (let left = sizeOf(parts); left > 0; ) {
+    const wantedBytes = Math.min(left, groupBytes);
+    const bytes = (await pace?.(wantedBytes)) ?? wantedBytes;
+    left -= bytes;
+    yield take(bytes);
   }
-  if (group.length > 0) yield group;
+}
+
+/** Each call returns the next bytes as views, none of them empty. */
+function takerOf(parts: readonly Uint8Array[]): (bytes: number) => Uint8Array[] {
+  let index = 0;
+  let at = 0;
+  return (bytes) => {
+    const group: Uint8Array[] = [];
+    for (let free = bytes; free > 0 && index < parts.length; ) {
+      const view = (parts[index] as Uint8Array).subarray(at, at + free);
+      at += view.length;
+      free -= view.length;
+      if (view.length > 0) group.push(view);
+      else [index, at] = [index + 1, 0];
+    }
+    return group;
+  };
 }

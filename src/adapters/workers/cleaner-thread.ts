@@ -2,8 +2,7 @@
  * The worker thread of one `BackgroundCleaner`, started by `cleaner-threads.ts`. It runs at low
  * priority, so that the threads that serve clients get the CPU first.
  */
-import { readlinkSync } from "node:fs";
-import { constants, cpus, setPriority } from "node:os";
+import { cpus } from "node:os";
 import { performance } from "node:perf_hooks";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -17,6 +16,7 @@ import {
 } from "../../core/record/batch-cleaner.ts";
 import type { OffsetMapOptions } from "../../core/record/offset-map.ts";
 import { SparePace } from "./spare-pace.ts";
+import { lowerThreadPriority } from "./thread-priority.ts";
 
 export interface CleanerCall {
   /**
@@ -32,16 +32,6 @@ export interface CleanerCall {
 
 /** A refusal means that the log is corrupt. Any other failure ends the thread. */
 export type CleanerAnswer = MappedBatches | CleanedBatches | { readonly refusal: string };
-
-/** Only Linux has per-thread priorities. Elsewhere this thread keeps the process's priority. */
-function lowerPriority(): void {
-  try {
-    const thread = Number(readlinkSync("/proc/thread-self").split("/").at(-1));
-    setPriority(thread, constants.priority.PRIORITY_BELOW_NORMAL);
-  } catch {
-    // The file is missing or access is denied. The work still stays off the event loop.
-  }
-}
 
 function resultOf(cleaner: BatchCleaner, { batches, call }: CleanerCall): CleanerAnswer {
   try {
@@ -96,7 +86,7 @@ function cpuTimes(): { readonly idle: number; readonly total: number } {
   return { idle, total };
 }
 
-lowerPriority();
+lowerThreadPriority();
 const rests = new Pauses();
 const port = parentPort as MessagePort;
 const cleaner = new BatchCleaner(workerData as OffsetMapOptions);

@@ -40,7 +40,7 @@ export class LogObjectBuilder {
   readonly #crc32c: Checksum;
   readonly #blockBytes: number;
   readonly #parts: Uint8Array[] = [];
-  /** The batches of the last block. */
+  /** The batches that the last block's CRC does not cover yet. */
   #open: Uint8Array[] = [];
   readonly #blocks: { -readonly [Field in keyof Block]: Block[Field] }[] = [];
   #dataBytes = 0;
@@ -70,7 +70,7 @@ export class LogObjectBuilder {
     assert(baseOffset === (this.#endOffset ?? baseOffset), `a gap before offset ${baseOffset}`);
     let block = this.#blocks.at(-1);
     if (block === undefined || block.sizeBytes >= this.#blockBytes) {
-      this.#closeBlock();
+      this.#sumOpen();
       const maxTimestamp = block?.maxTimestamp ?? -1;
       block = { baseOffset, position: this.#dataBytes, sizeBytes: 0, maxTimestamp, crc: 0 };
       this.#blocks.push(block);
@@ -82,7 +82,13 @@ export class LogObjectBuilder {
     this.#endOffset = lastOffset(header) + 1;
   }
 
-  /** The object's bytes, and its entry for the manifest. */
+  /** Removes the bytes that were added since the last call. */
+  take(): readonly Uint8Array[] {
+    this.#sumOpen();
+    return this.#parts.splice(0);
+  }
+
+  /** The object's bytes that were not taken, and its entry for the manifest. */
   finish(
     name: string,
     state: Omit<Footer, "blocks">,
@@ -93,7 +99,7 @@ export class LogObjectBuilder {
       first !== undefined && last !== undefined && this.#endOffset !== undefined,
       "an object without batches",
     );
-    this.#closeBlock();
+    this.#sumOpen();
     const footer = encodeDocument("footer", { blocks: this.#blocks, ...state }, this.#crc32c);
     const length = new Uint8Array(FOOTER_LENGTH_BYTES);
     writeInt32(length, 0, footer.length);
@@ -110,7 +116,7 @@ export class LogObjectBuilder {
     };
   }
 
-  #closeBlock(): void {
+  #sumOpen(): void {
     const block = this.#blocks.at(-1);
     if (block === undefined) return;
     for (const part of this.#open.length > BLOCK_PARTS_COUNT

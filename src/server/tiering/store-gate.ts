@@ -9,7 +9,7 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, ClusterId } from "../../core/model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
-import type { ByteRange, ObjectPage, ObjectStore } from "../../ports/object-store.ts";
+import type { ByteRange, ObjectBody, ObjectPage, ObjectStore } from "../../ports/object-store.ts";
 import type { Ports } from "../../ports/ports.ts";
 
 type GatePorts = Pick<Ports, "clock" | "logger" | "timers">;
@@ -77,9 +77,9 @@ export class StoreGate implements ObjectStore {
     for (const wake of [...this.#waiters]) wake();
   }
 
-  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+  async put(key: string, body: ObjectBody): Promise<void> {
     if (!this.#isVerified) await this.#pass();
-    await this.#store.put(key, parts);
+    await this.#store.put(key, body);
   }
 
   async delete(key: string): Promise<void> {

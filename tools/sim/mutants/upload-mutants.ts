@@ -5,8 +5,8 @@ export const UPLOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "upload-ignores-a-failed-put",
     file: "src/server/tiering/upload/log-copy.ts",
-    find: "entry.name), parts);",
-    replace: "entry.name), parts).catch(() => {});",
+    find: "name), body);",
+    replace: "name), body).catch(() => {});",
     scenario: "upload-failovers",
     seeds: "cluster",
   },

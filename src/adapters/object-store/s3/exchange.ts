@@ -2,7 +2,8 @@
 import http from "node:http";
 import https from "node:https";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { groupsOf } from "../store-calls.ts";
+import type { Pace } from "../../../ports/object-store.ts";
+import { groupsOf, pacedGroupsOf, sizeOf } from "../store-calls.ts";
 import type { Route } from "./route.ts";
 
 export interface HttpRequest {
@@ -13,7 +14,9 @@ export interface HttpRequest {
   readonly body: readonly Uint8Array[];
   /** The largest successful response that is accepted. */
   readonly responseBytes: number;
-  readonly timeoutMs: number;
+  readonly pace: Pace;
+  /** The time until the deadline, which moves while the body waits for `pace`. */
+  readonly leftMs: () => number;
   /** The longest time in which the connection may move no byte. */
   readonly idleMs: number;
 }
@@ -26,11 +29,13 @@ export interface HttpResponse {
 
 /** Hashing or encrypting so many bytes takes about half a millisecond. */
 export const STEP_BYTES = 256 * 1024;
+/** Each call of `pace` is a message to another thread. */
+const PACED_BYTES = 8 * STEP_BYTES;
 const ERROR_BYTES = 64 * 1024;
 
 /** Rejects with Node's error if there is no complete response. Redirects are not followed. */
 export function exchange(request: HttpRequest): Promise<HttpResponse> {
-  const { method, url, headers, timeoutMs, idleMs } = request;
+  const { method, url, headers, leftMs, idleMs } = request;
   const { agent, ca } = request.route;
   const options = { method, headers, agent, ca, timeout: idleMs };
   const outgoing = (url.protocol === "https:" ? https : http).request(url, options);
@@ -40,7 +45,12 @@ export function exchange(request: HttpRequest): Promise<HttpResponse> {
       reject(error);
       outgoing.destroy();
     };
-    timer = setTimeout(() => fail(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    const timeoutMs = Math.max(1, Math.round(leftMs()));
+    const expire = (): void => {
+      if (leftMs() > 0) timer = setTimeout(expire, leftMs());
+      else fail(new Error(`no answer within ${timeoutMs} ms`));
+    };
+    timer = setTimeout(expire, timeoutMs);
     outgoing.on("timeout", () => fail(new Error(`the connection was silent for ${idleMs} ms`)));
     outgoing.on("error", fail);
     outgoing.on("response", (incoming) => {
@@ -56,25 +66,20 @@ export function exchange(request: HttpRequest): Promise<HttpResponse> {
     });
     // A proxy agent rewrites the head until it has a socket. After a refused tunnel, that is read-only.
     outgoing.once("socket", ({ writable }) => {
-      if (writable) send(outgoing, request.body).catch(fail);
+      if (writable) send(outgoing, request).catch(fail);
     });
   });
   return outcome.finally(() => clearTimeout(timer));
 }
 
-/** The bytes in buffers of `STEP_BYTES`, with a turn of the event loop between two. */
-export async function* stepsOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const group of groupsOf(parts, STEP_BYTES)) {
-    const step = group.length === 1 ? (group[0] as Uint8Array) : Buffer.concat(group);
-    yield step;
-    if (step.length === STEP_BYTES) await nextTurn();
-  }
-}
-
-async function send(outgoing: http.ClientRequest, body: readonly Uint8Array[]): Promise<void> {
-  for await (const step of stepsOf(body)) {
-    if (outgoing.destroyed) return;
-    if (!outgoing.write(step)) await drained(outgoing);
+async function send(outgoing: http.ClientRequest, { body, pace }: HttpRequest): Promise<void> {
+  for await (const group of pacedGroupsOf(body, PACED_BYTES, pace)) {
+    for (const part of groupsOf(group, STEP_BYTES)) {
+      if (outgoing.destroyed) return;
+      for (const view of part) outgoing.write(view);
+      if (outgoing.writableNeedDrain) await drained(outgoing);
+      if (sizeOf(part) === STEP_BYTES) await nextTurn();
+    }
   }
   outgoing.end();
 }

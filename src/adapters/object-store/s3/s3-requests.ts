@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
 import type { S3Location } from "../../../config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
+import type { Pace } from "../../../ports/object-store.ts";
 import { deadlineMs, unavailable } from "../store-calls.ts";
 import { Credentials } from "./credentials.ts";
 import { exchange, type HttpRequest, type HttpResponse } from "./exchange.ts";
@@ -25,6 +26,8 @@ export interface S3Call<Result> extends Pick<HttpRequest, "method" | "responseBy
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: readonly Uint8Array[];
+  /** It ends the call by rejecting with an `OttlaError`. */
+  readonly pace?: Pace | undefined;
   /** The expected size of the transfer, which extends the deadline. */
   readonly bytes: number;
   readonly read: (response: HttpResponse) => Outcome<Result>;
@@ -60,13 +63,20 @@ export class S3Requests {
 
   /** Every request is idempotent, so one with an unknown outcome may be sent again. */
   async call<Result>(call: S3Call<Result>): Promise<Result> {
-    const endMs = performance.now() + deadlineMs(call.bytes);
+    let endMs = performance.now() + deadlineMs(call.bytes);
+    const leftMs = (): number => endMs - performance.now();
+    const pace: Pace = async (wantedBytes) => {
+      const sinceMs = performance.now();
+      const bytes = await call.pace?.(wantedBytes);
+      endMs += performance.now() - sinceMs;
+      return bytes ?? wantedBytes;
+    };
     let nextMs = 0;
     for (let attempt = 1; ; attempt++) {
       const waitMs = Math.max(nextMs, this.#throttledUntilMs) - performance.now();
       if (waitMs > 0) await sleep(waitMs);
       const route = await this.#currentRoute();
-      const outcome = await this.#attempt(call, route, endMs);
+      const outcome = await this.#attempt(call, { route, pace, leftMs });
       if ("result" in outcome) return outcome.result;
       const { kind } = outcome;
       const reason = outcome.reason + (route.proxy ? ` (through the proxy ${route.proxy})` : "");
@@ -103,8 +113,7 @@ export class S3Requests {
 
   async #attempt<Result>(
     call: S3Call<Result>,
-    route: Route,
-    endMs: number,
+    sending: Pick<HttpRequest, "route" | "pace" | "leftMs">,
   ): Promise<Outcome<Result>> {
     const { method, responseBytes, body = [] } = call;
     const url = urlOf(this.#location, call);
@@ -123,18 +132,11 @@ export class S3Requests {
       sessionToken,
     }).sign();
     const headers = Object.fromEntries(signed.headers);
-    const timeoutMs = Math.max(1, Math.round(endMs - performance.now()));
-    const request = {
-      method,
-      url,
-      route,
-      headers,
-      body,
-      responseBytes,
-      timeoutMs,
-      idleMs: this.#idleMs,
-    };
-    return exchange(request).then(call.read, failureOfConnection);
+    const request = { method, url, headers, body, responseBytes, idleMs: this.#idleMs, ...sending };
+    return exchange(request).then(call.read, (thrown: unknown) => {
+      if (thrown instanceof OttlaError) throw thrown;
+      return failureOfConnection(thrown);
+    });
   }
 }
 

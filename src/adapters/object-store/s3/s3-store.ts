@@ -3,12 +3,28 @@
  * and only `Content-MD5` as a checksum, because compatible stores differ in the rest.
  */
 import { createHash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { S3Location } from "../../../config/remote/store-url.ts";
-import type { ByteRange, ObjectPage, ObjectStore } from "../../../ports/object-store.ts";
-import { checkFolder, checkKey, listing, PAGE_COUNT, sizeOf, unavailable } from "../store-calls.ts";
-import { stepsOf } from "./exchange.ts";
+import type {
+  ByteRange,
+  ObjectBody,
+  ObjectPage,
+  ObjectStore,
+  Pace,
+} from "../../../ports/object-store.ts";
+import {
+  checkFolder,
+  checkKey,
+  groupsOf,
+  listing,
+  PAGE_COUNT,
+  sizeOf,
+  unavailable,
+} from "../store-calls.ts";
+import { STEP_BYTES } from "./exchange.ts";
 import { deletedOf, type Listing, listingOf, objectOf, storedOf } from "./responses.ts";
 import { type S3Options, S3Requests } from "./s3-requests.ts";
+import { ThreadedUploads } from "./threaded-uploads.ts";
 
 const OBJECT_BYTES = 2 ** 30;
 const XML_BYTES = 8 * 2 ** 20;
@@ -20,16 +36,23 @@ export class S3Store implements ObjectStore {
   readonly #prefix: string;
   readonly #putHeaders: Readonly<Record<string, string>>;
   readonly #requests: S3Requests;
+  readonly #uploads: ThreadedUploads;
 
   constructor(location: S3Location, options: S3Options) {
     this.url = location.url;
     this.#prefix = location.prefix;
     this.#putHeaders = putHeadersOf(location);
     this.#requests = new S3Requests(location, options);
+    this.#uploads = new ThreadedUploads({ location, options });
   }
 
-  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+  async put(key: string, body: ObjectBody): Promise<void> {
     checkKey(key);
+    await ("pieces" in body ? this.#uploads.put(key, body) : this.send(key, body));
+  }
+
+  /** Hashes and sends on the calling thread. */
+  async send(key: string, parts: readonly Uint8Array[], pace?: Pace): Promise<void> {
     const md5 = await md5Of(parts);
     const bytes = sizeOf(parts);
     await this.#requests.call({
@@ -38,6 +61,7 @@ export class S3Store implements ObjectStore {
       key: this.#prefix + key,
       headers: { "content-length": String(bytes), "content-md5": md5, ...this.#putHeaders },
       body: parts,
+      pace,
       bytes,
       responseBytes: XML_BYTES,
       read: storedOf,
@@ -127,7 +151,10 @@ export class S3Store implements ObjectStore {
 
 async function md5Of(parts: readonly Uint8Array[]): Promise<string> {
   const md5 = createHash("md5");
-  for await (const step of stepsOf(parts)) md5.update(step);
+  for (const step of groupsOf(parts, STEP_BYTES)) {
+    for (const view of step) md5.update(view);
+    if (sizeOf(step) === STEP_BYTES) await nextTurn();
+  }
   return md5.digest("base64");
 }
 

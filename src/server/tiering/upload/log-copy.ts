@@ -13,8 +13,10 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { Semaphore } from "../../scheduling/semaphore.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
+import type { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import { assertLeads } from "./partition-commits.ts";
+import type { UploadPace } from "./upload-pace.ts";
 
 /** What the copies of all partitions share. */
 export interface CopyResources {
@@ -24,8 +26,10 @@ export interface CopyResources {
   readonly objectBytes: number;
   /** An object holds a permit from the moment that it grows large until it is stored. */
   readonly largeObjects: Semaphore;
-  /** Waits until the copy rate allows the bytes. Rejects once the broker stops. */
-  readonly pace: (bytes: number) => Promise<void>;
+  /** Large objects that were read together would leave the network idle, and then all need it. */
+  readonly largeReads: Serial;
+  readonly readPace: UploadPace;
+  readonly sendPace: UploadPace;
 }
 
 export interface LogCopyOptions {
@@ -46,18 +50,22 @@ const SMALL_OBJECT_BYTES = 512 * 1024;
 /** A read is decoded in one turn of the event loop, at a cost per batch. */
 const READ_BATCHES_COUNT = 256;
 const READ_BYTES_MIN = 32 * 1024;
-const READ_BYTES_MAX = 1024 * 1024;
+const READ_BYTES_MAX = 256 * 1024;
 
 interface OpenObject {
   readonly builder: LogObjectBuilder;
   /** By marker offset. */
   readonly aborted: Map<Offset, AbortedTransaction>;
+  readonly upTo: Offset;
+  /** Set once the object has been read to its end. */
+  entry?: ObjectEntry;
 }
 
 export class LogCopy {
   readonly #shared: CopyResources;
   readonly #options: LogCopyOptions;
   readonly #producers = new ProducerStates();
+  readonly #slices: TimeSlices;
   #offset: Offset;
   #isAtBoundary: boolean;
   #readBytes = READ_BYTES_MIN;
@@ -66,6 +74,7 @@ export class LogCopy {
     const { leader, from, producers } = options;
     this.#shared = shared;
     this.#options = options;
+    this.#slices = new TimeSlices(shared.ports);
     this.#offset = from;
     this.#isAtBoundary = options.continues;
     this.#producers.restore(producers ?? leader.log.producers.idleSince(from));
@@ -79,21 +88,11 @@ export class LogCopy {
     upTo: Offset,
     wantsNext: (offset: Offset, objectsCount: number) => boolean,
   ): Promise<ObjectEntry[]> {
-    const { ports, objectBytes, largeObjects } = this.#shared;
     const stored: Promise<ObjectEntry>[] = [];
     let hasFailed = false;
     while (!hasFailed && this.#offset < upTo && wantsNext(this.#offset, stored.length)) {
       await new Promise<void>((onRead) => {
-        const object = { builder: new LogObjectBuilder(ports.codecs.crc32c), aborted: new Map() };
-        const finish = async (): Promise<ObjectEntry> => {
-          await this.#fill(object, upTo, objectBytes);
-          const put = this.#put(object);
-          onRead();
-          return await put;
-        };
-        const entry = this.#fill(object, upTo, Math.min(SMALL_OBJECT_BYTES, objectBytes)).then(
-          () => (this.#offset < upTo ? largeObjects.run(finish) : finish()),
-        );
+        const entry = this.#copyObject(upTo, onRead);
         stored.push(entry);
         entry.catch(() => {
           hasFailed = true;
@@ -105,31 +104,48 @@ export class LogCopy {
     return await Promise.all(stored);
   }
 
-  async #fill({ builder, aborted }: OpenObject, upTo: Offset, fullBytes: number): Promise<void> {
+  async #copyObject(upTo: Offset, onRead: () => void): Promise<ObjectEntry> {
+    const { ports, objectBytes, largeObjects, largeReads } = this.#shared;
+    const object = { builder: new LogObjectBuilder(ports.codecs.crc32c), aborted: new Map(), upTo };
+    while (this.#isBelow(object, Math.min(SMALL_OBJECT_BYTES, objectBytes)))
+      await this.#read(object);
+    if (this.#offset >= upTo) return await this.#put(object, onRead);
+    return await largeObjects.run(async () => {
+      const endTurn = await turnOf(largeReads);
+      return await this.#put(object, () => {
+        endTurn();
+        onRead();
+      }).finally(endTurn);
+    });
+  }
+
+  #isBelow({ builder, upTo }: OpenObject, fullBytes: number): boolean {
+    return this.#offset < upTo && builder.dataBytes < fullBytes;
+  }
+
+  async #read({ builder, aborted, upTo }: OpenObject): Promise<void> {
+    const { objectBytes, readPace } = this.#shared;
     const { leader } = this.#options;
-    const slices = new TimeSlices(this.#shared.ports);
-    while (this.#offset < upTo && builder.dataBytes < fullBytes) {
-      assertLeads(leader);
-      const from = this.#offset;
-      const index = leader.log.aborted;
-      const maxBytes = Math.min(this.#readBytes, fullBytes - builder.dataBytes);
-      const batches = await leader.log.read(from, { maxBytes, upTo });
-      // A follower may truncate its log, so what was read after the leadership ended proves nothing.
-      assertLeads(leader);
-      if (batches.length === 0) {
-        throw new OttlaError("OFFSET_OUT_OF_RANGE", `the log has no batch at offset ${from}`);
-      }
-      const bytesBefore = builder.dataBytes;
-      for (const batch of batches) {
-        this.#add(builder, batch);
-        if (slices.due) await slices.pause();
-      }
-      for (const one of index.overlapping(from, this.#offset)) aborted.set(one.markerOffset, one);
-      const bytes = builder.dataBytes - bytesBefore;
-      const wantedBytes = Math.ceil(bytes / batches.length) * READ_BATCHES_COUNT;
-      this.#readBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, READ_BYTES_MAX));
-      await this.#shared.pace(bytes);
+    assertLeads(leader);
+    const from = this.#offset;
+    const index = leader.log.aborted;
+    const maxBytes = Math.min(this.#readBytes, objectBytes - builder.dataBytes);
+    const batches = await leader.log.read(from, { maxBytes, upTo });
+    // A follower may truncate its log, so what was read after the leadership ended proves nothing.
+    assertLeads(leader);
+    if (batches.length === 0) {
+      throw new OttlaError("OFFSET_OUT_OF_RANGE", `the log has no batch at offset ${from}`);
     }
+    const bytesBefore = builder.dataBytes;
+    for (const batch of batches) {
+      this.#add(builder, batch);
+      if (this.#slices.due) await this.#slices.pause();
+    }
+    for (const one of index.overlapping(from, this.#offset)) aborted.set(one.markerOffset, one);
+    const bytes = builder.dataBytes - bytesBefore;
+    const wantedBytes = Math.ceil(bytes / batches.length) * READ_BATCHES_COUNT;
+    this.#readBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, READ_BYTES_MAX));
+    for (let left = bytes; left > 0; ) left -= await readPace.take(left);
   }
 
   #add(builder: LogObjectBuilder, read: Batch): void {
@@ -146,17 +162,41 @@ export class LogCopy {
     this.#isAtBoundary = true;
   }
 
-  /** Takes the producer state before it first waits. */
-  async #put({ builder, aborted }: OpenObject): Promise<ObjectEntry> {
-    const { ports, bucket } = this.#shared;
-    const { leader, nameOf } = this.#options;
-    const { parts, entry } = builder.finish(nameOf(builder.baseOffset), {
+  /** Reads the rest of the object while the store takes it. */
+  async *#piecesOf(
+    object: OpenObject,
+    name: string,
+    onRead: () => void,
+  ): AsyncGenerator<readonly Uint8Array[]> {
+    const { builder, aborted } = object;
+    while (this.#isBelow(object, this.#shared.objectBytes)) {
+      yield builder.take();
+      await this.#read(object);
+    }
+    const { parts, entry } = builder.finish(name, {
       aborted: [...aborted.values()].sort((a, b) => a.markerOffset - b.markerOffset),
       producers: this.#liveProducers(),
     });
+    object.entry = entry;
+    onRead();
+    yield parts;
+  }
+
+  async #put(object: OpenObject, onRead: () => void): Promise<ObjectEntry> {
+    const { ports, bucket, sendPace } = this.#shared;
+    const { leader, nameOf } = this.#options;
+    const name = nameOf(object.builder.baseOffset);
+    const body = {
+      pieces: this.#piecesOf(object, name, onRead),
+      pace: async (wantedBytes: number) => {
+        assertLeads(leader);
+        return await sendPace.take(wantedBytes);
+      },
+    };
     const labels = { topic: leader.name.topic };
     ports.meter.count("kafka_server_brokertopicmetrics_remotecopyrequests_total", labels, 1);
-    await bucket().store.put(bucket().keyOf(leader.name, entry.name), parts);
+    await bucket().store.put(bucket().keyOf(leader.name, name), body);
+    const entry = object.entry!;
     const { sizeBytes, maxTimestamp } = entry;
     ports.meter.count("kafka_server_brokertopicmetrics_remotecopybytes_total", labels, sizeBytes);
     return maxTimestamp < 0 ? { uploadedMs: Math.floor(ports.clock.wallMs()), ...entry } : entry;
@@ -174,4 +214,9 @@ export class LogCopy {
         producers.get(producerId) !== undefined,
     );
   }
+}
+
+/** Waits for a turn, and returns the function that ends it. */
+function turnOf(turns: Serial): Promise<() => void> {
+  return new Promise((begin) => void turns.run(() => new Promise<void>(begin)));
 }

@@ -21,12 +21,13 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
-import { CleanerPace } from "../../storage/cleaner/pace.ts";
+import { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { CommitBatcher } from "./commit-batcher.ts";
 import { PartitionUploader, type UploadResources } from "./partition-uploader.ts";
 import { StoreTurns } from "./store-turns.ts";
+import { UploadPace } from "./upload-pace.ts";
 
 export interface UploaderOptions {
   readonly config: BrokerConfig;
@@ -39,6 +40,8 @@ export interface UploaderOptions {
 
 /** This bounds the memory of uploads: one object is read while the others are sent. */
 const LARGE_OBJECTS_COUNT = 3;
+/** S3 gets no byte of an object until all are read, so reads may be faster than the upload limit. */
+const READ_RATE_FACTOR = 4;
 /** While the store is down, the pause between attempts doubles up to this many task intervals. */
 const BACKOFF_INTERVALS_MAX = 4;
 const WARN_EVERY_MS = 60_000;
@@ -59,11 +62,7 @@ export class Uploader {
 
   constructor(ports: Ports, options: UploaderOptions) {
     const { signal } = this.#abort;
-    const pace = new CleanerPace({
-      clock: ports.clock,
-      timers: ports.timers,
-      bytesPerSecond: () => this.#currentSettings().copyBytesPerSecond,
-    });
+    const limit = (): number => this.#currentSettings().copyBytesPerSecond;
     this.#ports = ports;
     this.#options = options;
     this.#shared = {
@@ -73,10 +72,9 @@ export class Uploader {
       objectBytes: options.remote.objectBytes,
       largeObjects: new Semaphore(LARGE_OBJECTS_COUNT),
       batcher: new CommitBatcher(options.commit),
-      pace: async (bytes) => {
-        await pace.moved(bytes, signal);
-        this.#assertOpen();
-      },
+      largeReads: new Serial(),
+      readPace: new UploadPace(ports, () => READ_RATE_FACTOR * limit(), signal),
+      sendPace: new UploadPace(ports, limit, signal),
       policyOf: (leader) => this.#policyOf(leader),
       backupAgeMs: () =>
         this.#backupSinceMs === undefined

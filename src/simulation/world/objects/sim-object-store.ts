@@ -1,7 +1,18 @@
 /** A process's port to a simulated bucket. A change that was sent takes effect even if its sender dies. */
-import { checkFolder, checkKey, unavailable } from "../../../adapters/object-store/store-calls.ts";
+import {
+  checkFolder,
+  checkKey,
+  pacedGroupsOf,
+  unavailable,
+} from "../../../adapters/object-store/store-calls.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { ByteRange, ObjectPage, ObjectStore } from "../../../ports/object-store.ts";
+import type {
+  ByteRange,
+  ObjectBody,
+  ObjectPage,
+  ObjectStore,
+  ObjectStream,
+} from "../../../ports/object-store.ts";
 import { WALL_EPOCH_MS } from "../machine-clock.ts";
 import type { Incarnation } from "../sim-node.ts";
 import type { BucketFaults, SimBucket } from "./sim-bucket.ts";
@@ -30,8 +41,9 @@ export class SimObjectStore implements ObjectStore {
     this.#bucket = bucket;
   }
 
-  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+  async put(key: string, body: ObjectBody): Promise<void> {
     checkKey(key);
+    const parts = "pieces" in body ? await received(body) : body;
     return this.#change("put", key, new Uint8Array(Buffer.concat(parts)));
   }
 
@@ -145,4 +157,14 @@ export class SimObjectStore implements ObjectStore {
     }
     return { effectMs, answerMs };
   }
+}
+
+/** As with S3, the whole stream is read before its first byte is sent. */
+async function received({ pieces, pace }: ObjectStream): Promise<Uint8Array[]> {
+  const read: (readonly Uint8Array[])[] = [];
+  const sent: Uint8Array[][] = [];
+  for await (const piece of pieces) read.push(piece);
+  for await (const group of pacedGroupsOf(read.flat(), Number.POSITIVE_INFINITY, pace))
+    sent.push(group);
+  return sent.flat();
 }

@@ -1,8 +1,11 @@
-import { createHash } from "node:crypto";
-import { describe, expect, it } from "vitest";
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import type { Worker } from "node:worker_threads";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type S3Options, urlOf } from "../../../../src/adapters/object-store/s3/s3-requests.ts";
 import { S3Store } from "../../../../src/adapters/object-store/s3/s3-store.ts";
 import { parseStoreUrl, type S3Location } from "../../../../src/config/remote/store-url.ts";
+import { streamOf } from "../../../conformance/object-stream.ts";
 import { type Answer, answer, mockServer, object, STORED, s3Error } from "./mock-server.ts";
 
 const environment = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
@@ -152,6 +155,42 @@ describe("a put", () => {
     await expect(storeAt(endpoint.replace("http", "https")).put("k", BYTES)).rejects.toMatchObject(
       failure("INVALID_CONFIG", "does endpoint need http://"),
     );
+  });
+});
+
+describe("a stream", () => {
+  it("keeps its own bytes beside others and in reused buffers, and paces a retry", async () => {
+    const { store, seen } = await storeWith(s3Error(500, "InternalError"), STORED);
+    const bodies = [1_500_001, 700_000, 0, 5].map((size) => randomBytes(size));
+    const streams = bodies.map(streamOf);
+    await store.put("0", streams[0]!);
+    await Promise.all([1, 2, 3].map((at) => store.put(String(at), streams[at]!)));
+    expect(streams.map(({ pacedBytes }) => pacedBytes)).toEqual([3_000_002, 700_000, 0, 5]);
+    const intact = seen.filter(({ url, body }) => body.equals(bodies[Number(url.at(-1))]!));
+    expect(intact).toHaveLength(5);
+  });
+
+  it("fails with its thread, and the next one gets a new thread and the store's answer", async () => {
+    const { store } = await storeWith(s3Error(403, "AccessDenied"));
+    void once(process, "worker").then(([worker]) => (worker as Worker).terminate());
+    await expect(store.put("k", streamOf(randomBytes(9)))).rejects.toMatchObject(
+      failure("REMOTE_STORAGE_UNAVAILABLE", "the upload thread failed"),
+    );
+    await expect(store.put("k", streamOf(randomBytes(9)))).rejects.toMatchObject(
+      failure("INVALID_CONFIG", "AccessDenied"),
+    );
+  });
+
+  it("does not count the wait for its pace towards the deadline", async () => {
+    const { store, seen } = await storeWith(s3Error(500, "InternalError"), STORED);
+    let nowMs = 0;
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    onTestFinished(() => clock.mockRestore());
+    await store.send("k", BYTES, async () => {
+      nowMs += 3_600_000;
+      return 1;
+    });
+    expect(seen).toHaveLength(2);
   });
 });
 

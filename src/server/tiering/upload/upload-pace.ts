@@ -1,0 +1,42 @@
+/** Shares a rate among a broker's uploads, in turns that are small enough to keep the traffic even. */
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import { sleep } from "../../storage/cleaner/pace.ts";
+import { Serial } from "../../storage/serial.ts";
+
+/** A turn has the bytes of this time. So a new limit applies soon, and no connection falls silent. */
+const TURN_MS = 50;
+/** This much unused time is kept, which makes up for late timers. */
+const CREDIT_MS = 100;
+
+export class UploadPace {
+  readonly #ports: Pick<Ports, "clock" | "timers">;
+  readonly #bytesPerSecond: () => number;
+  readonly #signal: AbortSignal;
+  readonly #turns = new Serial();
+  #paidUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    ports: Pick<Ports, "clock" | "timers">,
+    bytesPerSecond: () => number,
+    signal: AbortSignal,
+  ) {
+    this.#ports = ports;
+    this.#bytesPerSecond = bytesPerSecond;
+    this.#signal = signal;
+  }
+
+  /** Waits for a turn, and returns its bytes: from 1 to `wantedBytes`. Rejects once the broker stops. */
+  take(wantedBytes: number): Promise<number> {
+    return this.#turns.run(async () => {
+      const nowMs = this.#ports.clock.monotonicMs();
+      const bytesPerMs = this.#bytesPerSecond() / 1_000;
+      const bytes = Math.min(wantedBytes, Math.ceil(TURN_MS * bytesPerMs));
+      this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - CREDIT_MS) + bytes / bytesPerMs;
+      const waitMs = Math.floor(this.#paidUntilMs - nowMs);
+      if (waitMs > 0) await sleep(this.#ports.timers, waitMs, this.#signal);
+      if (this.#signal.aborted) throw new OttlaError("CLOSED", "the broker is shutting down");
+      return bytes;
+    });
+  }
+}

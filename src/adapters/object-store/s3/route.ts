@@ -14,8 +14,8 @@ export interface Route {
   readonly proxy: string | undefined;
 }
 
-/** S3 closes a connection after about 20 idle seconds. */
-const POOL = { keepAlive: true, maxSockets: 64, maxFreeSockets: 8, timeout: 5_000 };
+/** S3 closes a connection after about 20 idle seconds. A restore reads 256 small objects at once. */
+const POOL = { keepAlive: true, maxSockets: 256, maxFreeSockets: 256, timeout: 5_000 };
 const AGENTS = { http: new http.Agent(POOL), https: new https.Agent(POOL) };
 /** A proxy agent's timeout also limits the wait for a tunnel. */
 const PROXY_TIMEOUT_MS = 15_000;

@@ -44,6 +44,7 @@ export class LogObjectBuilder {
   #open: Uint8Array[] = [];
   readonly #blocks: { -readonly [Field in keyof Block]: Block[Field] }[] = [];
   #dataBytes = 0;
+  #recordsCount = 0;
   #endOffset: Offset | undefined;
 
   constructor(crc32c: Checksum, blockBytes: number = BLOCK_BYTES) {
@@ -78,6 +79,7 @@ export class LogObjectBuilder {
     block.sizeBytes += bytes.length;
     block.maxTimestamp = Math.max(block.maxTimestamp, header.maxTimestamp);
     this.#open.push(bytes);
+    this.#recordsCount += header.recordsCount;
     this.#dataBytes += bytes.length;
     this.#endOffset = lastOffset(header) + 1;
   }
@@ -112,6 +114,7 @@ export class LogObjectBuilder {
         dataBytes: this.#dataBytes,
         sizeBytes: this.#dataBytes + footer.length + length.length,
         maxTimestamp: last.maxTimestamp,
+        ...{ recordsCount: this.#recordsCount },
       },
     };
   }

@@ -13,6 +13,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { Semaphore } from "../../scheduling/semaphore.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
+import type { PartitionLog } from "../../storage/log-api.ts";
 import type { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import { assertLeads } from "./partition-commits.ts";
@@ -41,6 +42,8 @@ export interface LogCopyOptions {
   readonly continues: boolean;
   /** Receives the epoch of each batch. */
   readonly epochs?: LeaderEpochs;
+  /** Default: the log's own. */
+  readonly read?: PartitionLog["read"];
   readonly nameOf: (baseOffset: Offset) => string;
   /** Called for a batch from which compaction has removed records. It may throw. */
   readonly onCompacted: () => void;
@@ -130,7 +133,8 @@ export class LogCopy {
     const from = this.#offset;
     const index = leader.log.aborted;
     const maxBytes = Math.min(this.#readBytes, objectBytes - builder.dataBytes);
-    const batches = await leader.log.read(from, { maxBytes, upTo });
+    const limits = { maxBytes, upTo };
+    const batches = await (this.#options.read?.(from, limits) ?? leader.log.read(from, limits));
     // A follower may truncate its log, so what was read after the leadership ended proves nothing.
     assertLeads(leader);
     if (batches.length === 0) {

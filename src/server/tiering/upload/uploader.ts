@@ -106,7 +106,7 @@ export class Uploader {
     else this.#backupSinceMs ??= this.#ports.clock.monotonicMs();
   }
 
-  /** Delays DeleteRecords until `capture` has the partition's records. Returns the log start. */
+  /** Keeps deleted records readable until `capture` has them. Returns the log start. */
   pin(leader: LeaderReplica): Offset {
     return this.#partitionOf(leader).pin();
   }

@@ -1,11 +1,17 @@
-/** Wires `ottla cluster recover` to this machine's disk and network. */
+/** Wires `ottla cluster recover` to this machine's disk and network, and to the object store. */
 
 import { UntouchedStores } from "../adapters/leveldb/untouched-stores.ts";
 import { createNodePorts } from "../adapters/node-ports.ts";
+import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
+import { STORE_URL } from "../config/remote/store-url.ts";
 import type { BrokerId } from "../core/model/ids.ts";
-import { planRecovery, type RecoveryPlan } from "../server/broker/recovery/recovery.ts";
-import { directoriesOf, replaceStoredMetadata } from "../server/broker/recovery/stored-metadata.ts";
+import {
+  executeRecovery,
+  planRecovery,
+  type RecoveryPlan,
+} from "../server/broker/recovery/recovery.ts";
+import { directoriesOf } from "../server/broker/recovery/stored-metadata.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import { loadTls } from "./listener-tls.ts";
 
@@ -25,9 +31,11 @@ export async function recoverCluster(
   config: BrokerConfig,
   options: RecoverOptions,
 ): Promise<Recovery> {
+  const url = config.properties.get(STORE_URL);
+  const objects = url === undefined ? undefined : await openObjectStore(url);
   const stores = new UntouchedStores();
   const log = { level: "error", destination: process.stderr } as const;
-  const ports = { ...createNodePorts({ brokerId: config.nodeId, log }), stores };
+  const ports = { ...createNodePorts({ brokerId: config.nodeId, log }), stores, objects };
   try {
     // Refuses the directories of a newer release before any of them is opened.
     await storedFormatVersion(ports.files, directoriesOf(config));
@@ -38,7 +46,7 @@ export async function recoverCluster(
     if (!options.execute || plan.isDone || plan.objection !== undefined) {
       return { plan, backup: undefined };
     }
-    return { plan, backup: await replaceStoredMetadata(ports, plan.before, plan.image) };
+    return { plan, backup: await executeRecovery(ports, plan) };
   } finally {
     ports.network.close();
     await stores.close();

@@ -5,6 +5,7 @@ import { topicByName } from "../../src/core/metadata/image.ts";
 import type { PartitionState } from "../../src/core/metadata/records.ts";
 import { planRecovery, type RecoveryPlan } from "../../src/server/broker/recovery/recovery.ts";
 import { replaceStoredMetadata } from "../../src/server/broker/recovery/stored-metadata.ts";
+import { copyOnDisk } from "../../tools/support/copy-on-disk.ts";
 import { MemoryBrokers, type Settings } from "./memory-brokers.ts";
 import { makeBatch } from "./storage.ts";
 
@@ -120,32 +121,12 @@ export class LostMajority extends MemoryBrokers {
   }
 
   async backUp(id: number, paths: readonly string[]): Promise<void> {
-    for (const path of paths) await this.world.settle(this.#copy(id, path, `/backup${path}`));
+    for (const path of paths)
+      await this.world.settle(copyOnDisk(this.machine(id), path, `/backup${path}`));
   }
 
   async restore(id: number, paths: readonly string[]): Promise<void> {
-    for (const path of paths) await this.world.settle(this.#copy(id, `/backup${path}`, path));
-  }
-
-  async #copy(id: number, from: string, to: string): Promise<void> {
-    const { node, ports } = this.machine(id);
-    await ports.files.remove(to);
-    await ports.files.makeDirectory(to.slice(0, to.lastIndexOf("/")) || "/");
-    for (const [path, file] of [...node.disk.below(from)]) {
-      const target = to + path.slice(from.length);
-      if (file.type === "directory") await ports.files.makeDirectory(target);
-      else if (file.type === "file") await ports.files.replace(target, file.content.slice());
-      else if (file.type === "slot") node.disk.slot(target).value = file.value;
-      else {
-        const [source, copy] = [await ports.stores.open(path), await ports.stores.open(target)];
-        const iterator = source.iterate({});
-        const entries = await iterator.next(1_000_000, 2 ** 30);
-        await copy.write(
-          entries.map((entry) => ({ type: "put", ...entry })),
-          { sync: true },
-        );
-        for (const each of [iterator, source, copy]) await each.close();
-      }
-    }
+    for (const path of paths)
+      await this.world.settle(copyOnDisk(this.machine(id), `/backup${path}`, path));
   }
 }

@@ -11,6 +11,7 @@ const OWN_REQUESTS: ReadonlySet<string> = new Set<ControllerRequestName>([
   "register-broker",
   "alter-partition",
   "commit-remote-logs",
+  "rejoin-remote-log",
   "allocate-producer-ids",
   "replicas-failed",
   "assign-directories",

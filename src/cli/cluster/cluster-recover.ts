@@ -34,7 +34,8 @@ export function registerRecover(cluster: Command): void {
 Run it on one surviving voter, while that broker is stopped. It reads the same options and environment
 as ottla broker, and prints what the broker holds and what may be lost. After --execute, start the
 broker with the same settings: it forms a quorum alone. Then start the other brokers, empty or with
-their old data. Records that only the lost brokers had are lost.
+their old data. Records that only the lost brokers had are lost. Tiered records are found again in the
+object store, which the command reads too.
 
 The exit code is 3 if the broker is running, or if the cluster still has a majority.
 

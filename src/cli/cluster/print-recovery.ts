@@ -4,6 +4,7 @@ import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../core/model/interna
 import type { Recovery } from "../../main/recover-cluster.ts";
 import type { PartitionOutcome } from "../../server/broker/recovery/recovered-image.ts";
 import { count, formatTable, printable, styledIf } from "../output.ts";
+import { formatTieredData, tieredReport } from "./print-tiered-data.ts";
 
 type Report = ReturnType<typeof recoveryReport>;
 type Partition = Report["partitions"][number];
@@ -40,6 +41,7 @@ export function recoveryReport({ plan, backup }: Recovery) {
         logEndOffset: stored?.logEndOffset ?? null,
       }))
       .sort((left, right) => left.topic.localeCompare(right.topic, "en")),
+    tiered: tieredReport(plan.tiered),
     restoredTopics: plan.restoredTopics,
     unassigned: plan.unassigned.map(({ topic, partition, topicId }) => ({
       topic,
@@ -63,6 +65,7 @@ export function formatRecovery(report: Report): string {
     "",
     partitions.length === 0 ? "There are no topics." : topicsTable(partitions),
     ...(atRisk.length === 0 ? [] : ["", riskTable(atRisk)]),
+    ...formatTieredData(report.tiered),
     "",
     "What may be lost:",
     ...losses(report, atRisk).map((line) => `- ${printable(line)}`),
@@ -114,20 +117,21 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
   const { metadata, restoredTopics, unassigned } = report;
   const behind = atRisk.filter(({ outcome }) => outcome === "behind").length;
   const offline = atRisk.length - behind;
+  const butTiered = report.tiered.partitions.length > 0 ? ", except what was tiered" : "";
   const unassignedNames = unassigned.map(({ topic, partition }) => `${topic}-${partition}`);
   return [
-    "Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs.",
+    `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}.`,
     metadata.missingCount > 0 &&
       `The metadata log is damaged: it ends at index ${metadata.lastIndex}, not at ${metadata.lastIndex + metadata.missingCount}.`,
     behind > 0 &&
       `The newest records of ${count(behind, "partition")} (behind). This node was not in sync, and leads with what it has.`,
     offline > 0 &&
-      `All records of ${count(offline, "partition")} (offline). These wait for a lost broker's disk, or for an unclean election.`,
+      `All records of ${count(offline, "partition")} (offline)${butTiered}. These wait for a lost broker's disk, or for an unclean election.`,
     ...[...CONSEQUENCES].map(
       ([name, consequence]) => atRisk.some(({ topic }) => topic === name) && consequence,
     ),
     restoredTopics.length > 0 &&
-      `The settings and other replicas of ${restoredTopics.join(", ")}. The metadata lacks these partitions, so they are restored from the disk with one replica.`,
+      `The settings and other replicas of ${restoredTopics.join(", ")}. The metadata lacks these partitions, so they are restored with one replica.`,
     unassigned.length > 0 &&
       `Access to replicas that the metadata does not assign to this node. They stay on disk: ${unassignedNames.join(", ")}.`,
   ].filter((line) => line !== false);

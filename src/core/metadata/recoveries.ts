@@ -2,9 +2,12 @@
  * What `ottla cluster recover` leaves in the metadata. A cluster without a quorum cannot raise its
  * `metadata.version`, so all of it fits the records of level 1.
  */
-import type { BrokerId, IncarnationId, LeaderEpoch } from "../model/ids.ts";
+
+import type { BrokerId, IncarnationId, LeaderEpoch, TopicPartition } from "../model/ids.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";
+import { remoteRevisionOf } from "./remote-logs.ts";
+import { isTieredTopic } from "./remote-settings.ts";
 
 /** No request can name this resource, because a broker's name is a number. */
 const RESOURCE = configResource("broker", "recoveries");
@@ -20,7 +23,20 @@ export function recoveriesOf({ configs }: MetadataImage): readonly string[] {
 
 export function withRecovery(image: MetadataImage, id: string): MetadataImage {
   const values = new Map([[KEY, [...recoveriesOf(image), id].join()]]);
+  for (const { id: topicId, name, partitions } of image.topics.values()) {
+    if (!isTieredTopic(image, name)) continue;
+    const revisions = partitions.map((_, partition) =>
+      remoteRevisionOf(image, { topicId, partition }),
+    );
+    values.set(`revisions.${topicId}`, revisions.join());
+  }
   return { ...image, configs: new Map(image.configs).set(RESOURCE, values) };
+}
+
+/** Whether the partition was tiered at the last recovery, and no leader has looked into the store since. */
+export function awaitsStore(image: MetadataImage, at: TopicPartition): boolean {
+  const revisions = image.configs.get(RESOURCE)?.get(`revisions.${at.topicId}`)?.split(",");
+  return revisions?.[at.partition] === String(remoteRevisionOf(image, at));
 }
 
 export function isRecoveryBetween(before: MetadataImage, after: MetadataImage): boolean {

@@ -34,6 +34,15 @@ export interface RemoteLog {
   readonly sizeBytes: number;
 }
 
+export const NO_REMOTE_LOG: Omit<RemoteLog, "revision"> = {
+  manifest: null,
+  tiered: false,
+  startOffset: 0,
+  endOffset: 0,
+  lastEpoch: -1,
+  sizeBytes: 0,
+};
+
 export interface StoredRemoteLog extends RemoteLog {
   readonly manifest: string;
 }
@@ -54,6 +63,15 @@ export interface RemoteLogCommit extends RemoteLog, TopicPartition {
   readonly leaderEpoch: LeaderEpoch;
 }
 
+/** A leader whose store is newer than its metadata first raises its epoch, and then commits what it found. */
+export interface RejoinStep extends TopicPartition {
+  readonly leaderEpoch: LeaderEpoch;
+  /** The epoch to raise the partition to. A long way takes several requests. */
+  readonly nextEpoch: LeaderEpoch;
+  /** Unlike in the commit of an upload, its revision may skip ahead. */
+  readonly log: RemoteLog | null;
+}
+
 interface CommitRefusal {
   readonly code: ErrorCode;
   readonly message: string;
@@ -68,6 +86,13 @@ export interface RemoteLogRequests {
     };
     /** In the order of the request. */
     readonly reply: { readonly errors: readonly (CommitRefusal | null)[] };
+  };
+  readonly "rejoin-remote-log": {
+    readonly request: RejoinStep & {
+      readonly brokerId: BrokerId;
+      readonly brokerEpoch: BrokerEpoch;
+    };
+    readonly reply: { readonly leaderEpoch: LeaderEpoch };
   };
   readonly "add-remote-token": {
     /** `stored` has the tokens that the sender found in the store. */

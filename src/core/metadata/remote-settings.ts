@@ -88,6 +88,13 @@ export function tieringOf(
   return { localRetentionMs: local("ms"), localRetentionBytes: local("bytes"), copyDisabled };
 }
 
+/** Whether the store may hold the only copy of the topic's records. It depends on no node's settings. */
+export function isTieredTopic({ configs, metadataVersion }: MetadataImage, topic: string): boolean {
+  const overrides = configs.get(configResource("topic", topic));
+  const hasEffect = metadataVersion >= REMOTE_STORAGE_METADATA_VERSION && !isDormant(overrides);
+  return hasEffect && asksForTiering(overrides);
+}
+
 /** Tiering is off with `remote.log.delete.on.disable=true`: the log starts at its local start. */
 export function discardsRemoteRecords(image: MetadataImage, topic: string): boolean {
   const overrides = image.configs.get(configResource("topic", topic));

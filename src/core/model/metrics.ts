@@ -283,6 +283,10 @@ export const GAUGES = {
     help: "1 on the active controller while another cluster with the same id uses the object store.",
     labels: [],
   },
+  ottla_remote_kept_notes: {
+    help: "On the active controller: notes in the object store that keep objects which the metadata does not account for.",
+    labels: [],
+  },
   ottla_backup_late: {
     help: "1 on the active controller while the schedule has missed a complete restore point by more than one interval.",
     labels: [],

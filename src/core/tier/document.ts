@@ -6,7 +6,14 @@ import { concatBytes, text, utf8 } from "../base/bytes.ts";
 import { OttlaError } from "../model/errors.ts";
 
 export type Checksum = (bytes: Uint8Array, seed?: number) => number;
-export type DocumentKind = "footer" | "page" | "manifest" | "point" | "contents";
+export type DocumentKind =
+  | "footer"
+  | "page"
+  | "manifest"
+  | "point"
+  | "contents"
+  | "catalog"
+  | "kept";
 
 const VERSION = 1;
 const NEWLINE = 0x0a;
@@ -46,4 +53,12 @@ export function damagedObject(key: string, reason: string): OttlaError {
 
 export function missingObject(key: string): OttlaError {
   return new OttlaError("REMOTE_OBJECT_DAMAGED", `object ${key} is missing`);
+}
+
+/** Resolves with undefined if the read finds an object missing or damaged. */
+export function unlessDamaged<Value>(read: Promise<Value>): Promise<Value | undefined> {
+  return read.catch((thrown: unknown) => {
+    if (thrown instanceof OttlaError && thrown.code === "REMOTE_OBJECT_DAMAGED") return undefined;
+    throw thrown;
+  });
 }

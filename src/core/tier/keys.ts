@@ -4,6 +4,8 @@
  *     <clusterId>/data/<topicId>/<partition>/<offset>-<epoch>-<revision>-<random>.log|.page|.manifest
  *     <clusterId>/points/<point>.point|.contents
  *     <clusterId>/tokens/<token>
+ *     <clusterId>/kept/<topicId>.<random>
+ *     <clusterId>/forks/<day>.<random>
  */
 import type { ClusterId, LeaderEpoch, Offset, TopicPartition } from "../model/ids.ts";
 
@@ -37,6 +39,23 @@ export function objectName(
 export function originOf(name: string): Origin | undefined {
   const match = /^\d{20}-(\d+)-(\d+)-[0-9a-f]+\.(?:log|page|manifest)$/.exec(name);
   return match === null ? undefined : { leaderEpoch: Number(match[1]), revision: Number(match[2]) };
+}
+
+export function compareOrigins(a: Origin, b: Origin): number {
+  return a.leaderEpoch - b.leaderEpoch || a.revision - b.revision;
+}
+
+export function keptFolder(clusterId: ClusterId): string {
+  return `${clusterId}/kept/`;
+}
+
+export function forksFolder(clusterId: ClusterId): string {
+  return `${clusterId}/forks/`;
+}
+
+/** Such as `2026-03-01`. */
+export function dayOf(wallMs: number): string {
+  return new Date(wallMs).toISOString().slice(0, 10);
 }
 
 export function tokensFolder(clusterId: ClusterId): string {

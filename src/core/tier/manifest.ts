@@ -25,6 +25,8 @@ export interface ObjectEntry extends Span {
   readonly sizeBytes: number;
   /** Only if no batch has a timestamp. Retention then counts from this time. */
   readonly uploadedMs?: number | undefined;
+  /** The cluster may give the producer ids in its footer to other producers, so they are ignored. */
+  readonly hasForeignProducers?: boolean;
 }
 
 export interface Page {

@@ -1,8 +1,10 @@
 /** Decides which objects of a partition's folder may be garbage, without a clock. */
+
 import type { MetadataImage } from "../metadata/image.ts";
 import { remoteRevisionOf } from "../metadata/remote-logs.ts";
+import { isTieredTopic } from "../metadata/remote-settings.ts";
 import type { TopicPartition } from "../model/ids.ts";
-import { type Origin, originOf } from "./keys.ts";
+import { compareOrigins, type Origin, originOf } from "./keys.ts";
 
 /**
  * Whether the object can no longer become part of a remote log, if the image's does not have it. Its
@@ -16,6 +18,9 @@ export function isSettled(image: MetadataImage, at: TopicPartition, name: string
   if (topic === undefined) return true;
   const state = topic.partitions[at.partition];
   if (state === undefined || origin.leaderEpoch > state.leaderEpoch) return false;
+  // If the metadata has gone back in time, the leader has yet to find these.
+  if (isTieredTopic(image, topic.name) && origin.revision > remoteRevisionOf(image, at))
+    return false;
   return origin.leaderEpoch < state.leaderEpoch || origin.revision <= remoteRevisionOf(image, at);
 }
 
@@ -33,7 +38,7 @@ export function manifestsToRead(
   let at = 0;
   for (const { name, origin } of byOrigin(candidates)) {
     if (name.endsWith(".manifest")) continue;
-    while (at < sorted.length && compare(sorted[at]!.origin, origin) < 0) at++;
+    while (at < sorted.length && compareOrigins(sorted[at]!.origin, origin) < 0) at++;
     if (at < sorted.length) needed.add(sorted[at]!.name);
   }
   return [...needed];
@@ -45,9 +50,5 @@ function byOrigin(names: Iterable<string>): { name: string; origin: Origin }[] {
       const origin = originOf(name);
       return origin === undefined ? [] : [{ name, origin }];
     })
-    .sort((a, b) => compare(a.origin, b.origin));
-}
-
-function compare(a: Origin, b: Origin): number {
-  return a.leaderEpoch - b.leaderEpoch || a.revision - b.revision;
+    .sort((a, b) => compareOrigins(a.origin, b.origin));
 }

@@ -244,6 +244,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       tiering: this.tiering,
       transactions: this.#transactions,
     });
+    lifecycle.mayLead = (replica) => this.tiering?.rejoiner.mayLead(replica) ?? true;
     lifecycle.onLeaderStarted = (leader) => {
       this.tiering?.uploader.onLeaderStarted(leader);
       if (!this.#partitions.isRestoring(leader.name.topicId)) this.#groups.onLeaderStarted(leader);

@@ -29,6 +29,7 @@ import { RaftDriver } from "../quorum/raft-driver.ts";
 import { ReplicaHistory } from "../quorum/replica-history.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import { logEndsOf } from "../replication/log-ends.ts";
+import type { ElectedReplica } from "../replication/remote-part.ts";
 import { ReplicaManager } from "../replication/replica-manager.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
 import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
@@ -75,6 +76,7 @@ export class Lifecycle {
     this.replicas.get(topicId, partition)?.leader;
   /** Called when a replica here begins to lead. */
   onLeaderStarted: (leader: LeaderReplica) => void = () => undefined;
+  mayLead: (replica: ElectedReplica) => boolean = () => true;
   /** Until this is set, streams are closed, and their senders retry. */
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
   onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
@@ -159,6 +161,7 @@ export class Lifecycle {
         this.#scrubber.start();
         this.session.sendHeartbeats();
       },
+      mayLead: (replica) => this.mayLead(replica),
       onLeaderStarted: (leader) => this.onLeaderStarted(leader),
     });
     const setting = (key: string): number =>

@@ -19,6 +19,7 @@ import { decideAllocateProducerIds } from "../../core/metadata/decide/producer-i
 import {
   decideAddRemoteToken,
   decideCommitRemoteLogs,
+  decideRejoinRemoteLog,
 } from "../../core/metadata/decide/remote-logs.ts";
 import {
   decideCancelRestore,
@@ -54,6 +55,7 @@ export const DECISIONS: {
   "upgrade-cluster": decideUpgradeCluster,
   "alter-partition": decideAlterPartition,
   "commit-remote-logs": decideCommitRemoteLogs,
+  "rejoin-remote-log": decideRejoinRemoteLog,
   "add-remote-token": decideAddRemoteToken,
   "start-backup": decideStartBackup,
   "finish-backup": decideFinishBackup,

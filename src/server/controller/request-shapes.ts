@@ -60,6 +60,16 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
 /** The fields around a request's body. */
 export const REQUEST_ENVELOPE = object({ id: integer(0), timeoutMs: integer(0, 2 ** 31 - 1) });
 
+const REMOTE_LOG = {
+  revision: integer(1),
+  manifest: nullable(string(128)),
+  tiered: boolean,
+  startOffset: integer(0),
+  endOffset: integer(0),
+  lastEpoch: epoch,
+  sizeBytes: integer(0),
+};
+
 /** Absent optional fields stay absent, so that each shape returns exactly the request's type. */
 export const REQUEST_SHAPES: {
   readonly [Name in ControllerRequestName]: Shape<ControllerRequests[Name]["request"]>;
@@ -89,15 +99,18 @@ export const REQUEST_SHAPES: {
         topicId: identifier,
         partition,
         leaderEpoch: epoch,
-        revision: integer(1),
-        manifest: nullable(string(128)),
-        tiered: boolean,
-        startOffset: integer(0),
-        endOffset: integer(0),
-        lastEpoch: epoch,
-        sizeBytes: integer(0),
+        ...REMOTE_LOG,
       }),
     ),
+  }),
+  "rejoin-remote-log": object({
+    brokerId,
+    brokerEpoch: epoch,
+    topicId: identifier,
+    partition,
+    leaderEpoch: epoch,
+    nextEpoch: epoch,
+    log: nullable(object(REMOTE_LOG)),
   }),
   "add-remote-token": object({ token: identifier, stored: list(identifier, 10_000) }),
   "create-topics": object({

@@ -54,6 +54,7 @@ const REPEATABLE: ReadonlySet<ControllerRequestName> = new Set<ControllerRequest
   "register-broker",
   "alter-partition",
   "commit-remote-logs",
+  "rejoin-remote-log",
   "elect-leaders",
   "upgrade-cluster",
   "allocate-producer-ids",

@@ -93,6 +93,11 @@ export class FollowerReplica implements ReadableReplica {
     return this.#highWatermark;
   }
 
+  /** Whether the leader has reported committed records. */
+  get hasHeardLeader(): boolean {
+    return this.#leaderHighWatermark > 0;
+  }
+
   get closed(): boolean {
     return this.#closed;
   }

@@ -2,7 +2,7 @@
 
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import type { RemoteSettings } from "../../core/metadata/remote-settings.ts";
-import type { Offset } from "../../core/model/ids.ts";
+import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { ProducerState } from "../../core/replica/producer-states.ts";
 import type { Outline } from "../../core/tier/outline.ts";
 import type { PartitionLog, ReplicaName, TimestampedOffset } from "../storage/log-api.ts";
@@ -29,6 +29,17 @@ export interface RemotePartOwner {
   localStart(): Offset;
   /** Called when a download has ended, or may be tried again. */
   onLoaded(): void;
+}
+
+/** A replica that the metadata names as the leader, and that does not lead yet. */
+export interface ElectedReplica {
+  readonly name: ReplicaName;
+  readonly log: PartitionLog;
+  readonly leaderEpoch: LeaderEpoch;
+  /** Whether a leader has answered it since the broker started. */
+  readonly hasFollowed: boolean;
+  /** Makes it try to lead again. */
+  retry(): void;
 }
 
 /** Where an empty local log may begin. */

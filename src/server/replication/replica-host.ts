@@ -24,7 +24,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { FollowerReplica, type LogChange } from "./follower-replica.ts";
 import { LeaderReplica } from "./leader-replica.ts";
-import type { RestartPoint } from "./remote-part.ts";
+import type { ElectedReplica, RestartPoint } from "./remote-part.ts";
 import { ReplicaTier, type TierOwner } from "./replica-tier.ts";
 import { WholeLog } from "./whole-log.ts";
 
@@ -46,6 +46,7 @@ export interface ReplicaOwner extends TierOwner {
   follow(replica: FollowerReplica): void;
   unfollow(replica: FollowerReplica): void;
   onFollowerDurable(replica: FollowerReplica): void;
+  mayLead(replica: ElectedReplica): boolean;
   onLeaderStarted(replica: LeaderReplica): void;
   onIsrDue(replica: LeaderReplica): void;
   /** Producers with lower ids may have written to an earlier topic of this name. */
@@ -106,6 +107,7 @@ export class ReplicaHost {
   #work: Promise<void>;
   #working = true;
   #raisingStart: Promise<void> | undefined;
+  #hasFollowed = false;
   #offline = false;
   #diskFullReportedMs = Number.NEGATIVE_INFINITY;
   #closed = false;
@@ -447,6 +449,13 @@ export class ReplicaHost {
       });
       return;
     }
+    const elected = {
+      name: this.name,
+      log,
+      leaderEpoch: state.leaderEpoch,
+      hasFollowed: this.#hasFollowed,
+    };
+    if (!this.#owner.mayLead({ ...elected, retry: () => this.#reconcile() })) return;
     if (this.#tier.mustRestart(log)) {
       this.#restartAtTieredEnd(log, () => this.#tier.leaderRestart());
       return;
@@ -498,6 +507,7 @@ export class ReplicaHost {
     this.#follower = undefined;
     leader?.close(error);
     if (follower === undefined) return;
+    this.#hasFollowed ||= follower.hasHeardLeader;
     this.#owner.unfollow(follower);
     follower.close(error);
   }

@@ -38,7 +38,7 @@ import { IsrProposals } from "./isr-proposals.ts";
 import { JobThrottle } from "./job-throttle.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { isListed, ReplicationQuotas } from "./quotas.ts";
-import type { RemoteTier } from "./remote-part.ts";
+import type { ElectedReplica, RemoteTier } from "./remote-part.ts";
 import { type Assignment, ReplicaHost, type ReplicaOwner } from "./replica-host.ts";
 import { ReplicaReports } from "./replica-reports.ts";
 import { ReplicationServer } from "./server.ts";
@@ -66,6 +66,7 @@ export interface ReplicaManagerOptions {
   readonly onStarted: () => void;
   /** Called when a local replica becomes leader. Its own listeners learn when that ends. */
   readonly onLeaderStarted?: (leader: LeaderReplica) => void;
+  readonly mayLead?: (replica: ElectedReplica) => boolean;
 }
 
 const ISR_CHECK_MS = 500;
@@ -244,6 +245,10 @@ export class ReplicaManager implements ReplicaOwner {
 
   onFollowerDurable(replica: FollowerReplica): void {
     this.#fetchers.onDurable(replica);
+  }
+
+  mayLead(replica: ElectedReplica): boolean {
+    return this.#options.mayLead?.(replica) ?? true;
   }
 
   onLeaderStarted(replica: LeaderReplica): void {

@@ -59,9 +59,10 @@ export class Bucket {
     return this.#write("page", this.keyOf(at, name), page);
   }
 
-  readFooter(at: TopicPartition, object: ObjectEntry): Promise<Footer> {
+  async readFooter(at: TopicPartition, object: ObjectEntry): Promise<Footer> {
     const range = { start: object.dataBytes, end: object.sizeBytes - FOOTER_LENGTH_BYTES };
-    return this.#read("footer", this.keyOf(at, object.name), range);
+    const footer = await this.#read<Footer>("footer", this.keyOf(at, object.name), range);
+    return object.hasForeignProducers === true ? { ...footer, producers: [] } : footer;
   }
 
   /** Reads consecutive blocks of an object's footer, at least one, with one request. */
@@ -135,6 +136,21 @@ export class Bucket {
       yield* page.objects;
       ({ continuation } = page);
     } while (continuation !== undefined);
+  }
+
+  /** The keys below a folder, without the folder and sorted. */
+  async names(folder: string): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { key } of this.list(folder)) names.push(key.slice(folder.length));
+    return names.sort(byCodeUnits);
+  }
+
+  readDocument<Value>(kind: DocumentKind, key: string): Promise<Value> {
+    return this.#read(kind, key);
+  }
+
+  writeDocument(kind: DocumentKind, key: string, value: object): Promise<void> {
+    return this.#write(kind, key, value);
   }
 
   pointKey(id: string, kind: "point" | "contents"): string {

@@ -1,4 +1,5 @@
 /** A broker's work on the object store. A broker without a store has none of it. */
+
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../core/metadata/delta.ts";
@@ -8,6 +9,7 @@ import type { BrokerEpoch } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Bucket } from "./bucket.ts";
 import { ImageWatch } from "./image-watch.ts";
+import { Rejoiner } from "./rejoin/rejoiner.ts";
 import { Sweeper } from "./sweep/sweeper.ts";
 import { isSoleOwner } from "./sweep/tokens.ts";
 import { forgetDeletedTopics, registerUploadMetrics } from "./upload/upload-metrics.ts";
@@ -33,6 +35,7 @@ export interface TieringHost {
 
 export interface Tiering {
   readonly uploader: Uploader;
+  readonly rejoiner: Rejoiner;
   /** Throws BROKER_NOT_AVAILABLE until the cluster has formed. */
   bucket(): Bucket;
   /** False while another cluster with this id uses the store. Only the active controller may ask. */
@@ -56,7 +59,16 @@ export function startTiering(
     throw new OttlaError("BROKER_NOT_AVAILABLE", "the cluster has not formed yet");
   };
   const watch = new ImageWatch(ports.timers, () => loader.image, requestTimeoutMs);
+  const rejoiner = new Rejoiner(ports, {
+    bucket,
+    watch,
+    send: async (step) => {
+      const request = { ...step, brokerId, brokerEpoch: session.brokerEpoch };
+      return (await session.request("rejoin-remote-log", request, requestTimeoutMs)).leaderEpoch;
+    },
+  });
   const uploader = new Uploader(ports, {
+    rejoiner,
     config,
     remote,
     bucket,
@@ -69,6 +81,7 @@ export function startTiering(
   });
   const sweeper = new Sweeper(ports, {
     taskIntervalMs: remote.taskIntervalMs,
+    properties: config.properties,
     bucket,
     watch,
     isBackupRunning,
@@ -85,10 +98,12 @@ export function startTiering(
   });
   return {
     uploader,
+    rejoiner,
     bucket,
     mayDelete: () => isSoleOwner(bucket(), watch.image),
     close: () => {
       uploader.close();
+      rejoiner.close();
       sweeper.close();
       watch.close();
     },

@@ -93,7 +93,7 @@ export const UPLOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "token-is-renewed-only-by-sweeps",
     file: "src/server/tiering/sweep/sweeper.ts",
-    find: "options.watch.image().remoteLogs.size > 0",
+    find: "image.remoteLogs.size > 0",
     replace: "false",
     scenario: "cloned-cluster",
     seeds: "cluster",

@@ -80,6 +80,7 @@ import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
 import { STREAMS_SCENARIOS } from "./streams/all.ts";
 import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
+import { OLDER_METADATA_SCENARIOS } from "./tiering/older-metadata.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
@@ -160,6 +161,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...JOURNAL_SCENARIOS,
   ...CLOSED_SEGMENT_SCENARIOS,
   ...UPLOAD_SCENARIOS,
+  ...OLDER_METADATA_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,
   ...OUTAGE_SCENARIOS,

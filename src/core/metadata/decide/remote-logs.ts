@@ -14,10 +14,12 @@ import { type RemoteLogCommit, type RemoteLogRequests, remoteRevisionOf } from "
 import { checkBrokerEpoch, type Decision, itemErrorOf } from "./decision.ts";
 
 type Commit = RemoteLogRequests["commit-remote-logs"];
+type Rejoin = RemoteLogRequests["rejoin-remote-log"];
 type AddToken = RemoteLogRequests["add-remote-token"];
 
 /** The PUT of a token may complete after its timeout, so recent tokens stay although they are not stored. */
 const RECENT_TOKENS_COUNT = 32;
+const EPOCH_STEPS_COUNT = 500;
 
 export function decideCommitRemoteLogs(
   image: MetadataImage,
@@ -44,7 +46,28 @@ export function decideCommitRemoteLogs(
   return { records, reply: { errors } };
 }
 
-function checkLeader(image: MetadataImage, brokerId: BrokerId, item: RemoteLogCommit): void {
+export function decideRejoinRemoteLog(
+  image: MetadataImage,
+  request: Rejoin["request"],
+): Decision<Rejoin["reply"]> {
+  const { brokerId: leader, topicId, partition, leaderEpoch, nextEpoch, log } = request;
+  requireMetadataVersion(image.metadataVersion, REMOTE_STORAGE_METADATA_VERSION, "remote storage");
+  checkBrokerEpoch(image, leader, request.brokerEpoch);
+  checkLeader(image, leader, request);
+  const length = Math.max(0, Math.min(nextEpoch - leaderEpoch, EPOCH_STEPS_COUNT));
+  const step: MetadataRecord = { type: "partition-change", topicId, partition, leader };
+  const records: MetadataRecord[] = Array.from({ length }, () => step);
+  if (log !== null && log.revision > remoteRevisionOf(image, request)) {
+    records.push({ type: "remote-log", topicId, partition, ...log });
+  }
+  return { records, reply: { leaderEpoch: leaderEpoch + length } };
+}
+
+function checkLeader(
+  image: MetadataImage,
+  brokerId: BrokerId,
+  item: Pick<RemoteLogCommit, "topicId" | "partition" | "leaderEpoch">,
+): void {
   const state = image.topics.get(item.topicId)?.partitions[item.partition];
   if (state === undefined) {
     const key = partitionKey(item.topicId, item.partition);

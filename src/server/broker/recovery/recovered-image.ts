@@ -47,6 +47,8 @@ export interface RecoveryOptions {
   readonly lost: readonly BrokerId[];
   readonly term: Term;
   readonly stored: readonly StoredReplica[];
+  /** The highest leader epoch in the object store, by partition. */
+  readonly storedEpochs: ReadonlyMap<string, number>;
   readonly wallMs: number;
 }
 
@@ -63,6 +65,7 @@ export function recoverImage(
   for (const topic of before.topics.values()) {
     const states = topic.partitions.map((state, partition) => {
       const stored = onDisk.get(partitionKey(topic.id, partition));
+      const storedEpoch = options.storedEpochs.get(partitionKey(topic.id, partition)) ?? 0;
       const inSync = inSyncOf(state);
       const outcome = outcomeOf(inSync, stored, options);
       const { replicas } = state;
@@ -71,7 +74,8 @@ export function recoverImage(
         ...(outcome === "offline" ? offline(state) : amongSurvivors(state, stored, options)),
         isr: [],
         leader: NONE,
-        leaderEpoch: Math.max(state.leaderEpoch, stored?.leaderEpoch ?? 0) + RECOVERY_EPOCH_STEP,
+        leaderEpoch:
+          Math.max(state.leaderEpoch, stored?.leaderEpoch ?? 0, storedEpoch) + RECOVERY_EPOCH_STEP,
         partitionEpoch: state.partitionEpoch + RECOVERY_EPOCH_STEP,
       };
     });

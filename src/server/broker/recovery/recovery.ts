@@ -12,8 +12,12 @@ import { listStoredReplicas, type StoredReplica } from "../../storage/directory/
 import { directoryIdOf, readOrMakeMeta } from "../../storage/directory/meta.ts";
 import { type RecoveredPartition, recoverImage } from "./recovered-image.ts";
 import { runningVoters } from "./running-voters.ts";
-import { readStoredMetadata, type StoredMetadata } from "./stored-metadata.ts";
-import { withUnknownReplicas } from "./unknown-replicas.ts";
+import {
+  readStoredMetadata,
+  replaceStoredMetadata,
+  type StoredMetadata,
+} from "./stored-metadata.ts";
+import { keepUnaccounted, type TieredData, withFoundTopics } from "./tiered-data.ts";
 
 export interface RecoveryPlan {
   readonly before: StoredMetadata;
@@ -24,10 +28,11 @@ export interface RecoveryPlan {
   /** The other nodes, which are expected back with their data. */
   readonly surviving: readonly BrokerId[];
   readonly partitions: readonly RecoveredPartition[];
-  /** Topics that only the disk knew, or of which it had more partitions. */
+  /** Topics that only the disk or the store knew, or of which they had more partitions. */
   readonly restoredTopics: readonly string[];
   /** Replicas that stay on disk without being served. */
   readonly unassigned: readonly StoredReplica[];
+  readonly tiered: TieredData;
   /** Why the plan must not be carried out now. */
   readonly objection: OttlaError | undefined;
 }
@@ -55,12 +60,14 @@ export async function planRecovery(
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "--surviving" });
   }
   const lost = others.filter((id) => voters.has(id) && !survivingVoters.includes(id));
-  const { image, partitions } = recoverImage(withUnknownReplicas(before.image, stored, config), {
+  const found = await withFoundTopics(ports, config, before.image, stored);
+  const { image, partitions } = recoverImage(found.image, {
     id: uuidFrom(ports.random.bytes(16)),
     self,
     lost,
     term: before.term,
     stored,
+    storedEpochs: found.storedEpochs,
     wallMs: Math.floor(ports.clock.wallMs()),
   });
   const isFresh = before.entriesCount === 0 && before.image.brokers.get(self)?.fenced !== false;
@@ -81,8 +88,15 @@ export async function planRecovery(
       ({ topicId, partition }) =>
         image.topics.get(topicId)?.partitions[partition]?.replicas.includes(self) !== true,
     ),
+    tiered: found.tiered,
     objection: notAVoter(config, before) ?? liveCluster(before, await runningVoters(ports, config)),
   };
+}
+
+/** Returns the directory that keeps the old metadata log. */
+export async function executeRecovery(ports: Ports, plan: RecoveryPlan): Promise<string> {
+  await keepUnaccounted(ports, plan.image, plan.tiered);
+  return await replaceStoredMetadata(ports, plan.before, plan.image);
 }
 
 function isOnlyVoter({ self, voters }: StoredMetadata): boolean {

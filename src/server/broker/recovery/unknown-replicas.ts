@@ -19,17 +19,17 @@ import {
   newInternalTopic,
   newTransactionStateTopic,
 } from "../../coordinator/new-internal-topic.ts";
-import type { StoredReplica } from "../../storage/directory/inventory.ts";
+import type { ReplicaName } from "../../storage/log-api.ts";
 import { newScheduledTopic } from "../schedule/scheduled-topic.ts";
 import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS } from "../schema-log.ts";
 
 /** Leaves out a topic whose name another topic has. */
 export function withUnknownReplicas(
   image: MetadataImage,
-  stored: readonly StoredReplica[],
+  stored: readonly ReplicaName[],
   config: BrokerConfig,
 ): MetadataImage {
-  const lastOfTopic = new Map<TopicId, StoredReplica>();
+  const lastOfTopic = new Map<TopicId, ReplicaName>();
   for (const replica of stored.toSorted((left, right) => left.partition - right.partition)) {
     lastOfTopic.set(replica.topicId, replica);
   }

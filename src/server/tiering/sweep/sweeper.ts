@@ -3,21 +3,25 @@
  * Anything that is committed or backed up after that image is either named by it, or not yet settled in
  * it. A sweep is therefore safe however long it takes, and even after another controller has taken over.
  */
+
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { uuidFrom } from "../../../core/model/ids.ts";
+import { type TopicId, uuidFrom } from "../../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
-import { dataFolder, tokensFolder } from "../../../core/tier/keys.ts";
+import { catalogTopics } from "../../../core/tier/catalog.ts";
+import { dataFolder, keptFolder, tokensFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { keepObjects, keptNotes, markFork, unaccountedTopics } from "./kept.ts";
 import { sweep } from "./sweep.ts";
-import { isSoleOwner, storedTokens } from "./tokens.ts";
+import { isSoleOwner, readForeignTokens, storedTokens } from "./tokens.ts";
 
 export interface SweeperOptions {
   /** `remote.log.manager.task.interval.ms` */
   readonly taskIntervalMs: number;
+  readonly properties: ReadonlyMap<string, string>;
   readonly bucket: () => Bucket;
   readonly watch: ImageWatch;
   readonly isActive: () => boolean;
@@ -43,17 +47,22 @@ export class Sweeper {
   /** The latest image without a running backup. */
   #quietImage: MetadataImage | undefined;
   #hasTwin = false;
+  #keptCount = 0;
+  /** The tiered topics in the last token's catalog, and the task intervals since. */
+  #token = { topics: "[]", ageIntervals: TOKEN_INTERVALS };
 
   constructor(ports: Ports, options: SweeperOptions) {
     this.#ports = ports;
     this.#options = options;
     ports.meter.onCollect((set) => {
-      if (options.isActive()) set("ottla_remote_deletion_stopped", {}, this.#hasTwin ? 1 : 0);
+      if (!options.isActive()) return;
+      set("ottla_remote_deletion_stopped", {}, this.#hasTwin ? 1 : 0);
+      set("ottla_remote_kept_notes", {}, this.#keptCount);
     });
     Promise.all([
       this.#repeat(SWEEP_INTERVALS - GRACE_INTERVALS, () => this.#sweep()),
-      this.#repeat(TOKEN_INTERVALS, async () => {
-        if (options.watch.image().remoteLogs.size > 0) await this.#renewToken(options.bucket());
+      this.#repeat(1, async () => {
+        if (this.#isTokenDue()) await this.#renewToken(options.bucket());
       }),
     ]).catch((error: unknown) => ports.fatal("the sweeper failed", error));
   }
@@ -97,14 +106,15 @@ export class Sweeper {
     }
     const image = this.#quietImage!;
     if (!(await this.#pause(GRACE_INTERVALS)) || this.#isStopped) return;
-    this.#hasTwin = !(await isSoleOwner(bucket, watch.image));
-    if (this.#hasTwin) {
+    if (!(await isSoleOwner(bucket, watch.image))) {
+      await this.#renewToken(bucket);
       this.#ports.logger.error("another cluster with this id uses the store; nothing is deleted", {
         store: bucket.store.url,
         action: `Stop the other cluster, then delete ${tokensFolder(bucket.clusterId)} in the store.`,
       });
       return;
     }
+    this.#hasTwin = false;
     await sweep({
       bucket,
       image,
@@ -125,20 +135,53 @@ export class Sweeper {
     });
   }
 
+  #isTokenDue(): boolean {
+    const { watch, properties } = this.#options;
+    const image = watch.image();
+    const isOld = ++this.#token.ageIntervals >= TOKEN_INTERVALS && image.remoteLogs.size > 0;
+    return isOld || JSON.stringify(catalogTopics(image, properties)) !== this.#token.topics;
+  }
+
   /** Stores a token even beside a foreign one, so that the other cluster stops too. */
   async #renewToken(bucket: Bucket): Promise<MetadataImage> {
-    const { watch, addToken } = this.#options;
+    const { watch, addToken, properties } = this.#options;
+    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
     const stored = await storedTokens(bucket);
     const token = uuidFrom(this.#ports.random.bytes(16));
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);
-    this.#hasTwin = stored.some((old) => !image.remoteTokens.includes(old));
-    await bucket.store.put(folder + token, []);
+    const hasTwin = stored.some((old) => !image.remoteTokens.includes(old));
+    // The notes precede the alert, because the operator then deletes the tokens.
+    if (hasTwin) await this.#keepUnaccounted(bucket, image, { stored, topicIds });
+    this.#hasTwin = hasTwin;
+    const topics = catalogTopics(image, properties);
+    const tiered = new Set(topics.map(({ topicId }) => topicId));
+    const untiered = topicIds.filter((topicId) => !tiered.has(topicId));
+    const createdMs = Math.floor(this.#ports.clock.wallMs());
+    await bucket.writeDocument("catalog", folder + token, { createdMs, topics, untiered });
+    this.#token = { topics: JSON.stringify(topics), ageIntervals: 0 };
+    this.#keptCount = (await bucket.names(keptFolder(bucket.clusterId))).length;
     for (const old of stored) {
       if (image.remoteTokens.includes(old)) await bucket.store.delete(folder + old);
     }
     return image;
+  }
+
+  async #keepUnaccounted(
+    bucket: Bucket,
+    image: MetadataImage,
+    {
+      stored,
+      topicIds,
+    }: { readonly stored: readonly string[]; readonly topicIds: readonly TopicId[] },
+  ): Promise<void> {
+    const foreign = await readForeignTokens(bucket, stored, image);
+    const store = { ...foreign, topicIds, notes: await keptNotes(bucket) };
+    await markFork(this.#ports, bucket);
+    for (const note of unaccountedTopics(image, this.#options.properties, store)) {
+      await keepObjects(this.#ports, bucket, note);
+    }
   }
 
   /** Returns false once the broker stops. */

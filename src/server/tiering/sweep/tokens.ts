@@ -1,19 +1,51 @@
 /**
  * Detects a second cluster with this cluster's id, such as one that was started from cloned disks. Each
  * would take the other's objects for orphans. The controller logs a random token and then stores it, so
- * a stored token that the metadata lacks was written by another cluster.
+ * a stored token that the metadata lacks was written by another cluster. Each token holds a catalog.
  */
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { byCodeUnits } from "../../../core/security/order.ts";
+import type { TopicId } from "../../../core/model/ids.ts";
+import type { Catalog, CatalogTopic } from "../../../core/tier/catalog.ts";
+import { unlessDamaged } from "../../../core/tier/document.ts";
 import { tokensFolder } from "../../../core/tier/keys.ts";
+import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
 
-export async function storedTokens(bucket: Bucket): Promise<string[]> {
-  const folder = tokensFolder(bucket.clusterId);
-  const tokens: string[] = [];
-  for await (const { key } of bucket.list(folder)) tokens.push(key.slice(folder.length));
-  return tokens.sort(byCodeUnits);
+/** What the catalogs in the tokens of other clusters say. */
+export interface ForeignTokens {
+  /** False if there are such tokens, and none has a catalog. Release 0.3.0 wrote empty ones. */
+  readonly isDescribed: boolean;
+  /** The tiered topics of the newest catalog. */
+  readonly topics: readonly CatalogTopic[];
+  /** The topics that are known to have no tiered records. */
+  readonly untiered: ReadonlySet<TopicId>;
+}
+
+/** A bucket that refuses deletions may hold many tokens. */
+const READS_AT_ONCE_COUNT = 16;
+
+export function storedTokens(bucket: Bucket): Promise<string[]> {
+  return bucket.names(tokensFolder(bucket.clusterId));
+}
+
+/** If no token is foreign, the cluster's own newest catalog says which topics are not tiered. */
+export async function readForeignTokens(
+  bucket: Bucket,
+  stored: readonly string[],
+  { remoteTokens }: MetadataImage,
+): Promise<ForeignTokens> {
+  const foreign = stored.filter((token) => !remoteTokens.includes(token));
+  const isAlone = foreign.length === 0;
+  let newest: Catalog | undefined;
+  await inParallel(isAlone ? stored : foreign, READS_AT_ONCE_COUNT, async (token) => {
+    const key = tokensFolder(bucket.clusterId) + token;
+    const catalog = await unlessDamaged(bucket.readDocument<Catalog>("catalog", key));
+    if ((catalog?.createdMs ?? -1) > (newest?.createdMs ?? -1)) newest = catalog;
+  });
+  const { topics = [], untiered = [] } = newest ?? {};
+  const isDescribed = isAlone || newest !== undefined;
+  return { isDescribed, topics: isAlone ? [] : topics, untiered: new Set(untiered) };
 }
 
 /** Whether the active controller may delete from the store. */

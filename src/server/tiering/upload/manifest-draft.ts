@@ -73,8 +73,11 @@ export class ManifestDraft {
     this.#objects.push(...objects);
   }
 
-  /** Stores the changed pages and then the manifest, and returns its name. */
-  async save(nameOf: (kind: PartitionObjectKind, offset: Offset) => string): Promise<string> {
+  /** Stores the changed pages and then the manifest, and returns its name. An empty log ends at `emptyEnd`. */
+  async save(
+    nameOf: (kind: PartitionObjectKind, offset: Offset) => string,
+    emptyEnd: Offset = 0,
+  ): Promise<string> {
     const writePage = async (objects: readonly ObjectEntry[]): Promise<Span> => {
       const name = nameOf("page", objects[0]!.baseOffset);
       await this.#bucket.writePage(this.#at, name, { objects });
@@ -84,7 +87,7 @@ export class ManifestDraft {
     while (this.#objects.length > PAGE_ENTRIES_COUNT) {
       this.#pages.push(await writePage(this.#objects.splice(0, PAGE_ENTRIES_COUNT)));
     }
-    const name = nameOf("manifest", this.last?.endOffset ?? 0);
+    const name = nameOf("manifest", this.last?.endOffset ?? emptyEnd);
     await this.#bucket.writeManifest(this.#at, name, {
       pages: this.#pages,
       objects: this.#objects,

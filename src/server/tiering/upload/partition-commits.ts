@@ -23,15 +23,6 @@ export interface Base {
   readonly origin: Origin;
 }
 
-export const NO_REMOTE_LOG: Omit<RemoteLog, "revision"> = {
-  manifest: null,
-  tiered: false,
-  startOffset: 0,
-  endOffset: 0,
-  lastEpoch: -1,
-  sizeBytes: 0,
-};
-
 export class PartitionCommits {
   readonly #leader: LeaderReplica;
   readonly #watch: ImageWatch;

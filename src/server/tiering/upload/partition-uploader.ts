@@ -3,7 +3,7 @@
  * drops expired objects, stores a few new ones, writes the manifest and commits it.
  */
 
-import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
+import { NO_REMOTE_LOG, type StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
@@ -29,7 +29,7 @@ import type { CommitBatcher } from "./commit-batcher.ts";
 import { CompactionGuard } from "./compaction-guard.ts";
 import { type CopyResources, LogCopy } from "./log-copy.ts";
 import { ManifestDraft } from "./manifest-draft.ts";
-import { type Base, NO_REMOTE_LOG, PartitionCommits } from "./partition-commits.ts";
+import { type Base, PartitionCommits } from "./partition-commits.ts";
 
 export interface UploadResources extends CopyResources {
   readonly watch: ImageWatch;
@@ -271,7 +271,10 @@ export class PartitionUploader {
       const producers = uploads ? await this.#producersAfter(round, draft) : undefined;
       const droppedEnd = await draft.dropWhile((one, bytes) => this.#isDropped(round, one, bytes));
       if (uploads) await this.#append(round, draft, producers);
-      const manifest = await draft.save((kind, offset) => this.#nameOf(kind, offset, origin));
+      const manifest = await draft.save(
+        (kind, offset) => this.#nameOf(kind, offset, origin),
+        Math.max(round.startOffset, droppedEnd),
+      );
       this.#summary = { manifest, first: await draft.first(), cleanedOffset: draft.cleanedOffset };
       return {
         manifest,

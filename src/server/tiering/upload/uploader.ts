@@ -1,4 +1,5 @@
 /** Copies the partitions that this broker leads to the object store, for tiering and for backups. */
+
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import type { RemoteConfig } from "../../../config/remote/remote-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
@@ -24,6 +25,7 @@ import { TimeSlices } from "../../scheduling/time-slices.ts";
 import { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import type { Rejoiner } from "../rejoin/rejoiner.ts";
 import { CommitBatcher } from "./commit-batcher.ts";
 import { PartitionUploader, type UploadResources } from "./partition-uploader.ts";
 import { StoreTurns } from "./store-turns.ts";
@@ -35,6 +37,7 @@ export interface UploaderOptions {
   readonly bucket: () => Bucket;
   readonly watch: ImageWatch;
   readonly isBackupRunning: (image: MetadataImage) => boolean;
+  readonly rejoiner: Rejoiner;
   readonly commit: (commits: readonly RemoteLogCommit[]) => Promise<readonly (ItemError | null)[]>;
 }
 
@@ -118,6 +121,7 @@ export class Uploader {
    */
   async capture(leader: LeaderReplica, endOffset: Offset): Promise<PartitionBackup> {
     try {
+      await this.#options.rejoiner.beforeUpload(leader);
       return await this.#partitionOf(leader).capture(endOffset);
     } catch (error) {
       this.#onError(leader, error);
@@ -162,8 +166,9 @@ export class Uploader {
       if (this.#abort.signal.aborted) return;
       if (this.#maintaining.has(partition)) continue;
       this.#maintaining.add(partition);
-      partition
-        .maintain()
+      this.#options.rejoiner
+        .beforeUpload(partition.leader)
+        .then(() => partition.maintain())
         .catch((error: unknown) => this.#onError(partition.leader, error))
         .finally(() => this.#maintaining.delete(partition))
         .catch((error: unknown) => this.#ports.fatal("an upload failed", error));
@@ -172,10 +177,12 @@ export class Uploader {
   }
 
   /** Rethrows a bug. */
-  #onError({ closed, name }: LeaderReplica, error: unknown): void {
+  #onError(leader: LeaderReplica, error: unknown): void {
+    const { closed, name } = leader;
     if (!(error instanceof OttlaError)) throw error;
     const { code, message } = error;
     if (closed || code === "FENCED_LEADER_EPOCH" || this.#abort.signal.aborted) return;
+    if (code === "REMOTE_OBJECT_DAMAGED") this.#options.rejoiner.onDamage(leader);
     const { clock, logger, meter } = this.#ports;
     const { topic, partition } = name;
     meter.count("kafka_server_brokertopicmetrics_remotecopyerrors_total", { topic }, 1);

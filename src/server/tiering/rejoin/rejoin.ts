@@ -1,0 +1,201 @@
+/** Compares a tiered partition's folder with the metadata, and takes over what only the folder has. */
+import { awaitsStore } from "../../../core/metadata/recoveries.ts";
+import {
+  NO_REMOTE_LOG,
+  type RejoinStep,
+  type RemoteLog,
+} from "../../../core/metadata/remote-logs.ts";
+import type { LeaderEpoch } from "../../../core/model/ids.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
+import { unlessDamaged } from "../../../core/tier/document.ts";
+import { type Origin, objectName } from "../../../core/tier/keys.ts";
+import {
+  lastEpochOf,
+  lastSharedOffset,
+  planRejoin,
+  type StoredLog,
+} from "../../../core/tier/rejoin-rules.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
+import type { Bucket } from "../bucket.ts";
+import type { ImageWatch } from "../image-watch.ts";
+import { keepObjects, markFork } from "../sweep/kept.ts";
+import { isSoleOwner } from "../sweep/tokens.ts";
+import { ManifestDraft } from "../upload/manifest-draft.ts";
+import { type FolderObject, listPartition } from "./partition-folder.ts";
+import { canReadManifest, findStoredLog } from "./stored-log.ts";
+
+export interface RejoinContext {
+  readonly ports: Ports;
+  readonly bucket: Bucket;
+  readonly watch: ImageWatch;
+  readonly name: ReplicaName;
+  readonly log: PartitionLog;
+  /** Resolves with the leader epoch after the step. */
+  readonly send: (step: RejoinStep) => Promise<LeaderEpoch>;
+  /** Whether the replica has neither followed a leader nor taken a write since the broker started. */
+  readonly isIdleSinceStart: () => boolean;
+  /** Keeps the replica from leading in a later epoch until `rejoin` has settled. */
+  readonly hold: () => void;
+}
+
+/** Each epoch costs a metadata record. Only a recovery that this cluster lacks explains a longer way. */
+const EPOCHS_BEHIND_MAX = 50_000;
+
+/** Resolves with the leader epoch in which the broker may upload. Rejects if it is not the leader. */
+export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promise<LeaderEpoch> {
+  const { bucket, log, name, ports, watch } = context;
+  const at = { topicId: name.topicId, partition: name.partition };
+  const committedNow = (): RemoteLog | undefined =>
+    watch.image().remoteLogs.get(at.topicId)?.get(at.partition);
+  const folder = await listPartition(bucket, at);
+  const before = committedNow();
+  const isRecovered = awaitsStore(watch.image(), at);
+  const hasManifest = await canReadManifest(bucket, at, before?.manifest);
+  const isStale = isRecovered || (await isStoreNewer(context, folder, before, epoch));
+  if (!isStale && (hasManifest || before?.tiered !== true)) return epoch;
+
+  const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
+  const canPass = storedEpoch - epoch < EPOCHS_BEHIND_MAX;
+  const stored = canPass ? await findStoredLog(bucket, at, folder, before) : undefined;
+  if (!isStale && (stored?.endOffset ?? -1) < (before?.endOffset ?? 0)) return epoch;
+
+  context.hold();
+  // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
+  const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
+  const committed = committedNow();
+  const sinceStart = context.isIdleSinceStart() ? "start" : undefined;
+  const idleSince = isRecovered ? "recovery" : sinceStart;
+  const isSameBatch = stored && (await compareLastBatch(context, stored));
+  const next =
+    stored && planRejoin({ committed, hasManifest, stored, local: log, isSameBatch, idleSince });
+
+  await markFork(ports, bucket);
+  await keepTheRest(context, folder, { committed, next, hasManifest, isRecovered });
+  const revision =
+    1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
+  const saved = next && (await save(context, next, { leaderEpoch, revision }, isRecovered));
+  const remote = { ...(saved ?? committed ?? NO_REMOTE_LOG), revision };
+  await context.send({ ...at, leaderEpoch, nextEpoch: leaderEpoch, log: remote });
+  await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);
+  const { startOffset, endOffset } = remote;
+  const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset };
+  if (saved !== undefined)
+    ports.logger.info("found the tiered records in the object store", fields);
+  return leaderEpoch;
+}
+
+/** Objects of the next revision alone prove nothing: every interrupted upload leaves some. */
+async function isStoreNewer(
+  { bucket, log, watch }: RejoinContext,
+  folder: readonly FolderObject[],
+  committed: RemoteLog | undefined,
+  leaderEpoch: LeaderEpoch,
+): Promise<boolean> {
+  const { revision = 0, tiered = false, startOffset = 0, endOffset = 0 } = committed ?? {};
+  const newer = folder.filter((one) => one.revision > revision);
+  if (newer.length === 0) return false;
+  if (tiered && log.logStartOffset > Math.max(startOffset, endOffset)) return true;
+  if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
+    return true;
+  return !(await isSoleOwner(bucket, watch.image));
+}
+
+async function raiseEpoch(
+  { name: { topicId, partition }, send, watch }: RejoinContext,
+  from: LeaderEpoch,
+  above: LeaderEpoch,
+): Promise<LeaderEpoch> {
+  const nextEpoch = Math.max(from, above) + 1;
+  for (let leaderEpoch = from; leaderEpoch < nextEpoch; ) {
+    leaderEpoch = await send({ topicId, partition, leaderEpoch, nextEpoch, log: null });
+  }
+  await watch.until(
+    ({ topics }) =>
+      (topics.get(topicId)?.partitions[partition]?.leaderEpoch ?? nextEpoch) >= nextEpoch,
+  );
+  return nextEpoch;
+}
+
+/** Disks that were rolled back repeat their leader epochs, so this also compares the checksums. */
+async function compareLastBatch(
+  { bucket, log, name }: RejoinContext,
+  stored: StoredLog,
+): Promise<boolean | undefined> {
+  const offset = lastSharedOffset(stored, log);
+  if (offset === undefined) return undefined;
+  const object = stored.objects.find(({ endOffset }) => endOffset > offset)!;
+  const batches = await unlessDamaged(
+    bucket.readFooter(name, object).then(({ blocks }) => {
+      const block = blocks.findLast(({ baseOffset }) => baseOffset <= offset)!;
+      return bucket.readBlocks(name, object, [block]);
+    }),
+  );
+  const remote = batches?.find(({ header }) => lastOffset(header) >= offset)?.header;
+  if (remote === undefined) return undefined;
+  const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
+  return local?.header.crc === remote.crc && local.header.leaderEpoch === remote.leaderEpoch;
+}
+
+interface Outcome {
+  readonly committed: RemoteLog | undefined;
+  readonly next: StoredLog | undefined;
+  readonly hasManifest: boolean;
+  readonly isRecovered: boolean;
+}
+
+/** Keeps the objects whose records clients will not see, unless they are known to be deleted. */
+async function keepTheRest(
+  { bucket, log, name, ports }: RejoinContext,
+  folder: readonly FolderObject[],
+  { committed, next, hasManifest, isRecovered }: Outcome,
+): Promise<void> {
+  const { revision = 0, tiered = false, startOffset = 0 } = committed ?? {};
+  const range = next ?? (tiered ? committed : undefined);
+  const hasGap =
+    range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
+  const isLeft = (one: FolderObject): boolean => {
+    if (hasGap || (next === undefined && tiered && !hasManifest)) return true;
+    if (next === undefined || one.offset >= next.endOffset) return one.revision > revision;
+    // Without a recovery, it may be a clone that has deleted the oldest records.
+    return !isRecovered && one.offset >= startOffset && one.offset < next.startOffset;
+  };
+  const left = folder.filter(isLeft);
+  const offsets = left.filter((one) => one.name.endsWith(".log")).map(({ offset }) => offset);
+  if (offsets.length === 0) return;
+  const first = offsets.reduce((min, offset) => Math.min(min, offset));
+  await keepObjects(ports, bucket, {
+    topicId: name.topicId,
+    name: name.topic,
+    partition: name.partition,
+    objects: left.map((one) => one.name),
+    reason: `objects from offset ${first} on do not join the log of partition ${name.partition}`,
+  });
+}
+
+async function save(
+  { bucket, name, ports }: RejoinContext,
+  next: StoredLog,
+  origin: Origin,
+  isRecovered: boolean,
+): Promise<Omit<RemoteLog, "revision">> {
+  const { startOffset, endOffset, epochs } = next;
+  // Only a recovery keeps the cluster from handing out the footers' producer ids again.
+  const objects = next.objects.map((one) =>
+    isRecovered || one.endOffset < endOffset ? one : { ...one, hasForeignProducers: true },
+  );
+  const draft = new ManifestDraft(bucket, name, { pages: [], objects, epochs });
+  const manifest = await draft.save(
+    (kind, offset) => objectName(kind, offset, origin, ports.random.bytes(8)),
+    endOffset,
+  );
+  const sizeBytes = draft.dataBytes;
+  return {
+    manifest,
+    tiered: true,
+    startOffset,
+    endOffset,
+    lastEpoch: lastEpochOf(next),
+    sizeBytes,
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * Runs `rejoin` once in each leader epoch of a tiered partition, before its first upload. Where the
+ * metadata may have gone back in time, the partition also waits for that before it serves clients.
+ */
+
+import { awaitsStore } from "../../../core/metadata/recoveries.ts";
+import { remoteRevisionOf } from "../../../core/metadata/remote-logs.ts";
+import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { ElectedReplica } from "../../replication/remote-part.ts";
+import { sleep } from "../../storage/cleaner/pace.ts";
+import type { PartitionLog } from "../../storage/log-api.ts";
+import type { Bucket } from "../bucket.ts";
+import { assertLeads } from "../upload/partition-commits.ts";
+import { StoreTurns } from "../upload/store-turns.ts";
+import { type RejoinContext, rejoin } from "./rejoin.ts";
+
+export interface RejoinerOptions extends Pick<RejoinContext, "send" | "watch"> {
+  readonly bucket: () => Bucket;
+}
+
+interface Check {
+  replica: ElectedReplica;
+  /** The log end when the replica was first elected. */
+  readonly firstEnd: Offset;
+  checkedEpoch?: LeaderEpoch;
+  /** The revision at which an upload last met a damaged object. */
+  damagedRevision?: number;
+  running?: Promise<void> | undefined;
+  isHeld: boolean;
+  /** The wait for the store before the replica first leads. */
+  wait: "due" | "begun" | "over";
+}
+
+/** After a start, a store that does not answer delays a partition for this long. */
+const START_WAIT_MS = 3_000;
+const RETRY_MS = 1_000;
+const WARN_EVERY_MS = 60_000;
+
+export class Rejoiner {
+  readonly #ports: Ports;
+  readonly #options: RejoinerOptions;
+  readonly #checks = new WeakMap<PartitionLog, Check>();
+  readonly #turns = new StoreTurns();
+  readonly #abort = new AbortController();
+  #warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(ports: Ports, options: RejoinerOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  /** If it returns false, it calls `replica.retry` later. */
+  mayLead(replica: ElectedReplica): boolean {
+    const { log, name, leaderEpoch } = replica;
+    const image = this.#options.watch.image();
+    const fresh: Check = { replica, firstEnd: log.logEndOffset, isHeld: false, wait: "due" };
+    const check = this.#checks.get(log) ?? fresh;
+    this.#checks.set(log, check);
+    check.replica = replica;
+    if (check.isHeld) return false;
+    // Every start raises the epoch, so a partition in epoch 0 has no past.
+    if (leaderEpoch === 0 || !isTieredTopic(image, name.topic)) check.checkedEpoch = leaderEpoch;
+    if (check.checkedEpoch === leaderEpoch) return true;
+    const isRecovered = awaitsStore(image, name);
+    if (!isRecovered && (!isCold(check) || check.wait === "over")) return true;
+    if (check.wait !== "begun") {
+      this.#wait(check, isRecovered).catch((error: unknown) =>
+        this.#ports.fatal("a tiered partition could not be compared with the store", error),
+      );
+    }
+    return false;
+  }
+
+  /** Rejects as the store does, and if the comparison has ended the leader's epoch. */
+  async beforeUpload(leader: LeaderReplica): Promise<void> {
+    const check = this.#checks.get(leader.log);
+    if (!isTieredTopic(this.#options.watch.image(), leader.name.topic)) return;
+    while (check !== undefined && check.checkedEpoch !== leader.leaderEpoch) {
+      assertLeads(leader);
+      await this.#run(check);
+    }
+  }
+
+  /** Repeats the comparison, which replaces a lost manifest if the log objects are there. */
+  onDamage({ log, name }: LeaderReplica): void {
+    const check = this.#checks.get(log);
+    const revision = remoteRevisionOf(this.#options.watch.image(), name);
+    if (check === undefined || check.damagedRevision === revision) return;
+    check.damagedRevision = revision;
+    check.checkedEpoch = NONE;
+  }
+
+  close(): void {
+    this.#abort.abort();
+  }
+
+  async #wait(check: Check, isRecovered: boolean): Promise<void> {
+    const { timers } = this.#ports;
+    const { signal } = this.#abort;
+    check.wait = "begun";
+    const attempt = this.#run(check).catch(async (error: unknown) => {
+      if (!(error instanceof OttlaError)) throw error;
+      if (!isRecovered) return;
+      this.#warn(check, error);
+      await sleep(timers, RETRY_MS, signal);
+    });
+    await (isRecovered ? attempt : Promise.race([attempt, sleep(timers, START_WAIT_MS, signal)]));
+    check.wait = "over";
+    if (!signal.aborted) check.replica.retry();
+  }
+
+  #run(check: Check): Promise<void> {
+    const compare = async (): Promise<void> => {
+      const { bucket, send, watch } = this.#options;
+      const { log, name, leaderEpoch } = check.replica;
+      const isIdleSinceStart = (): boolean => isCold(check) && log.logEndOffset === check.firstEnd;
+      const hold = (): void => {
+        check.isHeld = true;
+      };
+      const shared = { ports: this.#ports, bucket: bucket(), send, watch };
+      check.checkedEpoch = await rejoin(
+        { ...shared, log, name, isIdleSinceStart, hold },
+        leaderEpoch,
+      );
+    };
+    check.running ??= this.#turns.run(compare).finally(() => {
+      check.running = undefined;
+      if (!check.isHeld) return;
+      check.isHeld = false;
+      if (!this.#abort.signal.aborted) check.replica.retry();
+    });
+    return check.running;
+  }
+
+  #warn({ replica: { name } }: Check, { code, message }: OttlaError): void {
+    const { clock, logger } = this.#ports;
+    if (this.#abort.signal.aborted || clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return;
+    this.#warnedMs = clock.monotonicMs();
+    const fields = { topic: name.topic, partition: name.partition, code, message };
+    logger.warn("a recovered partition serves no clients until the object store answers", fields);
+  }
+}
+
+/** Whether the replica has had no sign since the broker's start that the metadata is current. */
+function isCold({ checkedEpoch, replica }: Check): boolean {
+  return checkedEpoch === undefined && !replica.hasFollowed;
+}

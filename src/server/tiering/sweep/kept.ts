@@ -1,0 +1,88 @@
+/**
+ * Notes that keep the sweep from objects which the metadata does not account for. Only an operator
+ * deletes a note.
+ */
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
+import { type PartitionIndex, type TopicId, uuidFrom } from "../../../core/model/ids.ts";
+import { type CatalogTopic, shortfallOf } from "../../../core/tier/catalog.ts";
+import { unlessDamaged } from "../../../core/tier/document.ts";
+import { dayOf, forksFolder, keptFolder } from "../../../core/tier/keys.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { Bucket } from "../bucket.ts";
+import type { ForeignTokens } from "./tokens.ts";
+
+export interface KeptNote {
+  readonly topicId: TopicId;
+  /** Undefined if nothing in the store names the topic. */
+  readonly name?: string | undefined;
+  readonly reason: string;
+  /** Without these two, the note keeps all objects of the topic. */
+  readonly partition?: PartitionIndex;
+  readonly objects?: readonly string[];
+  /** With this, a later recovery can bring the topic back. */
+  readonly topic?: CatalogTopic | undefined;
+}
+
+type NotePorts = Pick<Ports, "clock" | "logger" | "random">;
+
+export async function keptNotes(bucket: Bucket): Promise<KeptNote[]> {
+  const folder = keptFolder(bucket.clusterId);
+  const notes: KeptNote[] = [];
+  for (const name of await bucket.names(folder)) {
+    const note = await unlessDamaged(bucket.readDocument<KeptNote>("kept", folder + name));
+    notes.push(note ?? { topicId: name.split(".")[0]!, reason: "its note is damaged" });
+  }
+  return notes;
+}
+
+export async function keepObjects(ports: NotePorts, bucket: Bucket, note: KeptNote): Promise<void> {
+  const { topicId, name: topic = topicId, reason } = note;
+  const key = `${keptFolder(bucket.clusterId)}${topicId}.${uuidFrom(ports.random.bytes(16))}`;
+  await bucket.writeDocument("kept", key, note);
+  ports.logger.warn("keeping objects that the metadata does not account for", {
+    topic,
+    reason,
+    key,
+  });
+}
+
+/** The notes that are still needed for those of the store's `topicIds` that may have tiered records. */
+export function unaccountedTopics(
+  image: MetadataImage,
+  properties: ReadonlyMap<string, string>,
+  store: ForeignTokens & {
+    readonly topicIds: readonly TopicId[];
+    readonly notes: readonly KeptNote[];
+  },
+): KeptNote[] {
+  const listed = new Map(store.topics.map((topic) => [topic.topicId, topic]));
+  const whole = store.notes.filter(({ objects }) => objects === undefined);
+  const noted = new Set(whole.map(({ topicId }) => topicId));
+  const reasonOf = (topicId: TopicId): string | undefined => {
+    const [topic, known] = [listed.get(topicId), image.topics.get(topicId)];
+    if (topic !== undefined) return shortfallOf(image, topic, properties);
+    if (store.untiered.has(topicId)) return undefined;
+    if (known === undefined) return "the metadata lacks the topic";
+    const isClear =
+      store.isDescribed || isTieredTopic(image, known.name) || known.name.startsWith("__");
+    return isClear ? undefined : "the store does not say whether the topic was tiered";
+  };
+  return store.topicIds.flatMap((topicId) => {
+    const [topic, reason] = [listed.get(topicId), reasonOf(topicId)];
+    if (reason === undefined || noted.has(topicId)) return [];
+    return [{ topicId, name: topic?.name ?? image.topics.get(topicId)?.name, reason, topic }];
+  });
+}
+
+/** Records that the restore points up to today may come from more than one history of the cluster. */
+export async function markFork(ports: NotePorts, bucket: Bucket): Promise<void> {
+  const folder = forksFolder(bucket.clusterId);
+  const day = dayOf(ports.clock.wallMs());
+  if ((await bucket.names(folder)).some((name) => name.startsWith(day))) return;
+  await bucket.store.put(`${folder}${day}.${uuidFrom(ports.random.bytes(16))}`, []);
+}
+
+export async function hasForkSince(bucket: Bucket, sinceMs: number): Promise<boolean> {
+  return (await bucket.names(forksFolder(bucket.clusterId))).some((name) => name >= dayOf(sinceMs));
+}

@@ -1,0 +1,253 @@
+/**
+ * A cluster whose metadata goes back in time. That breaks the usual invariants on purpose, so the
+ * judge is a list of the acknowledged records.
+ */
+
+import type { ClientOptions } from "../../../../src/client/index.ts";
+import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
+import { text } from "../../../../src/core/base/bytes.ts";
+import { type MetadataImage, topicByName } from "../../../../src/core/metadata/image.ts";
+import { remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
+import type { Ports } from "../../../../src/ports/ports.ts";
+import {
+  executeRecovery,
+  planRecovery,
+  type RecoveryPlan,
+} from "../../../../src/server/broker/recovery/recovery.ts";
+import { bootstrapServers, LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
+import { SimCluster } from "../../../../src/simulation/cluster/sim-cluster.ts";
+import { simEnvironment } from "../../../../src/simulation/transport/sim-environment.ts";
+import { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
+import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
+import { describe, World } from "../../../../src/simulation/world/world.ts";
+import { copyOnDisk } from "../../../support/copy-on-disk.ts";
+import { brokerConfig, type ClusterShape } from "../../cluster/cluster-config.ts";
+import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
+import { STORE_PROPERTIES, SWEPT_MS } from "./uploaded-log.ts";
+
+export const TIERED = {
+  "remote.storage.enable": "true",
+  "local.retention.ms": "1",
+  "retention.ms": "-1",
+};
+export const METADATA = ["raft", "snapshots", "raft-mark"].map((name) => `${LOG_DIR}/${name}`);
+export const WHOLE_DISK = [LOG_DIR];
+
+const WAIT_MS = 60_000;
+
+export class Disaster {
+  readonly world: World;
+  readonly bucket: SimBucket;
+  readonly ids: readonly number[];
+  /** The acknowledged and committed values of each topic's partition 0, by offset. */
+  readonly ledger = new Map<string, Map<number, string>>();
+  readonly #cluster: SimCluster;
+  readonly #shape: ClusterShape;
+  #valuesCount = 0;
+  #clientsCount = 0;
+
+  private constructor(seed: number, brokersCount: number) {
+    const properties = new Map(
+      Object.entries({
+        ...STORE_PROPERTIES,
+        "transaction.state.log.num.partitions": "1",
+        "transaction.state.log.replication.factor": `${brokersCount}`,
+      }),
+    );
+    const sizes = { brokersCount, votersCount: brokersCount, snapshotBytes: 20 * 1024 * 1024 };
+    this.#shape = { ...sizes, properties, retentionCheckMs: 300 };
+    this.world = new World(seed);
+    this.#cluster = new SimCluster(this.world, (id) => brokerConfig(id, this.#shape));
+    this.bucket = SimBucket.at(this.world, brokerConfig(1, this.#shape).remote!.location.url);
+    this.ids = Array.from({ length: brokersCount }, () => this.#cluster.addBroker().id);
+    for (const { node } of this.#cluster.brokers) {
+      node.onLog = (line) => this.world.note(JSON.stringify(line));
+    }
+  }
+
+  static async play(
+    { seed = 1, brokers = 1 }: { readonly seed?: number; readonly brokers?: number },
+    story: (disaster: Disaster) => Promise<void>,
+  ): Promise<SimulationResult> {
+    const disaster = new Disaster(seed, brokers);
+    const { world } = disaster;
+    try {
+      await disaster.start(...disaster.ids);
+      await story(disaster);
+    } catch (thrown) {
+      if (world.failure === undefined)
+        world.fail("tiered records outlive a disaster", describe(thrown));
+    }
+    const { failure, traceHash, nowMs: virtualMs, eventsCount, timeline } = world;
+    const counts = { eventsCount, acknowledgedCount: disaster.#valuesCount, faultsCount: 1 };
+    const failed = failure && { invariant: failure.invariant, message: failure.message };
+    return { seed, traceHash, virtualMs, ...counts, failure: failed, timeline };
+  }
+
+  expect(what: string, actual: unknown, expected: unknown): void {
+    const [found, wanted] = [actual, expected].map((value) => JSON.stringify(value));
+    if (found !== wanted) throw new Error(`${what}: ${found}, expected ${wanted}`);
+  }
+
+  async until(what: string, condition: () => boolean): Promise<void> {
+    this.expect(what, await this.world.runUntil(condition, WAIT_MS), true);
+  }
+
+  async start(...ids: readonly number[]): Promise<void> {
+    const cluster = this.#cluster;
+    const brokers = ids.map((id) => cluster.broker(id));
+    for (const broker of brokers) cluster.start(broker);
+    await this.until("the brokers are ready", () => brokers.every((one) => cluster.isReady(one)));
+  }
+
+  kill(...ids: readonly number[]): void {
+    for (const id of ids) this.#cluster.kill(this.#cluster.broker(id), "crash");
+  }
+
+  lose(...ids: readonly number[]): void {
+    this.kill(...ids);
+    for (const id of ids) this.#cluster.wipe(this.#cluster.broker(id));
+  }
+
+  /** Restarts the cluster around the copy. */
+  async copyDisks(): Promise<void> {
+    await this.#copy(WHOLE_DISK, "", "/copy");
+    await this.start(...this.ids);
+  }
+
+  /** Leaves the brokers down. */
+  rollBack(paths: readonly string[]): Promise<void> {
+    return this.#copy(paths, "/copy", "");
+  }
+
+  /** On broker 1, which is then started. */
+  async recover(): Promise<RecoveryPlan> {
+    const plan = await this.#onMachine(this.#cluster.broker(1).node, async (ports) => {
+      const planned = await planRecovery(ports, brokerConfig(1, this.#shape));
+      await executeRecovery(ports, planned);
+      return planned;
+    });
+    await this.start(1);
+    return plan;
+  }
+
+  admin<Result>(work: (admin: Admin) => Promise<Result>): Promise<Result> {
+    return this.#asClient((options) => work(new Admin(options)));
+  }
+
+  async create(name: string, configs: Readonly<Record<string, string>> = TIERED): Promise<void> {
+    const assignment = [this.ids.toReversed()];
+    await this.admin((admin) => admin.createTopics([{ name, assignment, configs }]));
+    this.ledger.set(name, new Map());
+  }
+
+  async configure(name: string, configs: Readonly<Record<string, string>>): Promise<void> {
+    const changes = Object.entries(configs).map(([key, value]) => ({
+      key,
+      operation: "set" as const,
+      value,
+    }));
+    await this.admin((admin) => admin.alterConfigs([{ type: "topic", name, changes }]));
+  }
+
+  async write(topic: string, count: number, transaction?: "commit" | "abort"): Promise<void> {
+    const sendAll = async (sender: Pick<Producer, "send">): Promise<void> => {
+      for (let left = count; left > 0; left--) {
+        const value = `record ${this.#valuesCount++}`;
+        const { offset } = await sender.send({ topic, partition: 0, value });
+        this.expect(`offset ${offset} was free`, this.ledger.get(topic)!.has(offset), false);
+        if (transaction !== "abort") this.ledger.get(topic)!.set(offset, value);
+      }
+    };
+    const aborted = new Error("aborted on purpose");
+    await this.#asClient(async (options) => {
+      if (transaction === undefined) return await sendAll(new Producer(options));
+      const done = new Producer({ ...options, transactionalId: "writer" }).transaction(
+        async (one) => {
+          await sendAll(one);
+          if (transaction === "abort") throw aborted;
+        },
+      );
+      await done.catch((thrown: unknown) =>
+        thrown === aborted ? undefined : Promise.reject(thrown),
+      );
+    });
+  }
+
+  /** Writes records, and waits until they are in the store and have had time to leave the disks. */
+  async tier(topic: string, count = 4): Promise<void> {
+    await this.write(topic, count);
+    const last = Math.max(...this.ledger.get(topic)!.keys());
+    await this.until(`${topic} is uploaded`, () => this.tieredEnd(topic) > last);
+    await this.world.runFor(1_000);
+  }
+
+  tieredEnd(topic: string): number {
+    const images = this.#cluster.brokers.flatMap(({ running }) => running?.api.image() ?? []);
+    const endIn = (image: MetadataImage): number =>
+      remoteLogOf(image, topicByName(image, topic)?.id ?? "", 0)?.endOffset ?? 0;
+    return Math.max(0, ...images.map(endIn));
+  }
+
+  /** Takes records out of the ledger. */
+  forget(topic: string, isGone: (offset: number) => boolean): void {
+    const values = this.ledger.get(topic)!;
+    for (const offset of values.keys()) if (isGone(offset)) values.delete(offset);
+  }
+
+  /** A `read_committed` consumer must get exactly the ledger. */
+  async expectLedger(topic: string): Promise<void> {
+    const wanted = [...this.ledger.get(topic)!];
+    const read: [number, string][] = [];
+    await this.#asClient(async (options) => {
+      const consumer = new Consumer({ ...options, isolationLevel: "read_committed" });
+      await consumer.assign([{ topic, partition: 0, offset: "beginning" }]);
+      for await (const { offset, value } of consumer) {
+        read.push([offset, text(value!)]);
+        if (offset >= wanted.at(-1)![0]) break;
+      }
+    });
+    this.expect(`the records of ${topic}`, read, wanted);
+  }
+
+  keys(part: string): string[] {
+    return [...this.bucket.objects.keys()].filter((key) => key.includes(part));
+  }
+
+  remove(keys: readonly string[]): void {
+    for (const key of keys) this.bucket.objects.delete(key);
+  }
+
+  async sweep(): Promise<void> {
+    await this.world.runFor(SWEPT_MS);
+  }
+
+  async #copy(paths: readonly string[], from: string, to: string): Promise<void> {
+    this.kill(...this.ids);
+    for (const { node } of this.#cluster.brokers) {
+      await this.#onMachine(node, async (ports) => {
+        for (const path of paths) await copyOnDisk({ node, ports }, from + path, to + path);
+      });
+    }
+  }
+
+  #asClient<Result>(work: (options: ClientOptions) => Promise<Result>): Promise<Result> {
+    const name = `client-${this.#clientsCount++}`;
+    const node = new SimNode({ world: this.world, name, prng: this.world.prng.fork(name) });
+    this.#cluster.network.attach(node);
+    return this.#onMachine(node, (ports) =>
+      work({ bootstrapServers: bootstrapServers(this.#shape), environment: simEnvironment(ports) }),
+    );
+  }
+
+  async #onMachine<Result>(
+    node: SimNode,
+    work: (ports: Ports) => Promise<Result>,
+  ): Promise<Result> {
+    const { ports } = createIncarnation(node, this.#cluster.network, this.bucket);
+    const result = await this.world.settle(work(ports), WAIT_MS);
+    node.exit();
+    return result;
+  }
+}

@@ -1,0 +1,234 @@
+/** Tiered topics in a cluster whose metadata is older than its object store. */
+import { Prng } from "../../../../src/core/base/prng.ts";
+import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
+import type { Scenario } from "../scenario.ts";
+import { Disaster, METADATA, TIERED, WHOLE_DISK } from "./disaster.ts";
+
+const TOPIC = "orders";
+
+/** The story begins with four tiered records. */
+function disaster(
+  name: string,
+  title: string,
+  brokers: number,
+  story: (it: Disaster) => Promise<void>,
+): Scenario {
+  const told = async (it: Disaster): Promise<void> => {
+    await it.create(TOPIC);
+    await it.tier(TOPIC);
+    await story(it);
+  };
+  return { name, title, run: () => Disaster.play({ brokers }, told) };
+}
+
+/** The topics take and tier more records, and lose none to the runbook's step and a sweep. */
+async function goesOn(it: Disaster, topics: readonly string[] = [TOPIC]): Promise<void> {
+  for (const topic of topics) await it.tier(topic);
+  it.remove(it.keys("/tokens/"));
+  await it.sweep();
+  for (const topic of topics) await it.expectLedger(topic);
+}
+
+async function deleteBefore(it: Disaster, beforeOffset: number): Promise<void> {
+  await it.admin((admin) => admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset }]));
+  it.forget(TOPIC, (offset) => offset < beforeOffset);
+}
+
+function outage(it: Disaster, durationMs: number): void {
+  it.bucket.faults = { failPercent: 100 };
+  it.world.schedule(durationMs, "the store returns", () => it.bucket.heal());
+}
+
+function expectStored(it: Disaster, keys: readonly string[]): void {
+  it.expect(
+    "deleted objects",
+    keys.filter((key) => !it.bucket.objects.has(key)),
+    [],
+  );
+}
+
+export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
+  disaster(
+    "recover-lagging-survivor",
+    "the survivor has missed uploads, a deletion and a sweep: it serves what the lost brokers tiered",
+    3,
+    async (it) => {
+      it.kill(1);
+      await it.write(TOPIC, 2);
+      await it.tier(TOPIC);
+      await deleteBefore(it, 1);
+      await it.sweep();
+      it.lose(2, 3);
+      const { tiered } = await it.recover();
+      const found = { knownEndOffset: 4, startOffset: 1, endOffset: 10, hasMissingObjects: false };
+      it.expect("the plan", tiered.partitions, [{ topic: TOPIC, partition: 0, ...found }]);
+      await it.expectLedger(TOPIC);
+      await it.start(2, 3);
+      await it.sweep();
+      it.expect("the sweep runs", [it.keys(".manifest").length, it.keys("/kept/")], [1, []]);
+      it.kill(1);
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "recover-old-metadata",
+    "topics were created, tiered and given a longer retention after the metadata was copied: all return",
+    1,
+    async (it) => {
+      await it.create("later-tiered", {});
+      await it.create("longer", { ...TIERED, "retention.ms": "5000" });
+      await it.create("reused");
+      await it.copyDisks();
+      await it.configure("later-tiered", TIERED);
+      await it.configure("longer", { "retention.ms": "-1" });
+      await it.admin((admin) => admin.deleteTopics(["reused"]));
+      for (const topic of ["new", "reused"]) await it.create(topic);
+      for (const topic of it.ledger.keys()) await it.tier(topic);
+      await it.write("reused", 1);
+      await it.rollBack(METADATA);
+      await it.recover();
+      it.ledger.set("reused-recovered-1", it.ledger.get("reused")!).delete("reused");
+      await it.expectLedger("reused-recovered-1");
+      it.kill(1);
+      await it.start(1);
+      await goesOn(it, [...it.ledger.keys()]);
+      it.expect("the notes", it.keys("/kept/"), []);
+    },
+  ),
+  disaster(
+    "recover-while-the-store-is-down",
+    "a recovered partition takes no write until the store has said where its log ends",
+    1,
+    async (it) => {
+      await it.copyDisks();
+      await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
+      outage(it, 15_000);
+      it.expect("the plan has an error", (await it.recover()).tiered.error !== null, true);
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "disks-rolled-back",
+    "old disks start without a recovery: known topics go on, and a later recovery finds the other one",
+    1,
+    async (it) => {
+      await it.copyDisks();
+      await it.create("new");
+      await it.tier(TOPIC);
+      it.kill(1);
+      await it.start(1);
+      for (const topic of it.ledger.keys()) await it.tier(topic);
+      await it.rollBack(WHOLE_DISK);
+      await it.start(1);
+      await goesOn(it);
+      it.kill(1);
+      await it.recover();
+      await it.admin((admin) => admin.electLeaders({ type: "unclean" }));
+      await goesOn(it, [TOPIC, "new"]);
+    },
+  ),
+  disaster(
+    "writes-after-a-rollback",
+    "old disks take writes while the store is down: those stay, and the objects of the same offsets are kept",
+    1,
+    async (it) => {
+      await it.copyDisks();
+      await it.tier(TOPIC);
+      await it.sweep();
+      await it.rollBack(WHOLE_DISK);
+      const objects = it.keys(".log");
+      outage(it, 10_000);
+      await it.start(1);
+      it.forget(TOPIC, (offset) => offset >= 4);
+      await it.write(TOPIC, 2);
+      it.kill(1);
+      await it.world.runFor(10_000);
+      await it.start(1);
+      await goesOn(it);
+      expectStored(it, objects);
+      it.remove(it.keys("/kept/"));
+      await it.sweep();
+      it.expect("the note kept them", it.bucket.objects.has(objects.at(-1)!), false);
+    },
+  ),
+  disaster(
+    "lost-manifest",
+    "all manifests of a running partition are lost: its leader makes one from the log objects",
+    1,
+    async (it) => {
+      await it.write(TOPIC, 5, "abort");
+      await it.write(TOPIC, 5, "commit");
+      await it.tier(TOPIC);
+      it.remove(it.keys(".manifest"));
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "recover-without-objects",
+    "the store lacks the tiered records: the plan says so, and tiering goes on once they are deleted",
+    1,
+    async (it) => {
+      it.kill(1);
+      it.remove(it.keys("/data/"));
+      const [partition] = (await it.recover()).tiered.partitions;
+      it.expect("objects are missing", partition?.hasMissingObjects, true);
+      await it.write(TOPIC, 1);
+      await deleteBefore(it, 4);
+      await goesOn(it);
+    },
+  ),
+];
+
+/** A random history, which ends at a random moment in one of the ways in which metadata goes back. */
+export function randomDisaster(seed: number): Promise<SimulationResult> {
+  const prng = new Prng(seed);
+  const kind = prng.pick(["survivor", "metadata", "disk", "rollback"] as const);
+  const brokers = kind === "survivor" ? 3 : prng.pick([1, 3]);
+  const history = async (it: Disaster, running: readonly number[]): Promise<void> => {
+    const restart = async (id: number): Promise<void> => {
+      it.kill(id);
+      await it.start(id);
+    };
+    const steps = [
+      () => it.write(TOPIC, prng.between(1, 9)),
+      () => it.write(TOPIC, prng.between(1, 9), prng.pick(["commit", "abort"] as const)),
+      () => it.tier(TOPIC),
+      () => it.sweep(),
+      () => restart(prng.pick(running)),
+    ];
+    for (let left = prng.between(0, 5); left > 0; left--) await prng.pick(steps)();
+  };
+  return Disaster.play({ seed, brokers }, async (it) => {
+    const others = it.ids.slice(1);
+    await it.create(TOPIC, { ...TIERED, "local.retention.ms": prng.pick(["1", "3000"]) });
+    await it.write(TOPIC, 1, "commit");
+    await history(it, it.ids);
+    await it.world.runFor(1_000);
+    if (kind === "survivor") it.kill(1);
+    else await it.copyDisks();
+    await history(it, kind === "survivor" ? others : it.ids);
+    await it.tier(TOPIC);
+    await it.write(TOPIC, prng.between(1, 9));
+    await it.world.runFor(prng.between(0, 200));
+    const tieredEnd = it.tieredEnd(TOPIC);
+    if (kind !== "survivor") await it.rollBack(kind === "metadata" ? METADATA : WHOLE_DISK);
+    if (kind === "rollback") await it.start(...it.ids);
+    else {
+      it.lose(...others);
+      it.bucket.faults = { failPercent: prng.pick([0, 0, 100]) };
+      await it.recover();
+      it.bucket.faults = { failPercent: 10, lostAnswerPercent: 10, delayMs: 20 };
+      await it.world.runFor(prng.between(0, 3_000));
+      it.kill(1);
+      await it.start(...it.ids);
+      it.bucket.heal();
+    }
+    await it.world.runFor(5_000);
+    const [end] = await it.admin((admin) =>
+      admin.listOffsets([{ topic: TOPIC, partition: 0, offset: "end" }]),
+    );
+    it.forget(TOPIC, (offset) => offset >= Math.max(tieredEnd, end!.offset));
+    await goesOn(it);
+  });
+}

@@ -225,6 +225,15 @@ groups:
           summary: "Another cluster with the id of {{ $labels.cluster }} has written to its object store"
           description: Nothing is deleted from the store, so it keeps growing.
           runbook: docs/runbook.md#ottlastoresharedwithclone
+      - alert: OttlaObjectsUnaccountedFor
+        expr: ottla_remote_kept_notes > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The object store of {{ $labels.cluster }} has records that its metadata does not account for"
+          description: They are neither served nor deleted.
+          runbook: docs/runbook.md#ottlaobjectsunaccountedfor
 
   - name: ottla-consumers
     rules:

@@ -546,6 +546,30 @@ tests:
       - eval_time: 15m
         alertname: OttlaStoreSharedWithClone
         exp_alerts: []
+  - name: "the store has objects that the metadata does not account for"
+    interval: 1m
+    input_series:
+      - series: 'ottla_remote_kept_notes{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 1x10 0x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaObjectsUnaccountedFor
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: OttlaObjectsUnaccountedFor
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "The object store of ottla has records that its metadata does not account for"
+              description: "They are neither served nor deleted."
+              runbook: "docs/runbook.md#ottlaobjectsunaccountedfor"
+      - eval_time: 15m
+        alertname: OttlaObjectsUnaccountedFor
+        exp_alerts: []
   - name: "growing lag alerts; large but shrinking lag and small lag do not"
     interval: 15s
     input_series:

@@ -54,11 +54,3 @@ export function damagedObject(key: string, reason: string): OttlaError {
 export function missingObject(key: string): OttlaError {
   return new OttlaError("REMOTE_OBJECT_DAMAGED", `object ${key} is missing`);
 }
-
-/** Resolves with undefined if the read finds an object missing or damaged. */
-export function unlessDamaged<Value>(read: Promise<Value>): Promise<Value | undefined> {
-  return read.catch((thrown: unknown) => {
-    if (thrown instanceof OttlaError && thrown.code === "REMOTE_OBJECT_DAMAGED") return undefined;
-    throw thrown;
-  });
-}

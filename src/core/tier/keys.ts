@@ -58,6 +58,16 @@ export function dayOf(wallMs: number): string {
   return new Date(wallMs).toISOString().slice(0, 10);
 }
 
+/** The time in a token tells a restarted cluster when it last ran. */
+export function tokenName(createdMs: number, random: Uint8Array): string {
+  return `${Math.floor(createdMs)}-${hex(random)}`;
+}
+
+/** 0 for a token of release 0.3.0. */
+export function timeOfToken(token: string): number {
+  return Number(/^(\d+)-[0-9a-f]{16}$/.exec(token)?.[1] ?? 0);
+}
+
 export function tokensFolder(clusterId: ClusterId): string {
   return `${clusterId}/tokens/`;
 }

@@ -10,6 +10,7 @@ import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import type { Mutant } from "./mutant.ts";
+import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...UPLOAD_MUTANTS,
   ...TIERED_READ_MUTANTS,
+  ...OLDER_METADATA_MUTANTS,
   ...RESTORE_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,

@@ -7,8 +7,7 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { LeaderEpoch } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
-import { unlessDamaged } from "../../../core/tier/document.ts";
-import { type Origin, objectName } from "../../../core/tier/keys.ts";
+import { type Origin, objectName, timeOfToken } from "../../../core/tier/keys.ts";
 import {
   lastEpochOf,
   lastSharedOffset,
@@ -21,6 +20,7 @@ import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { keepObjects, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
 import { type FolderObject, listPartition } from "./partition-folder.ts";
 import { canReadManifest, findStoredLog } from "./stored-log.ts";
@@ -31,6 +31,9 @@ export interface RejoinContext {
   readonly watch: ImageWatch;
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  /** When this broker started. */
+  readonly startedMs: number;
+  readonly taskIntervalMs: number;
   /** Resolves with the leader epoch after the step. */
   readonly send: (step: RejoinStep) => Promise<LeaderEpoch>;
   /** Whether the replica has neither followed a leader nor taken a write since the broker started. */
@@ -41,6 +44,10 @@ export interface RejoinContext {
 
 /** Each epoch costs a metadata record. Only a recovery that this cluster lacks explains a longer way. */
 const EPOCHS_BEHIND_MAX = 50_000;
+/** How far the store's clock may be behind the controller's. */
+const CLOCK_MARGIN_MS = 5_000;
+/** A running cluster never leaves this many task intervals between two tokens. */
+const PAUSE_INTERVALS = 10;
 
 /** Resolves with the leader epoch in which the broker may upload. Rejects if it is not the leader. */
 export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promise<LeaderEpoch> {
@@ -64,7 +71,8 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
   const committed = committedNow();
-  const sinceStart = context.isIdleSinceStart() ? "start" : undefined;
+  const isRolledBack = context.isIdleSinceStart() && !isOfClone(context, folder, stored);
+  const sinceStart = isRolledBack ? "start" : undefined;
   const idleSince = isRecovered ? "recovery" : sinceStart;
   const isSameBatch = stored && (await compareLastBatch(context, stored));
   const next =
@@ -99,6 +107,25 @@ async function isStoreNewer(
   if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
     return true;
   return !(await isSoleOwner(bucket, watch.image));
+}
+
+/** Records that reached the store while this cluster ran, and that it never had, are a clone's. */
+function isOfClone(
+  { log, startedMs, taskIntervalMs, watch }: RejoinContext,
+  folder: readonly FolderObject[],
+  stored: StoredLog | undefined,
+): boolean {
+  const first = stored?.objects.find(({ endOffset }) => endOffset > log.logEndOffset);
+  const storedMs = folder.find(({ name }) => name === first?.name)?.modifiedMs ?? startedMs;
+  const times = watch.image().remoteTokens.map(timeOfToken);
+  const [before, after] = [
+    times.findLast((ms) => ms <= storedMs),
+    times.find((ms) => ms > storedMs),
+  ];
+  // After a rollback, the other brokers may have run for a while before this one started.
+  if (before !== undefined && (after ?? 0) - before > PAUSE_INTERVALS * taskIntervalMs)
+    return false;
+  return times.some((ranMs) => storedMs + CLOCK_MARGIN_MS < ranMs && ranMs < startedMs);
 }
 
 async function raiseEpoch(

@@ -18,7 +18,7 @@ import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
 import { type RejoinContext, rejoin } from "./rejoin.ts";
 
-export interface RejoinerOptions extends Pick<RejoinContext, "send" | "watch"> {
+export interface RejoinerOptions extends Pick<RejoinContext, "send" | "taskIntervalMs" | "watch"> {
   readonly bucket: () => Bucket;
 }
 
@@ -43,6 +43,7 @@ const WARN_EVERY_MS = 60_000;
 export class Rejoiner {
   readonly #ports: Ports;
   readonly #options: RejoinerOptions;
+  readonly #startedMs: number;
   readonly #checks = new WeakMap<PartitionLog, Check>();
   readonly #turns = new StoreTurns();
   readonly #abort = new AbortController();
@@ -51,6 +52,7 @@ export class Rejoiner {
   constructor(ports: Ports, options: RejoinerOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#startedMs = ports.clock.wallMs();
   }
 
   /** If it returns false, it calls `replica.retry` later. */
@@ -115,13 +117,18 @@ export class Rejoiner {
 
   #run(check: Check): Promise<void> {
     const compare = async (): Promise<void> => {
-      const { bucket, send, watch } = this.#options;
+      const { bucket, ...options } = this.#options;
       const { log, name, leaderEpoch } = check.replica;
       const isIdleSinceStart = (): boolean => isCold(check) && log.logEndOffset === check.firstEnd;
       const hold = (): void => {
         check.isHeld = true;
       };
-      const shared = { ports: this.#ports, bucket: bucket(), send, watch };
+      const shared = {
+        ...options,
+        ports: this.#ports,
+        bucket: bucket(),
+        startedMs: this.#startedMs,
+      };
       check.checkedEpoch = await rejoin(
         { ...shared, log, name, isIdleSinceStart, hold },
         leaderEpoch,

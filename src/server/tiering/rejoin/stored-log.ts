@@ -2,11 +2,11 @@
 import type { RemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { NONE, type TopicPartition } from "../../../core/model/ids.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
-import { unlessDamaged } from "../../../core/tier/document.ts";
 import { compareOrigins, originOf } from "../../../core/tier/keys.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import { decidedCount, lastEpochOf, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
 import type { Bucket } from "../bucket.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import type { FolderObject } from "./partition-folder.ts";
 import { readUnlistedObject, type UnlistedObject } from "./unlisted-object.ts";
 

@@ -6,10 +6,10 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import { type PartitionIndex, type TopicId, uuidFrom } from "../../../core/model/ids.ts";
 import { type CatalogTopic, shortfallOf } from "../../../core/tier/catalog.ts";
-import { unlessDamaged } from "../../../core/tier/document.ts";
 import { dayOf, forksFolder, keptFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import type { ForeignTokens } from "./tokens.ts";
 
 export interface KeptNote {

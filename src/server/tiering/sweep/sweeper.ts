@@ -6,10 +6,10 @@
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { type TopicId, uuidFrom } from "../../../core/model/ids.ts";
+import type { TopicId } from "../../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { catalogTopics } from "../../../core/tier/catalog.ts";
-import { dataFolder, keptFolder, tokensFolder } from "../../../core/tier/keys.ts";
+import { dataFolder, keptFolder, tokenName, tokensFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
 import type { Bucket } from "../bucket.ts";
@@ -147,7 +147,7 @@ export class Sweeper {
     const { watch, addToken, properties } = this.#options;
     const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
     const stored = await storedTokens(bucket);
-    const token = uuidFrom(this.#ports.random.bytes(16));
+    const token = tokenName(this.#ports.clock.wallMs(), this.#ports.random.bytes(8));
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);

@@ -7,10 +7,10 @@
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import type { Catalog, CatalogTopic } from "../../../core/tier/catalog.ts";
-import { unlessDamaged } from "../../../core/tier/document.ts";
 import { tokensFolder } from "../../../core/tier/keys.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 
 /** What the catalogs in the tokens of other clusters say. */
 export interface ForeignTokens {

@@ -1,5 +1,7 @@
 /** Tiered topics in a cluster whose metadata is older than its object store. */
+
 import { Prng } from "../../../../src/core/base/prng.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
 import type { Scenario } from "../scenario.ts";
 import { Disaster, METADATA, TIERED, WHOLE_DISK } from "./disaster.ts";
@@ -120,7 +122,10 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.start(1);
       for (const topic of it.ledger.keys()) await it.tier(topic);
       await it.rollBack(WHOLE_DISK);
+      it.bucket.faults = { delayMs: 100 };
       await it.start(1);
+      for (let left = 2; left > 0; left--) await it.write(TOPIC, 1);
+      it.bucket.heal();
       await goesOn(it);
       it.kill(1);
       await it.recover();
@@ -150,6 +155,31 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       it.remove(it.keys("/kept/"));
       await it.sweep();
       it.expect("the note kept them", it.bucket.objects.has(objects.at(-1)!), false);
+    },
+  ),
+  disaster(
+    "restart-beside-a-clone",
+    "a clone has tiered records of its own while the original ran: the original never serves them",
+    1,
+    async (it) => {
+      await it.copyDisks();
+      const before = new Map(it.bucket.objects);
+      await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
+      const cloned = new Map(it.bucket.objects);
+      it.bucket.objects.clear();
+      for (const [key, object] of before) it.bucket.objects.set(key, object);
+      await it.start(1);
+      it.forget(TOPIC, (offset) => offset >= 4);
+      await it.expectLedger(TOPIC);
+      await it.world.runFor(1_000);
+      for (const [key, { bytes }] of cloned) {
+        if (!before.has(key)) it.bucket.change(key, bytes, "clone", WALL_EPOCH_MS + it.world.nowMs);
+      }
+      await it.sweep();
+      it.kill(1);
+      await it.start(1);
+      await goesOn(it);
     },
   ),
   disaster(

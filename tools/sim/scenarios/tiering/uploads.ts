@@ -231,10 +231,12 @@ const clonedCluster = scenario(
       joinBuckets(log.bucket, cloneLog.bucket);
       const alarms = [script, clone].map(twinAlarmsOf);
       clone.kill(CONTROLLER, A, B, C);
-      await log.write(9, { pauseMs: 100 });
-      await log.untilUploaded();
       clone.start(CONTROLLER, A, B, C);
       await clone.untilAtRest();
+      // A clone that found newer objects at its start would take them over, as after a rollback.
+      await cloneLog.write(1, { label: "cloned" });
+      await log.write(9, { pauseMs: 100 });
+      await log.untilUploaded();
       await cloneLog.write(9, { label: "cloned" });
       await cloneLog.untilUploaded();
       await clone.wait(SWEPT_MS);

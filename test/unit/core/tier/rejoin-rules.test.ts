@@ -1,0 +1,64 @@
+import { describe, expect, test } from "vitest";
+import { LeaderEpochs } from "../../../../src/core/replica/leader-epochs.ts";
+import { decidedCount, planRejoin } from "../../../../src/core/tier/rejoin-rules.ts";
+
+const localLog = (logStartOffset, logEndOffset, epoch = 2) => ({
+  logStartOffset,
+  logEndOffset,
+  epochs: new LeaderEpochs([{ epoch, startOffset: logStartOffset }]),
+});
+const FACTS = {
+  committed: { tiered: true, startOffset: 0, endOffset: 10 },
+  hasManifest: true,
+  stored: {
+    objects: [0, 10, 20].map((baseOffset) => ({ baseOffset, endOffset: baseOffset + 10 })),
+    epochs: [{ epoch: 2, startOffset: 0 }],
+    startOffset: 0,
+    endOffset: 30,
+  },
+  local: localLog(10, 15),
+  isSameBatch: true,
+  idleSince: "recovery",
+};
+
+test.each([
+  ["a survivor that is behind", {}, [0, 30]],
+  [
+    "a survivor with an uncommitted tail",
+    { isSameBatch: false, local: localLog(10, 15, 1) },
+    [0, 30],
+  ],
+  [
+    "a survivor of an unclean election",
+    { isSameBatch: false, local: localLog(10, 15, 3) },
+    undefined,
+  ],
+  ["a leader that has taken writes", { idleSince: undefined }, undefined],
+  ["one whose manifest is gone", { idleSince: undefined, hasManifest: false }, [0, 10]],
+  ["one with a gap below its log", { idleSince: undefined, local: localLog(15, 40) }, [0, 20]],
+  ["a first upload after a deletion", { idleSince: "start", committed: undefined }, [10, 30]],
+  [
+    "a store that lacks records",
+    { committed: { tiered: true, startOffset: 0, endOffset: 40 }, local: localLog(40, 45) },
+    undefined,
+  ],
+])("what is taken from the store: %s", (_, change, range) => {
+  const next = planRejoin({ ...FACTS, ...change });
+  expect(next && [next.startOffset, next.endOffset]).toEqual(range);
+});
+
+describe("unlisted objects", () => {
+  const open = [{ producerId: 7, transactionStart: 3 }];
+  const abort = [{ producerId: 7, firstOffset: 3 }];
+  const footer = (producers = [], aborted = []) => ({ producers, aborted });
+
+  test("are taken once the outcome of their transactions is known", () => {
+    expect(decidedCount([footer(), footer(open), footer(open)])).toBe(1);
+    expect(decidedCount([footer(open), footer(open), footer()])).toBe(3);
+    expect(decidedCount([footer(open, abort)])).toBe(1);
+  });
+
+  test("are not taken if their footer lacks a later abort", () => {
+    expect(decidedCount([footer(), footer(open), footer([], abort), footer()])).toBe(1);
+  });
+});

@@ -18,10 +18,9 @@ export function isSettled(image: MetadataImage, at: TopicPartition, name: string
   if (topic === undefined) return true;
   const state = topic.partitions[at.partition];
   if (state === undefined || origin.leaderEpoch > state.leaderEpoch) return false;
-  // If the metadata has gone back in time, the leader has yet to find these.
-  if (isTieredTopic(image, topic.name) && origin.revision > remoteRevisionOf(image, at))
-    return false;
-  return origin.leaderEpoch < state.leaderEpoch || origin.revision <= remoteRevisionOf(image, at);
+  if (origin.revision <= remoteRevisionOf(image, at)) return true;
+  // If the metadata has gone back in time, a tiered partition's leader has yet to find the object.
+  return origin.leaderEpoch < state.leaderEpoch && !isTieredTopic(image, topic.name);
 }
 
 /**

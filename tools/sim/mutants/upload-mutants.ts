@@ -21,8 +21,8 @@ export const UPLOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "sweep-keeps-objects-of-ended-epochs",
     file: "src/core/tier/sweep-rules.ts",
-    find: "origin.leaderEpoch < state.leaderEpoch || origin.revision",
-    replace: "origin.leaderEpoch === state.leaderEpoch && origin.revision",
+    find: "origin.leaderEpoch > state.leaderEpoch",
+    replace: "origin.leaderEpoch !== state.leaderEpoch",
     scenario: "deposed-uploader",
     seeds: "cluster",
   },

@@ -102,7 +102,8 @@ export class ChunkCache {
   /** Downloads the chunk, unless it is among `chunks`. */
   get(chunks: Chunks, place: ChunkPlace, download: Download): Promise<Chunk> {
     const known = chunks.get(place.baseOffset);
-    if (known !== undefined) return known.loaded;
+    // An object that was uploaded again may have other blocks.
+    if (known !== undefined && known.endOffset >= place.endOffset) return known.loaded;
     const chunk = new Chunk(this, chunks, place, download);
     chunks.set(chunk.baseOffset, chunk);
     this.#waiting.add(chunk);

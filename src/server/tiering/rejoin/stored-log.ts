@@ -73,13 +73,12 @@ async function extend(
   const byOffset = new Map(logs.map((one) => [one.offset, one]));
   const found: UnlistedObject[] = [];
   let epoch = lastEpochOf(base);
-  let before = originOf(base.objects.at(-1)?.name ?? "") ?? { leaderEpoch: NONE, revision: 0 };
+  const before = originOf(base.objects.at(-1)?.name ?? "") ?? { leaderEpoch: NONE, revision: 0 };
   for (let next = byOffset.get(base.endOffset); next && compareOrigins(next, before) >= 0; ) {
     const object = await unlessDamaged(readUnlistedObject(bucket, at, next, epoch));
     if (object === undefined || (object.epochs[0]?.epoch ?? epoch) < epoch) break;
     found.push({ ...object, footer: { ...object.footer, blocks: [] } });
     epoch = object.epochs.at(-1)?.epoch ?? epoch;
-    before = next;
     next = byOffset.get(object.entry.endOffset);
   }
   const added = found.slice(0, decidedCount(found.map(({ footer }) => footer)));

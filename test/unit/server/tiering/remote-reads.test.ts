@@ -140,3 +140,16 @@ test("the cache stays within its limit, and an unread chunk delays others only f
   cache.drop(chunks);
   expect(cache.heldBytes).toBe(0);
 });
+
+test("a cached chunk does not stand in for a longer one of an object that was uploaded again", async () => {
+  memory = createMemoryPorts();
+  const cache = new ChunkCache(memory.ports);
+  const chunks: Chunks = new Map();
+  const get = (endOffset: number) => {
+    const place = { baseOffset: 0, endOffset, sizeBytes: MIB, aborted: new AbortedIndex([]) };
+    return cache.get(chunks, place as ChunkPlace, async () => [makeBatch({ baseOffset: 0 })]);
+  };
+  await get(1);
+  expect((await get(2)).endOffset).toBe(2);
+  cache.drop(chunks);
+});

@@ -11,6 +11,9 @@ import type { ClusterId, LeaderEpoch, Offset, TopicPartition } from "../model/id
 
 export type PartitionObjectKind = "log" | "page" | "manifest";
 
+/** An empty object with this suffix says that the object before the suffix is corrupt. */
+export const DAMAGE_MARK = ".damaged";
+
 export function dataFolder(clusterId: ClusterId): string {
   return `${clusterId}/data/`;
 }

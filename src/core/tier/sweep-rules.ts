@@ -4,7 +4,7 @@ import type { MetadataImage } from "../metadata/image.ts";
 import { remoteRevisionOf } from "../metadata/remote-logs.ts";
 import { isTieredTopic } from "../metadata/remote-settings.ts";
 import type { TopicPartition } from "../model/ids.ts";
-import { compareOrigins, type Origin, originOf } from "./keys.ts";
+import { compareOrigins, DAMAGE_MARK, type Origin, originOf } from "./keys.ts";
 
 /**
  * Whether the object can no longer become part of a remote log, if the image's does not have it. Its
@@ -41,6 +41,14 @@ export function manifestsToRead(
     if (at < sorted.length) needed.add(sorted[at]!.name);
   }
   return [...needed];
+}
+
+/** The damage marks among a folder's names whose objects are gone. */
+export function strayMarks(names: ReadonlySet<string>): string[] {
+  return [...names].filter((name) => {
+    const object = name.slice(0, -DAMAGE_MARK.length);
+    return name.endsWith(DAMAGE_MARK) && originOf(object) !== undefined && !names.has(object);
+  });
 }
 
 function byOrigin(names: Iterable<string>): { name: string; origin: Origin }[] {

@@ -5,7 +5,7 @@ import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { partitionKey, type TopicId, type TopicPartition } from "../../../core/model/ids.ts";
 import { dataFolder, partitionFolder, timeOfPointId } from "../../../core/tier/keys.ts";
-import { isSettled, manifestsToRead } from "../../../core/tier/sweep-rules.ts";
+import { isSettled, manifestsToRead, strayMarks } from "../../../core/tier/sweep-rules.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
 import { hasForkSince, keptNotes } from "./kept.ts";
@@ -84,8 +84,8 @@ async function sweepPartition(
 ): Promise<void> {
   const folder = partitionFolder(bucket.clusterId, at);
   const garbage = new Set<string>();
-  for await (const { key } of bucket.list(folder)) {
-    const name = key.slice(folder.length);
+  const names = new Set(await bucket.names(folder));
+  for (const name of names) {
     if (!roots.has(name) && !kept.has(name) && isSettled(image, at, name)) garbage.add(name);
   }
   const readPages = new Set<string>();
@@ -113,7 +113,7 @@ async function sweepPartition(
   if (isForked && [...garbage].some((name) => !name.endsWith(".manifest"))) {
     for (const manifest of manifests) await keep(manifest);
   }
-  await inParallel([...garbage].sort(), DELETES_AT_ONCE_COUNT, async (name) => {
+  await inParallel([...garbage, ...strayMarks(names)], DELETES_AT_ONCE_COUNT, async (name) => {
     if (!isStopped()) await remove(folder + name);
   });
 }

@@ -7,7 +7,7 @@ import {
 import { decideCreateTopics } from "../../../../src/core/metadata/decide/topics/create-topics.ts";
 import { type RemoteLogCommit, remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
 import { objectName, type PartitionObjectKind } from "../../../../src/core/tier/keys.ts";
-import { isSettled, manifestsToRead } from "../../../../src/core/tier/sweep-rules.ts";
+import { isSettled, manifestsToRead, strayMarks } from "../../../../src/core/tier/sweep-rules.ts";
 import { MetadataCluster } from "../../../support/metadata-cluster.ts";
 
 /** One partition, led by broker 1 in epoch 0. */
@@ -111,6 +111,11 @@ describe("the sweep", () => {
     expect(isSettled(cluster.image, deleted, named(5, 5))).toBe(true);
     expect(isSettled(cluster.image, deleted, "notes.txt")).toBe(false);
     expect(isSettled(cluster.image, { ...at, partition: 1 }, named(0, 1))).toBe(false);
+  });
+
+  test("deletes a damage mark only after its object", () => {
+    const marks = [named(0, 1), named(0, 2), "notes"].map((name) => `${name}.damaged`);
+    expect(strayMarks(new Set([named(0, 1), ...marks]))).toEqual([marks[1]]);
   });
 
   test("reads, for each object, the first manifest from its commit on", () => {

@@ -104,3 +104,8 @@ test("verify finds a damaged and a missing object, also without the cluster", as
   }
   await expect(admin.verifyBackup({ point: "yesterday" })).rejects.toThrow(/the newest is /);
 });
+
+test("the next backup uploads the damaged and the missing object again", async () => {
+  expect(await admin.createBackup()).toMatchObject({ incomplete: null });
+  expect(await admin.verifyBackup()).toMatchObject({ objectsCount: 6, damaged: [] });
+});

@@ -65,7 +65,8 @@ Examples:
       "verify",
       "read every object of a restore point and check it",
       `
-The exit code is 5 if an object is missing or damaged.
+The exit code is 5 if an object is missing or damaged. A damaged object is marked in the store, and
+the next backup uploads its records again if the brokers have them.
 
 Examples:
   $ ottla backup verify

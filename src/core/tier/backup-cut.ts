@@ -23,9 +23,12 @@ export interface CutPartition extends LedPartition {
   readonly leader: BrokerId;
 }
 
-/** Why an attempt is no consistent cut. `changed` passes by itself, and `unavailable` may last. */
+/**
+ * Why an attempt is no complete and consistent cut. `changed` passes by itself, `unavailable` may last, and
+ * no other attempt brings back what is `lost`.
+ */
 export interface CutProblem {
-  readonly kind: "changed" | "unavailable";
+  readonly kind: "changed" | "unavailable" | "lost";
   readonly text: string;
 }
 
@@ -146,9 +149,42 @@ export function electionProblems(snapshot: MetadataImage, after: MetadataImage):
   return [{ kind: "changed", text: "there was an unclean leader election during the backup" }];
 }
 
+/** A topic that was excluded when the cut began must not look backed up in the point. */
+export function exclusionProblems(
+  excluded: readonly TopicId[],
+  snapshot: MetadataImage,
+): CutProblem[] {
+  return excluded
+    .flatMap((id) => snapshot.topics.get(id) ?? [])
+    .filter(({ name }) => !isExcluded(snapshot, name))
+    .map(({ name }) => ({
+      kind: "changed",
+      text: `backup.enable of ${name} changed during the cut`,
+    }));
+}
+
+/** The topics that the backup began with, and that were deleted before this cut. */
+export function deletedTopicProblems(began: MetadataImage, snapshot: MetadataImage): CutProblem[] {
+  return [...began.topics.values()]
+    .filter(({ id, restoring }) => !snapshot.topics.has(id) && restoring === undefined)
+    .filter(({ name }) => !isExcluded(began, name))
+    .map(deletedTopicProblem);
+}
+
+export function deletedTopicProblem({ name }: TopicImage): CutProblem {
+  return { kind: "lost", text: `topic ${name} was deleted before its upload` };
+}
+
+export function missingProblems(label: string, { missing = [] }: PartitionBackup): CutProblem[] {
+  return missing.map(({ baseOffset, endOffset }) => ({
+    kind: "lost",
+    text: `offsets ${baseOffset} to ${endOffset - 1} of ${label} are missing or damaged in the store`,
+  }));
+}
+
 /** Attempts count from 1. */
 export function verdictOn(problems: readonly CutProblem[], attempt: number): Verdict {
-  if (problems.length === 0) return "store";
+  if (problems.every(({ kind }) => kind === "lost")) return "store";
   const isLasting = problems.some(({ kind }) => kind === "unavailable");
   if (isLasting && attempt >= FIRST_INCOMPLETE_ATTEMPT) return "store";
   return attempt < ATTEMPTS_COUNT ? "retry" : "fail";
@@ -180,12 +216,11 @@ export function earlierBackup(
   return { topicId, partition, startOffset, endOffset, manifest, tail: [], sizeBytes };
 }
 
-/** The cut's metadata without the topics that were being restored, or have been deleted since. */
-export function snapshotToStore(snapshot: MetadataImage, after: MetadataImage): MetadataImage {
+/** The cut's metadata without the topics that were being restored. */
+export function snapshotToStore(snapshot: MetadataImage): MetadataImage {
   const delta = new MetadataDelta(snapshot);
   for (const { id: topicId, restoring } of snapshot.topics.values()) {
-    if (restoring !== undefined || !after.topics.has(topicId))
-      delta.replay({ type: "remove-topic", topicId });
+    if (restoring !== undefined) delta.replay({ type: "remove-topic", topicId });
   }
   const { backups: _backups, ...stored } = delta.apply(snapshot.index, snapshot.term);
   return stored;

@@ -44,7 +44,7 @@ export interface BackupCalls {
   /** Release 0.3.0 answers with INVALID_REQUEST. */
   readonly defaults: { readonly request: null; readonly reply: { readonly topic: TopicDefaults } };
   /**
-   * Pins the records against DeleteRecords until they are uploaded, and returns the log start offsets. Null
+   * Keeps the records on the disk until they are uploaded, and returns the log start offsets. Null
    * for a partition that the broker does not lead. Release 0.3.0 answers with INVALID_REQUEST.
    */
   readonly pin: {

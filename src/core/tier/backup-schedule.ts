@@ -23,13 +23,19 @@ export function isBackupLate(backups: Backups, intervalMs: number, nowMs: number
   return sinceMs === null || nowMs - sinceMs > intervalMs + Math.max(intervalMs, LATE_AFTER_MS);
 }
 
-/** `points` are ordered oldest first. The newest point and the newest complete one never expire. */
+/**
+ * `points` are ordered oldest first. The newest point and the newest complete one never expire. Nor does the
+ * last complete one from before the cluster's first backup: a wiped cluster with this id made it.
+ */
 export function expiredPoints(
   points: readonly PointSummary[],
   retentionMs: number,
   nowMs: number,
+  firstStartedMs = 0,
 ): PointSummary[] {
   if (retentionMs < 0) return [];
   const kept = [points.at(-1), points.findLast(({ incomplete }) => incomplete === null)];
+  const inherited = points.filter(({ createdMs }) => createdMs < Math.floor(firstStartedMs));
+  kept.push(inherited.findLast(({ incomplete }) => incomplete === null));
   return points.filter((point) => !kept.includes(point) && nowMs - point.createdMs > retentionMs);
 }

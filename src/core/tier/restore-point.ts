@@ -29,8 +29,12 @@ export interface PartitionBackup extends TopicPartition {
   readonly manifest: string | null;
   /**
    * The objects that continue the manifest up to `endOffset`. They hold transactions that were open,
-   * so no manifest may list them.
+   * or could not be committed, so no manifest lists them.
    */
   readonly tail: readonly ObjectEntry[];
   readonly sizeBytes: number;
+  /** Offsets that the store had lost, and that the leader could not upload again. */
+  readonly missing?: readonly OffsetRange[] | undefined;
 }
+
+export type OffsetRange = Pick<ObjectEntry, "baseOffset" | "endOffset">;

@@ -1,5 +1,5 @@
 /** Slow backups, or backups that follow each other without a pause, must not stop retention for good. */
-const HOLD_MS = 3_600_000;
+export const HOLD_MS = 3_600_000;
 
 /**
  * Decides whether one replica's retention waits for a running backup. It waits until the backup ends,

@@ -4,6 +4,7 @@ import type { StoredRemoteLog } from "../metadata/remote-logs.ts";
 import type { Offset } from "../model/ids.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ObjectEntry } from "./manifest.ts";
+import type { OffsetRange } from "./restore-point.ts";
 
 export interface LocalLog {
   readonly logStartOffset: Offset;
@@ -33,6 +34,13 @@ export interface UploadPlan {
   readonly startOffset: Offset;
   /** The remote log to continue. Undefined if a new one begins at `startOffset`. */
   readonly kept: StoredRemoteLog | undefined;
+}
+
+/** What an entry says of its object's records. Release 0.3.0 stored neither field. */
+export interface CountedEntry extends ObjectEntry {
+  readonly recordsCount?: number | undefined;
+  /** The records below this offset were removed from the first batch. */
+  readonly trimmedOffset?: Offset | undefined;
 }
 
 /** A copy of a compacted log is replaced once it has this multiple of the local size. */
@@ -67,6 +75,29 @@ export function planUpload(
  */
 export function isPrefixOf({ endOffset, lastEpoch }: StoredRemoteLog, local: LocalLog): boolean {
   return endOffset <= local.logEndOffset && local.epochs.epochAt(endOffset - 1) === lastEpoch;
+}
+
+/** Whether the log starts inside the object, and the object still has records from before. */
+export function holdsRecordsBelow(object: CountedEntry, startOffset: Offset): boolean {
+  return (
+    (object.trimmedOffset ?? object.baseOffset) < startOffset && startOffset < object.endOffset
+  );
+}
+
+/** The parts of ordered ranges within `[from, upTo)`, with neighbours joined. */
+export function joinRanges(
+  ranges: readonly OffsetRange[],
+  from: Offset,
+  upTo: Offset,
+): OffsetRange[] {
+  const joined: OffsetRange[] = [];
+  for (const range of ranges) {
+    const [start, endOffset] = [Math.max(range.baseOffset, from), Math.min(range.endOffset, upTo)];
+    if (start >= endOffset) continue;
+    const previous = joined.at(-1)?.endOffset === start ? joined.pop() : undefined;
+    joined.push({ baseOffset: previous?.baseOffset ?? start, endOffset });
+  }
+  return joined;
 }
 
 /** An estimate of the size of the batches from `offset` on. */

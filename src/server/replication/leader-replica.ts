@@ -79,8 +79,6 @@ export class LeaderReplica implements ReadableReplica {
   isrNotBeforeMs = 0;
   /** Set only while a record is traced. */
   tap: LeaderTap | undefined;
-  /** Whether a running backup has yet to upload the records. DeleteRecords waits meanwhile. */
-  isPinned: () => boolean = () => false;
 
   constructor(ports: Ports, options: LeaderReplicaOptions) {
     const { log, state, config } = options;

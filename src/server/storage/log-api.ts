@@ -186,6 +186,13 @@ export interface PartitionLog {
    * it. The part of a segment that is below it is freed in the background, if it is large enough.
    */
   raiseLogStart(offset: Offset): Promise<void>;
+  /**
+   * Deleted batches stay on the disk from the offset that `needed` returns, until the log is reopened.
+   * Retention frees them later. The offset may fall only as far as the log start.
+   */
+  keepFrom(needed: () => Offset): void;
+  /** The first offset that a read with `includesKept` accepts. At most the log start. */
+  readonly keptStartOffset: Offset;
   readonly isDiskFull: boolean;
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */
   offsetForTimestamp(timestamp: number, upTo: Offset): Promise<TimestampedOffset | undefined>;
@@ -233,6 +240,8 @@ export interface ReadLimits {
   readonly maxBytes: number;
   /** Exclusive. */
   readonly upTo: Offset;
+  /** See `PartitionLog.keepFrom`. */
+  readonly includesKept?: boolean;
 }
 
 export interface TimestampedOffset {

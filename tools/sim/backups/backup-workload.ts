@@ -9,6 +9,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { WaitUntil } from "../final-steps/final-step.ts";
 import type { ProbeCounts } from "../probes/probes.ts";
 import { checkRestore, type RestoredPartition } from "./check-restore.ts";
+import { PointObjects } from "./point-objects.ts";
 import { type ReadPartition, restoreAndRead, usersPartitions } from "./restored-cluster.ts";
 import { type CompletePoint, SourceLedger, transactionsIn } from "./source-ledger.ts";
 
@@ -31,6 +32,7 @@ export class BackupWorkload {
   readonly #prng: Prng;
   readonly #probes: ProbeCounts;
   readonly #ledger: SourceLedger;
+  readonly #objects: PointObjects;
   /** The points to restore. Set when the backups stop. */
   #chosen: readonly CompletePoint[] | undefined;
 
@@ -39,6 +41,7 @@ export class BackupWorkload {
     this.#prng = prng;
     this.#probes = probes;
     this.#ledger = new SourceLedger(cluster);
+    this.#objects = new PointObjects(cluster);
     cluster.watch(this.#ledger.observers());
   }
 
@@ -53,10 +56,12 @@ export class BackupWorkload {
     const { points } = this.#ledger;
     const { length } = points;
     await waitUntil("B7 a healthy cluster makes a complete point", () => points.length > length);
+    this.#objects.putBack();
     this.#chosen = this.#prng.shuffle(points).slice(0, RESTORES_COUNT);
   }
 
   async restore(waitUntil: WaitUntil, history: readonly HistoryLine[]): Promise<void> {
+    for (const { began, id } of [...this.#ledger.points]) await this.#objects.check(id, began);
     const transactions = transactionsIn(history);
     for (const point of this.#chosen ?? []) {
       const { began, ended, id } = point;
@@ -111,6 +116,7 @@ export class BackupWorkload {
       if (this.#chosen !== undefined) return;
       const { node, running } = this.#prng.pick(brokers);
       if (!node.paused && backupsOf(this.#cluster.newestImage()).running === null) {
+        if (this.#prng.pick([true, false])) this.#objects.loseOne(this.#prng);
         // The ledger takes the outcome from the metadata log.
         running?.api
           .startBackup(`backup-${world.eventsCount}`, REQUEST_TIMEOUT_MS)

@@ -13,6 +13,7 @@ import { entryOf, newMap } from "../observers/position-map.ts";
 import type { GroupCalled } from "../observers/requests/group-calls.ts";
 import { type Invariant, isCompacted, type RunContext } from "../observers/run-context.ts";
 import type { Commit, SourceEntry, SourcePartition, SourceTransaction } from "./check-restore.ts";
+import { type StoredBatches, storedBatches } from "./point-objects.ts";
 
 export interface Moment {
   readonly atMs: number;
@@ -21,7 +22,7 @@ export interface Moment {
 
 export interface CompletePoint {
   readonly id: string;
-  readonly began: Moment;
+  readonly began: Moment & { readonly stored: StoredBatches };
   readonly ended: Moment;
 }
 
@@ -82,7 +83,7 @@ export class SourceLedger {
   }
 
   #watchBackups(): Invariant {
-    let began: Moment | undefined;
+    let began: CompletePoint["began"] | undefined;
     return {
       onMetadata: ({ after, before }) => {
         const [was, { last, running }] = [backupsOf(before), backupsOf(after)];
@@ -90,7 +91,8 @@ export class SourceLedger {
         if (last?.point.incomplete === null && last.point.id !== was.last?.point.id) {
           this.points.push({ id: last.point.id, began: began!, ended: now });
         }
-        if (running?.id !== was.running?.id) began = now;
+        if (running === null || running.id === was.running?.id) return;
+        began = { ...now, stored: storedBatches(this.#context.logs) };
       },
     };
   }

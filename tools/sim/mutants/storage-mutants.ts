@@ -29,8 +29,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "retention-above-high-watermark",
     file: "src/server/storage/log/log-retention.ts",
-    find: "(segment) => segment.sealed && segment.endOffset <= highWatermark,",
-    replace: "(segment) => segment.sealed,",
+    find: "segment.sealed && segment.endOffset <= Math.max(highWatermark, state.logStartOffset),",
+    replace: "segment.sealed,",
     scenario: "retention-below-high-watermark",
     seeds: "cluster",
   },

@@ -5,15 +5,11 @@ import { NONE } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import { assertLeads } from "../../tiering/upload/partition-commits.ts";
 import type { Uploader } from "../../tiering/upload/uploader.ts";
 import { checkSettled } from "../fetch/offset-lookup.ts";
 import type { Partitions } from "../partitions.ts";
 import { partitionError } from "../partitions.ts";
 import type { DeleteRecordsOne, DeleteRecordsResult } from "./admin-api.ts";
-
-const PIN_WAIT_MS = 5_000;
-const PIN_POLL_MS = 20;
 
 export interface DeletionContext {
   readonly partitions: Partitions;
@@ -55,7 +51,6 @@ export async function deleteRecordsOf(
     }
     const limitMs = Math.max(0, timeoutMs);
     const deadlineMs = ports.clock.monotonicMs() + limitMs;
-    const waitedMs = leader.isPinned() ? await waitForBackup(ports, leader, limitMs) : 0;
     const deleteLocally = (): Promise<void> => leader.deleteBefore(before, deadlineMs);
     // The remote start rises first: records that are only gone locally would be read from the store.
     // The leader refuses an offset above its high watermark.
@@ -63,7 +58,7 @@ export async function deleteRecordsOf(
       uploader === undefined || before > leader.highWatermark
         ? deleteLocally()
         : uploader.deleteBefore(leader, before).then(deleteLocally);
-    await within(ports, Math.max(0, limitMs - waitedMs), work);
+    await within(ports, limitMs, work);
     const lowWatermark = Math.min(leader.lowWatermark, leader.whole.logStartOffset);
     return { topic, partition, error: undefined, lowWatermark, leader: undefined };
   } catch (thrown) {
@@ -75,24 +70,6 @@ export async function deleteRecordsOf(
       leader: partitions.hint(topic, partition),
     };
   }
-}
-
-/**
- * Gives a running backup time to upload the records, and returns how long that took. A slow store must
- * not fail the request, so the deletion then goes ahead and the backup takes another cut.
- */
-async function waitForBackup(
-  { clock, timers }: Ports,
-  leader: LeaderReplica,
-  limitMs: number,
-): Promise<number> {
-  const startMs = clock.monotonicMs();
-  const lastPollMs = startMs + Math.min(limitMs / 2, PIN_WAIT_MS) - PIN_POLL_MS;
-  while (leader.isPinned() && clock.monotonicMs() <= lastPollMs) {
-    await timers.sleep(PIN_POLL_MS);
-    assertLeads(leader);
-  }
-  return Math.round(clock.monotonicMs() - startMs);
 }
 
 /** A topic that is only compacted holds the latest value of each key, however old that is. */

@@ -163,7 +163,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.#health.assertUsable();
     const state = this.#state;
     const cached = (): readonly Batch[] | undefined => {
-      state.assertInRange(from);
+      state.assertInRange(from, limits.includesKept ? state.keptStartOffset : undefined);
       if (from >= limits.upTo || from === state.logEndOffset) return [];
       const { directory, key } = this.#context;
       return (
@@ -232,6 +232,14 @@ export class LevelPartitionLog implements PartitionLog {
 
   get isDiskFull(): boolean {
     return this.#context.directory.full;
+  }
+
+  keepFrom(needed: () => Offset): void {
+    this.#state.neededOffset = needed;
+  }
+
+  get keptStartOffset(): Offset {
+    return this.#state.keptStartOffset;
   }
 
   raiseLogStart(offset: Offset): Promise<void> {

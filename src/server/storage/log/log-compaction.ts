@@ -90,7 +90,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
       producers: state.producers,
       allCleanedOffset: Math.min(this.cleanedOffset, this.othersCleanedOffset),
       aborted: () => state.transactions.aborted,
-      logStartOffset: () => state.logStartOffset,
+      logStartOffset: () => state.keptStartOffset,
       storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),
       swapIn: async (replaced, cleaned, signal) => {
         const { baseOffset, endOffset } = cleaned;

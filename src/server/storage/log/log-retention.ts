@@ -82,12 +82,13 @@ export class LogRetention {
       // Under steady load the writer is never idle, and may not have sealed the rolled segment yet.
       if (writer.isSealNext) await writer.writeNext();
       const droppable = layout.segments.filter(
-        (segment) => segment.sealed && segment.endOffset <= highWatermark,
+        (segment) =>
+          segment.sealed && segment.endOffset <= Math.max(highWatermark, state.logStartOffset),
       );
       // After a restart, only the next segment tells when a segment had its last append.
       const moment = { nowMs, logBytes: layout.sizeBytes, isLocal };
       const count = Math.min(droppable.length, expiredCount(layout.segments, config(), moment));
-      // A segment that was active when the log start passed it is dropped here.
+      // A segment that was active or kept when the log start passed it is dropped here.
       const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
       const [first] = droppable;
       if (first !== undefined && first.endOffset <= start) await this.#dropBelow(start);
@@ -186,7 +187,7 @@ export class LogRetention {
   /** Frees the part of the first segment that is below the log start, if it is large enough. */
   async #freeDeleted(first: Segment, highWatermark: Offset): Promise<void> {
     const { state } = this.#parts;
-    const start = state.logStartOffset;
+    const start = state.keptStartOffset;
     if (first.isGone || start <= first.baseOffset) return;
     if (start >= first.endOffset) {
       await this.#roll(first);
@@ -219,7 +220,8 @@ export class LogRetention {
     const change: StateChange = { type: "head", replica: context.key, head };
     // The new start becomes visible only once it is on disk. A deletion is acknowledged when all
     // replicas report it, and a crash must not undo it.
-    const dropped = await state.layout.dropBelow(offset, change, () => {
+    const unneededEnd = Math.min(offset, state.neededOffset());
+    const dropped = await state.layout.dropBelow(unneededEnd, change, () => {
       state.head = head;
     });
     raiseEpochStart(state.epochs, offset, state.logEndOffset);

@@ -28,6 +28,8 @@ export class LogState {
   config: TopicConfig;
   /** The log start and the clean flag. Code that replaces the head also commits it. */
   head: ReplicaHead;
+  /** See `PartitionLog.keepFrom`. */
+  neededOffset: () => Offset = () => Number.POSITIVE_INFINITY;
 
   readonly #context: LogContext;
   #checkpoints: CheckpointSchedule;
@@ -58,6 +60,11 @@ export class LogState {
     return this.head.logStartOffset;
   }
 
+  get keptStartOffset(): Offset {
+    const storedStart = this.layout.segments[0]?.baseOffset ?? 0;
+    return Math.min(this.logStartOffset, Math.max(storedStart, this.neededOffset()));
+  }
+
   get logEndOffset(): Offset {
     return this.#logEndOffset;
   }
@@ -74,8 +81,8 @@ export class LogState {
     return this.config.cleanupPolicy.includes("compact");
   }
 
-  assertInRange(offset: Offset): void {
-    if (offset >= this.logStartOffset && offset <= this.#logEndOffset) return;
+  assertInRange(offset: Offset, start: Offset = this.logStartOffset): void {
+    if (offset >= start && offset <= this.#logEndOffset) return;
     throw outOfRange(offset, this.logStartOffset, this.#logEndOffset);
   }
 
@@ -134,7 +141,7 @@ export class LogState {
   droppingAborts(): StateChange[] {
     const { directory, key: replica } = this.#context;
     return this.transactions
-      .dropBelow(abortedFloor(this.logStartOffset, directory.states.get(replica)))
+      .dropBelow(abortedFloor(this.keptStartOffset, directory.states.get(replica)))
       .map(({ markerOffset }) => ({ type: "drop-abort", replica, offset: markerOffset }));
   }
 

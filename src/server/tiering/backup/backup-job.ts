@@ -165,7 +165,13 @@ export class BackupJob {
       const { image, mayDelete } = this.#options;
       // A restore may be reading one of these points.
       if (!(await mayDelete()) || isRestoring(image())) return;
-      const points = await expirePoints(this.#options.bucket(), retentionMs, clock.wallMs());
+      const firstMs = backupsOf(image()).firstStartedMs ?? 0;
+      const points = await expirePoints(
+        this.#options.bucket(),
+        retentionMs,
+        clock.wallMs(),
+        firstMs,
+      );
       if (points.length === 0) return;
       logger.info("deleted expired restore points", { count: points.length, oldest: points[0] });
     } finally {

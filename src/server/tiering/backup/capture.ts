@@ -2,7 +2,12 @@
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
-import { type CutProblem, earlierBackup } from "../../../core/tier/backup-cut.ts";
+import {
+  type CutProblem,
+  deletedTopicProblem,
+  earlierBackup,
+  missingProblems,
+} from "../../../core/tier/backup-cut.ts";
 import type { CaptureResult, PartitionEnd } from "../../../core/tier/backup-messages.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -52,9 +57,14 @@ export async function captureCut(
       if (result !== null && !("code" in result)) {
         captured.partitions.push(result);
         captured.problems.push(...deletionProblems(upload, result, starts));
+        captured.problems.push(...missingProblems(upload.label, result));
         continue;
       }
-      const problem = problemOf(upload, result, clock.monotonicMs());
+      const topic = snapshot.topics.get(upload.end.topicId);
+      const isDeleted = topic !== undefined && !cluster.image().topics.has(topic.id);
+      const problem = isDeleted
+        ? deletedTopicProblem(topic)
+        : problemOf(upload, result, clock.monotonicMs());
       if (problem === undefined) open.push(upload);
       else {
         captured.problems.push(problem);
@@ -79,19 +89,17 @@ function deletionProblems(
   return [{ kind: "unavailable", text }];
 }
 
-/** Omits the partitions of topics that have been deleted. */
 async function askLeaders(
   cluster: BackupCluster,
   index: number,
   uploads: readonly Upload[],
 ): Promise<(readonly [Upload, CaptureResult])[]> {
   const { topics } = cluster.image();
-  const existing = uploads.filter(({ end }) => topics.has(end.topicId));
-  for (const upload of existing) {
+  for (const upload of uploads) {
     const { partition, topicId } = upload.end;
     upload.leader = topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
   }
-  const calls = callsByLeader(existing).map(async ([leader, some]) => {
+  const calls = callsByLeader(uploads).map(async ([leader, some]) => {
     const request = { index, partitions: some.map(({ end }) => end) };
     const reply = leader === NONE ? NO_LEADER : await cluster.ask(leader, "capture", request);
     return some.map((one, at) => [one, "code" in reply ? reply : (reply[at] ?? null)] as const);

@@ -8,7 +8,9 @@ import {
   type CutPartition,
   type CutProblem,
   commitProblems,
+  deletedTopicProblem,
   excludedTopics,
+  exclusionProblems,
   metadataProblems,
   offlinePartitions,
   offlineProblem,
@@ -70,11 +72,16 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
   const released = await askCoordinators(cluster, holding, "release", null);
   const after = await cluster.confirmedImage();
   const ends = [...positions, ...records, ...schemas];
-  const exists = ({ topicId }: CutPartition): boolean => (after ?? snapshot).topics.has(topicId);
+  const problemOf = (end: CutEnd): CutProblem => {
+    const topic = snapshot.topics.get(end.topicId);
+    const isDeleted = topic !== undefined && after?.topics.has(topic.id) === false;
+    return isDeleted ? deletedTopicProblem(topic) : missingEnd(end);
+  };
   const { defaults, unanswered } = await askingDefaults;
   const problems = [
     ...offline.map(offlineProblem),
-    ...ends.filter((end) => end.endOffset === null && exists(end)).map(missingEnd),
+    ...ends.filter((end) => end.endOffset === null).map(problemOf),
+    ...exclusionProblems(excluded, snapshot),
     ...commitProblems(coordinators, held, released),
     ...unanswered,
     ...(confirmed === undefined || after === undefined

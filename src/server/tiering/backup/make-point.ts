@@ -6,6 +6,7 @@ import { textOfRecords } from "../../../core/metadata/record-codec.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import {
   type CutProblem,
+  deletedTopicProblems,
   describeProblems,
   electionProblems,
   excludedTopics,
@@ -51,8 +52,9 @@ export async function makePoint(
   cluster: BackupCluster,
   bucket: Bucket,
 ): Promise<PointSummary> {
+  const began = cluster.image();
   for (let attempt = 1; ; attempt++) {
-    const { draft, problems } = await attemptPoint(ports, cluster, attempt);
+    const { draft, problems } = await attemptPoint(ports, cluster, began, attempt);
     if (draft !== undefined) return await storePoint(ports, cluster, bucket, draft);
     const reason = describeProblems(problems);
     if (verdictOn(problems, attempt) === "fail") {
@@ -66,6 +68,7 @@ export async function makePoint(
 async function attemptPoint(
   ports: PointPorts,
   cluster: BackupCluster,
+  began: MetadataImage,
   attempt: number,
 ): Promise<Attempt> {
   const isRejected = (problems: readonly CutProblem[]): boolean =>
@@ -84,12 +87,13 @@ async function attemptPoint(
   const captured = await captureCut(ports, cluster, cut);
   const after = await confirmed(ports, cluster);
   const problems = [
+    ...deletedTopicProblems(began, cut.snapshot),
     ...cut.problems,
     ...captured.problems,
     ...electionProblems(cut.snapshot, after),
   ];
   if (isRejected(problems)) return { problems };
-  const snapshot = snapshotToStore(cut.snapshot, after);
+  const snapshot = snapshotToStore(cut.snapshot);
   const partitions = captured.partitions.filter(({ topicId }) => snapshot.topics.has(topicId));
   const incomplete = problems.length === 0 ? null : describeProblems(problems);
   return {

@@ -54,9 +54,10 @@ export async function expirePoints(
   bucket: Bucket,
   retentionMs: number,
   nowMs: number,
+  firstStartedMs: number,
 ): Promise<string[]> {
   const { damaged, points } = await listPoints(bucket);
-  const expired = expiredPoints(points, retentionMs, nowMs).map(({ id }) => id);
+  const expired = expiredPoints(points, retentionMs, nowMs, firstStartedMs).map(({ id }) => id);
   const readable = new Set(points.map(({ id }) => id));
   const newestComplete = points.findLast(({ incomplete }) => incomplete === null)?.id ?? "";
   const isUseless = (id: string): boolean => {
@@ -65,6 +66,14 @@ export async function expirePoints(
     return retentionMs >= 0 && ageMs > retentionMs && id < newestComplete;
   };
   const useless = [...new Set([...(await bucket.contentsIds()), ...damaged])].filter(isUseless);
-  for (const id of [...expired, ...useless]) await bucket.deletePoint(id);
+  const refusals: unknown[] = [];
+  for (const id of [...expired, ...useless]) {
+    await bucket.deletePoint(id).catch((thrown: unknown) => {
+      // A bucket may lock one point for longer than the others.
+      if (toOttlaError(thrown).code !== "INVALID_CONFIG") throw thrown;
+      refusals.push(thrown);
+    });
+  }
+  if (refusals.length > 0) throw refusals[0];
   return [...expired, ...useless];
 }

@@ -2,17 +2,14 @@
  * Reads every object of a restore point, and checks its size, checksums and offsets. The work is done in
  * steps that each fit into one request, and the caller keeps the cursor.
  */
-import { readInt32 } from "../../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { lastOffset } from "../../../core/record/batch.ts";
-import { damagedObject, missingObject } from "../../../core/tier/document.ts";
 import { partitionFolder } from "../../../core/tier/keys.ts";
-import { type Block, FOOTER_LENGTH_BYTES } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry, Span } from "../../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Bucket } from "../bucket.ts";
+import { checkObject, markDamaged } from "./object-check.ts";
 import { findPointId } from "./points.ts";
 
 export interface VerifyStep {
@@ -43,7 +40,6 @@ export interface VerifiedStep {
 type Position = readonly [index: number, offset: Offset];
 
 const PARTITIONS_AT_ONCE_COUNT = 4;
-const READ_BYTES = 4 * 1024 * 1024;
 /** Ends a step early, so that its answer fits into a message. */
 const DAMAGED_PER_STEP_COUNT = 1_000;
 
@@ -131,7 +127,7 @@ class ObjectCheck {
       if (span.baseOffset > reached) this.#noteGap(backup, reached, span.baseOffset);
       if ("sizeBytes" in span) {
         const key = this.#bucket.keyOf(backup, span.name);
-        await this.reading(key, () => this.#object(backup, key, span));
+        await this.#object(backup, key, span);
         this.objectsCount++;
         this.sizeBytes += span.sizeBytes;
       }
@@ -166,29 +162,17 @@ class ObjectCheck {
   }
 
   async #object(backup: PartitionBackup, key: string, object: ObjectEntry): Promise<void> {
-    const { dataBytes, sizeBytes } = object;
-    const start = sizeBytes - FOOTER_LENGTH_BYTES;
-    const last = await this.#bucket.store.get(key, { start, end: sizeBytes + 1 });
-    if (last === undefined) throw missingObject(key);
-    if (last.length !== FOOTER_LENGTH_BYTES) {
-      const how = last.length < FOOTER_LENGTH_BYTES ? "shorter" : "longer";
-      throw damagedObject(key, `it is ${how} than its ${sizeBytes} bytes`);
-    }
-    if (readInt32(last, 0) !== start - dataBytes) {
-      throw damagedObject(key, "the length of its footer is wrong");
-    }
-    const { blocks } = await this.#bucket.readFooter(backup, object);
-    let offset = object.baseOffset;
-    for (const some of inReads(blocks)) {
-      for (const { header } of await this.#bucket.readBlocks(backup, object, some)) {
-        if (header.baseOffset !== offset) {
-          throw damagedObject(key, `a batch begins at offset ${header.baseOffset}, not ${offset}`);
-        }
-        offset = lastOffset(header) + 1;
-      }
-    }
-    if (offset !== object.endOffset) {
-      throw damagedObject(key, `it ends at offset ${offset}, not ${object.endOffset}`);
+    try {
+      await checkObject(this.#bucket, backup, object);
+    } catch (thrown) {
+      const { code, message } = toOttlaError(thrown);
+      if (code !== "REMOTE_OBJECT_DAMAGED") throw thrown;
+      const remark = await markDamaged(this.#bucket, key).then(
+        () => "",
+        (error: unknown) =>
+          `; later backups may keep using it, because it could not be marked: ${toOttlaError(error).message}`,
+      );
+      this.damaged.push({ key, message: message + remark });
     }
   }
 
@@ -196,15 +180,4 @@ class ObjectCheck {
     const key = partitionFolder(this.#bucket.clusterId, backup);
     this.damaged.push({ key, message: `no object in ${key} holds offsets ${from} to ${to - 1}` });
   }
-}
-
-function* inReads(blocks: readonly Block[]): Generator<readonly Block[]> {
-  let some: Block[] = [];
-  for (const block of blocks) {
-    some.push(block);
-    if (block.position + block.sizeBytes - some[0]!.position < READ_BYTES) continue;
-    yield some;
-    some = [];
-  }
-  if (some.length > 0) yield some;
 }

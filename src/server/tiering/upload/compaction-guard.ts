@@ -14,6 +14,8 @@ export class CompactionGuard {
   /** The log's count of swaps when the latest new copy began. */
   #beganAt: number | undefined;
   #isCommitted = false;
+  /** The log's count of swaps when the committed copy was found to have no record that the log lacks. */
+  comparedAt: number | undefined;
   /** True from the beginning of a new copy until its upload ends or fails. */
   isCopyingAll = false;
 
@@ -39,6 +41,11 @@ export class CompactionGuard {
     return isSame && (copy === "new" || this.#isCommitted);
   }
 
+  /** Whether the committed copy may have records that a cleaning has removed from the log. */
+  get mayBeStale(): boolean {
+    return this.comparedAt !== this.#leader.log.compaction.swapsCount;
+  }
+
   async beginCopy(): Promise<void> {
     const { config, log } = this.#leader;
     this.isCopyingAll = true;
@@ -49,5 +56,6 @@ export class CompactionGuard {
 
   onCopyCommitted(): void {
     this.#isCommitted = true;
+    this.comparedAt = this.#beganAt;
   }
 }

@@ -9,14 +9,16 @@ import type { Offset } from "../../../core/model/ids.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import { runningBackupOf } from "../../../core/tier/backup-cut.ts";
 import { type Origin, objectName, type PartitionObjectKind } from "../../../core/tier/keys.ts";
-import { EMPTY_MANIFEST, type ObjectEntry } from "../../../core/tier/manifest.ts";
-import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
+import { EMPTY_MANIFEST, type Manifest, type ObjectEntry } from "../../../core/tier/manifest.ts";
+import type { OffsetRange, PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { RetentionHold } from "../../../core/tier/retention-hold.ts";
 import {
   bytesFrom,
+  holdsRecordsBelow,
   isExpired,
   isPrefixOf,
   isUploadDue,
+  joinRanges,
   planUpload,
   type UploadPlan,
   type UploadPolicy,
@@ -24,12 +26,16 @@ import {
 } from "../../../core/tier/upload-rules.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { Serial } from "../../storage/serial.ts";
+import { markDamaged, unlessDamaged } from "../backup/object-check.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import type { CommitBatcher } from "./commit-batcher.ts";
 import { CompactionGuard } from "./compaction-guard.ts";
+import { CopyRepair } from "./copy-repair.ts";
+import { trimObject } from "./erased-records.ts";
 import { type CopyResources, LogCopy } from "./log-copy.ts";
 import { ManifestDraft } from "./manifest-draft.ts";
 import { type Base, PartitionCommits } from "./partition-commits.ts";
+import { PinnedLog } from "./pinned-log.ts";
 
 export interface UploadResources extends CopyResources {
   readonly watch: ImageWatch;
@@ -51,6 +57,10 @@ const OVERTAKEN: ReadonlySet<ErrorCode> = new Set([
   "INVALID_UPDATE_VERSION",
 ]);
 const OVERTAKEN_ROUNDS_COUNT = 5;
+/** A store that loses each replacement must not keep a backup running. */
+const REPAIRS_COUNT = 6;
+/** Without a backup, deleted records leave the objects at the pace of the sweep. */
+const ERASURE_INTERVALS = 60;
 
 interface Round extends Base, UploadPlan {
   readonly policy: UploadPolicy;
@@ -73,6 +83,7 @@ export class PartitionUploader {
   readonly commits: PartitionCommits;
   readonly #shared: UploadResources;
   readonly #guard: CompactionGuard;
+  readonly #local: PinnedLog;
   readonly #work = new Serial();
   #summary: Summary | undefined;
   /** The manifest of a copy that cannot be continued. */
@@ -80,7 +91,8 @@ export class PartitionUploader {
   /** The latest revision for which objects were written. They cannot be swept until it is used. */
   #writtenRevision = 0;
   #dueSinceMs: number | undefined;
-  #isPinned = false;
+  #reported: string | undefined;
+  #intervalsCount = 0;
   readonly #retentionHold = new RetentionHold();
 
   constructor(shared: UploadResources, leader: LeaderReplica) {
@@ -88,8 +100,11 @@ export class PartitionUploader {
     this.#shared = shared;
     this.commits = new PartitionCommits(leader, shared.watch, shared.batcher);
     this.#guard = new CompactionGuard(leader, () => this.#cleanerLimit());
-    leader.isPinned = () =>
-      shared.backupAgeMs() !== undefined && this.#isPinned && !leader.log.isDiskFull;
+    this.#local = new PinnedLog(leader, {
+      clock: shared.ports.clock,
+      runningBackupId: () => shared.watch.image().backups?.running?.id,
+      remote: () => this.commits.remote,
+    });
   }
 
   /** The bytes that should be in the store and are not, and for how long an upload has been due. */
@@ -113,46 +128,112 @@ export class PartitionUploader {
     this.lag();
     // Later records wait for the next call, so that a backup gets its turn on a busy partition.
     const { highWatermark } = this.leader;
-    await this.#work.run(() => this.#rounds(undefined, highWatermark));
+    await this.#work.run(async () => {
+      const round = await this.#rounds(undefined, highWatermark);
+      const isDue = ++this.#intervalsCount % ERASURE_INTERVALS === 0;
+      if (isDue && this.#mayHoldErased(round)) await this.#repairedRounds(undefined, highWatermark);
+    });
     this.#dueSinceMs = undefined;
   }
 
   /** See `Uploader.pin`. */
   pin(): Offset {
     const { policyOf } = this.#shared;
-    this.#isPinned = true;
-    return planUpload(this.commits.remote, this.leader.log, policyOf(this.leader)).startOffset;
+    const { startOffset } = planUpload(this.commits.remote, this.leader.log, policyOf(this.leader));
+    this.#local.pin(startOffset);
+    return startOffset;
   }
 
   /** See `Uploader.capture`. */
   capture(cut: Offset): Promise<PartitionBackup> {
-    return this.#work.run(async () => {
-      const { name, highWatermark } = this.leader;
-      if (cut > highWatermark) {
-        const message = `offset ${cut} of ${this.#name} is above the high watermark ${highWatermark}`;
-        throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
-      }
-      const round = await this.#rounds(cut, cut);
-      const startOffset = Math.min(round.startOffset, cut);
-      const kept = startOffset < cut ? round.kept : undefined;
-      const needsTail = Math.max(round.from, startOffset) < cut;
-      const tail = needsTail ? await this.#shared.withStore(() => this.#storeTail(round, cut)) : [];
-      const tailBytes = tail.reduce((sum, { dataBytes }) => sum + dataBytes, 0);
-      this.#isPinned = false;
-      return {
-        topicId: name.topicId,
-        partition: name.partition,
-        startOffset,
-        endOffset: cut,
-        manifest: kept?.manifest ?? null,
-        tail,
-        sizeBytes: (kept?.sizeBytes ?? 0) + tailBytes,
-      };
-    });
+    return this.#local.releaseAfter(this.#work.run(() => this.#capture(cut)));
+  }
+
+  async #capture(cut: Offset): Promise<PartitionBackup> {
+    const { name, highWatermark } = this.leader;
+    if (cut > highWatermark) {
+      const message = `offset ${cut} of ${this.#name} is above the high watermark ${highWatermark}`;
+      throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
+    }
+    const round = await this.#repairedRounds(cut, cut);
+    const startOffset = Math.min(round.startOffset, cut);
+    const kept = startOffset < cut ? round.kept : undefined;
+    const needsTail = Math.max(round.from, startOffset) < cut;
+    const tail = needsTail ? await this.#shared.withStore(() => this.#storeTail(round, cut)) : [];
+    const tailBytes = tail.reduce((sum, { dataBytes }) => sum + dataBytes, 0);
+    const missing = joinRanges(round.missing, startOffset, cut);
+    return {
+      topicId: name.topicId,
+      partition: name.partition,
+      startOffset,
+      endOffset: cut,
+      manifest: kept?.manifest ?? null,
+      tail,
+      sizeBytes: (kept?.sizeBytes ?? 0) + tailBytes,
+      ...(missing.length > 0 && { missing }),
+    };
   }
 
   get #name(): string {
     return `${this.leader.name.topic}-${this.leader.name.partition}`;
+  }
+
+  /** Like `#rounds`, and then replaces the objects that are lost or hold erased records. */
+  async #repairedRounds(
+    cut: Offset | undefined,
+    goal: Offset,
+  ): Promise<Round & { readonly missing: readonly OffsetRange[] }> {
+    const { leader } = this;
+    for (let count = 1; ; count++) {
+      const round = await this.#rounds(cut, goal);
+      const { kept, origin } = round;
+      if (kept === undefined) return { ...round, missing: [] };
+      const { swapsCount } = leader.log.compaction;
+      const isCompacted = this.#isCompactedCopy(round);
+      const repair = new CopyRepair(this.#shared, {
+        leader,
+        local: this.#local,
+        remote: kept,
+        startOffset: round.startOffset,
+        isCompacted,
+        mayBeCleaned: isCompacted && this.#guard.mayBeStale,
+        nameOf: (kind, offset) => this.#nameOf(kind, offset, origin),
+      });
+      const { missing, next, startOffset } = await this.#shared.withStore(() => repair.run());
+      if (next === undefined && missing[0]?.name === kept.manifest) this.#reportOnce(kept);
+      if (next === undefined) this.#guard.comparedAt = swapsCount;
+      if (next === undefined || count === REPAIRS_COUNT) return { ...round, startOffset, missing };
+      if (next === "new-copy") this.#spoiled = kept.manifest;
+      else {
+        await this.#rewrite(round, false, next).catch((error: unknown) => {
+          if (!isUncommittable(round, error)) throw error;
+        });
+      }
+    }
+  }
+
+  /** The error gives the leader a chance to replace the manifest before the controller asks again. */
+  #reportOnce({ manifest }: StoredRemoteLog): void {
+    if (this.#reported === manifest) return;
+    this.#reported = manifest;
+    throw new OttlaError(
+      "REMOTE_OBJECT_DAMAGED",
+      `the manifest of ${this.#name} is missing or damaged`,
+    );
+  }
+
+  #isCompactedCopy({ kept, policy }: Round): boolean {
+    const wasCompacted =
+      this.#summary?.cleanedOffset !== undefined || this.leader.log.compaction.cleanedOffset > 0;
+    return kept?.tiered === false && (policy.isCompacted || wasCompacted);
+  }
+
+  #mayHoldErased(round: Round): boolean {
+    const first = round.kept && this.#summary?.first;
+    // The next backup does the work, and until then the newest point keeps the objects anyway.
+    if (first === undefined || round.policy.backup === "scheduled") return false;
+    const isStale = this.#isCompactedCopy(round) && this.#guard.mayBeStale;
+    return isStale || holdsRecordsBelow(first, round.startOffset);
   }
 
   /** Returns the first round that found nothing to do. */
@@ -160,10 +241,12 @@ export class PartitionUploader {
     try {
       for (let overtakenCount = 0; ; ) {
         const round = this.#plan(await this.commits.base(), cut, goal);
-        if (cut !== undefined && round.from < cut) this.#checkCut(round, cut);
+        if (cut !== undefined && round.from < cut) this.#checkCut(round.policy.isCompacted, cut);
         try {
           if (!(await this.#run(round))) return round;
         } catch (error) {
+          // The point takes the rest as its tail, which needs no commit.
+          if (cut !== undefined && isUncommittable(round, error)) return round;
           if (!this.#mayRepeat(round, error) || ++overtakenCount > OVERTAKEN_ROUNDS_COUNT)
             throw error;
         }
@@ -182,7 +265,11 @@ export class PartitionUploader {
       isCovered && given.backup === "off" ? { ...given, backup: "manual" } : given;
     const { remote } = base;
     const isSpoiled = remote?.tiered === false && remote.manifest === this.#spoiled;
-    const plan = planUpload(isSpoiled ? undefined : remote, log, policy);
+    const plan = planUpload(
+      isSpoiled ? undefined : this.#local.asPinned(remote),
+      this.#local,
+      policy,
+    );
     const from = plan.kept?.endOffset ?? plan.startOffset;
     const upTo = Math.min(log.lastStableOffset(highWatermark), cut ?? highWatermark);
     const uploads = from < goal && (cut !== undefined || uploadsAhead(policy));
@@ -190,8 +277,8 @@ export class PartitionUploader {
   }
 
   /** A record below the cut is gone if a later one with its key was compacted over it. */
-  #checkCut({ policy }: Round, cut: Offset): void {
-    if (!policy.isCompacted || this.#guard.cleanedOffset <= cut) return;
+  #checkCut(isCompacted: boolean, cut: Offset): void {
+    if (!isCompacted || this.#guard.cleanedOffset <= cut) return;
     const message = `${this.#name} may have been compacted beyond offset ${cut}`;
     throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
   }
@@ -241,7 +328,7 @@ export class PartitionUploader {
     const { kept, cut, tiered } = round;
     if (cleanedOffset === undefined || kept?.tiered !== false) return false;
     if (cut !== undefined && cleanedOffset > cut) {
-      this.#checkCut(round, cut);
+      this.#checkCut(true, cut);
       return true;
     }
     // Clients will read these objects, which may hold records that compaction has removed.
@@ -264,10 +351,12 @@ export class PartitionUploader {
     return isExpired(object, config, { nowMs: ports.clock.wallMs(), logBytes });
   }
 
-  async #rewrite(round: Round, uploads: boolean): Promise<void> {
+  async #rewrite(round: Round, uploads: boolean, repaired?: Manifest): Promise<void> {
     const { remote, kept, origin, tiered } = round;
+    // A pin must not bring deleted records back into a tiered log.
+    const clientsStart = tiered ? planUpload(remote, this.leader.log, round.policy).startOffset : 0;
     const next = await this.#shared.withStore(async () => {
-      const draft = await this.#draftOf(kept);
+      const draft = await this.#draftOf(kept, repaired);
       const producers = uploads ? await this.#producersAfter(round, draft) : undefined;
       const droppedEnd = await draft.dropWhile((one, bytes) => this.#isDropped(round, one, bytes));
       if (uploads) await this.#append(round, draft, producers);
@@ -279,7 +368,7 @@ export class PartitionUploader {
       return {
         manifest,
         tiered,
-        startOffset: Math.max(round.startOffset, droppedEnd),
+        startOffset: Math.max(round.startOffset, droppedEnd, clientsStart),
         endOffset: uploads ? draft.last!.endOffset : remote!.endOffset,
         lastEpoch: uploads ? draft.lastEpoch : remote!.lastEpoch,
         sizeBytes: draft.dataBytes,
@@ -297,13 +386,11 @@ export class PartitionUploader {
     const { kept, from, upTo, origin } = round;
     const { leader } = this;
     if (kept === undefined) await this.#guard.beginCopy();
-    else if (from > leader.log.logStartOffset && !isPrefixOf(kept, leader.log)) {
-      const message = `the log of ${this.#name} does not continue its objects at offset ${from}`;
-      throw new OttlaError("REMOTE_OBJECT_DAMAGED", message);
-    }
+    this.#checkContinued(round);
     let wasCompacted = round.policy.isCompacted;
     const copy = new LogCopy(this.#shared, {
       leader,
+      read: this.#local.read,
       from,
       producers,
       continues: kept !== undefined,
@@ -325,20 +412,33 @@ export class PartitionUploader {
     draft.cleanedOffset = Math.max(draft.cleanedOffset ?? 0, this.#guard.cleanedOffset);
   }
 
-  /** Stores the batches from the last stable offset to the cut. */
+  #checkContinued({ from, kept }: Round): void {
+    const { log } = this.leader;
+    if (kept === undefined || from <= log.logStartOffset || isPrefixOf(kept, log)) return;
+    const message = `the log of ${this.#name} does not continue its objects at offset ${from}`;
+    throw new OttlaError("REMOTE_OBJECT_DAMAGED", message);
+  }
+
+  /** Stores the batches from the manifest's end to the cut. */
   async #storeTail(round: Round, cut: Offset): Promise<ObjectEntry[]> {
-    const { kept, from, origin } = round;
+    const { kept, from, origin, startOffset: start } = round;
+    const { leader } = this;
+    const nameOf = (offset: Offset): string => this.#nameOf("log", offset, origin);
+    this.#checkContinued(round);
+    const draft = await unlessDamaged(this.#draftOf(kept));
     const copy = new LogCopy(this.#shared, {
-      leader: this.leader,
+      leader,
+      read: this.#local.read,
       from,
-      producers: await this.#producersAfter(round, await this.#draftOf(kept)),
+      producers: draft && (await this.#producersAfter(round, draft)),
       continues: kept !== undefined,
-      nameOf: (offset) => this.#nameOf("log", offset, origin),
+      nameOf,
       onCompacted: () => undefined,
     });
     const tail = await copy.run(cut, () => true);
-    this.#checkCut(round, cut);
-    return tail;
+    this.#checkCut(round.policy.isCompacted, cut);
+    if (tail[0] === undefined || !holdsRecordsBelow(tail[0], start)) return tail;
+    return tail.with(0, await trimObject(this.#shared, leader.name, tail[0], { start, nameOf }));
   }
 
   async #producersAfter(
@@ -346,22 +446,24 @@ export class PartitionUploader {
     { last }: ManifestDraft,
   ): Promise<readonly ProducerState[] | undefined> {
     if (last === undefined) return undefined;
+    const bucket = this.#shared.bucket();
     try {
-      return (await this.#shared.bucket().readFooter(this.leader.name, last)).producers;
+      return (await bucket.readFooter(this.leader.name, last)).producers;
     } catch (error) {
-      // One damaged object must not stop a tiered log's uploads for good.
-      const isDamaged = error instanceof OttlaError && error.code === "REMOTE_OBJECT_DAMAGED";
-      if (!isDamaged || kept?.tiered !== true) throw error;
+      // One damaged object must not stop the uploads. A backup replaces it if it can.
+      if (!(error instanceof OttlaError) || error.code !== "REMOTE_OBJECT_DAMAGED") throw error;
+      await markDamaged(bucket, bucket.keyOf(this.leader.name, last.name));
       const fields = { partition: this.#name, reason: error.message };
-      this.#shared.ports.logger.error("a tiered object is damaged", fields);
+      if (kept?.tiered) this.#shared.ports.logger.error("a tiered object is damaged", fields);
       return undefined;
     }
   }
 
-  async #draftOf(kept: StoredRemoteLog | undefined): Promise<ManifestDraft> {
+  async #draftOf(kept: StoredRemoteLog | undefined, repaired?: Manifest): Promise<ManifestDraft> {
     const bucket = this.#shared.bucket();
     const { name } = this.leader;
-    const manifest = kept ? await bucket.readManifest(name, kept.manifest) : EMPTY_MANIFEST;
+    const manifest =
+      repaired ?? (kept ? await bucket.readManifest(name, kept.manifest) : EMPTY_MANIFEST);
     return new ManifestDraft(bucket, name, manifest);
   }
 
@@ -388,6 +490,12 @@ export class PartitionUploader {
     const waits = policy.backup === "scheduled" && this.lag().ageMs < CLEANER_WAIT_MS;
     return waits && kept !== undefined ? kept.endOffset : Number.POSITIVE_INFINITY;
   }
+}
+
+/** A tiered log cannot begin again without its manifest, and each DeleteRecords takes its next revision. */
+function isUncommittable({ remote }: Round, error: unknown): boolean {
+  if (remote?.tiered !== true || !(error instanceof OttlaError)) return false;
+  return error.code === "REMOTE_OBJECT_DAMAGED" || error.code === "INVALID_UPDATE_VERSION";
 }
 
 function uploadsAhead({ tiering, backup }: UploadPolicy): boolean {

@@ -14,7 +14,9 @@ import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
 import {
   commitProblems,
+  deletedTopicProblems,
   describeProblems,
+  exclusionProblems,
   snapshotToStore,
   userPartitions,
   verdictOn,
@@ -124,11 +126,28 @@ describe("the cut", () => {
     expect(describeProblems(problems)).toBe("a; b; c; d; e; and 2 more");
   });
 
+  test("names a topic that was deleted since the backup began, without another attempt", () => {
+    const problems = deletedTopicProblems(whileRestoring("restored"), new MetadataCluster().image);
+    expect(describeProblems(problems)).toBe("topic kept was deleted before its upload");
+    expect(verdictOn(problems, 1)).toBe("store");
+    expect(verdictOn([...problems, { kind: "changed", text: "" }], 1)).toBe("retry");
+  });
+
+  test("is taken again if an excluded topic is backed up in its snapshot", () => {
+    const image = whileRestoring("restored");
+    expect(verdictOn(exclusionProblems([image.topicIds.get("kept")!], image), 1)).toBe("retry");
+  });
+
   test("leaves out a topic that is being restored", () => {
     const image = whileRestoring("restored");
     expect(userPartitions(image, []).map(({ label }) => label)).toEqual(["kept-0"]);
-    expect([...snapshotToStore(image, image).topicIds.keys()]).toEqual(["kept"]);
+    expect([...snapshotToStore(image).topicIds.keys()]).toEqual(["kept"]);
   });
+});
+
+test("a wiped cluster does not expire the last complete point of its predecessor", () => {
+  const points = [pointAt(1), pointAt(2), pointAt(3, "offline"), pointAt(10), pointAt(11)];
+  expect(expiredPoints(points, 1, HOUR_MS, 10.5).map(({ id }) => id)).toEqual(["p1", "p3", "p10"]);
 });
 
 describe("a backup in the metadata", () => {

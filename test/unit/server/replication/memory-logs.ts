@@ -43,6 +43,8 @@ export class MemoryLog implements PartitionLog {
     swapsCount: 0,
     stop: (): Promise<void> => Promise.resolve(),
   };
+  readonly keepFrom = (): void => undefined;
+  readonly keptStartOffset = 0;
   readonly segments = [];
   readonly topicId: string;
   readonly partition: number;

@@ -11,14 +11,23 @@ import { type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import { splitBatches } from "../../../../src/core/record/batch.ts";
 import { type DocumentKind, decodeDocument } from "../../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../../src/core/tier/keys.ts";
-import type { Manifest, ObjectEntry, Page } from "../../../../src/core/tier/manifest.ts";
+import type { Manifest, Page } from "../../../../src/core/tier/manifest.ts";
+import type { CountedEntry } from "../../../../src/core/tier/upload-rules.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
 import { parsePartitionKey } from "../../observers/partition-keys.ts";
 import { PositionMap } from "../../observers/position-map.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
 
 const KEPT = "U1 a record is local or in a committed object";
 const EQUAL = "U2 objects equal the committed log";
+
+/** Whether `trimmed` has exactly the records of `whole` from `start` on. */
+function isRestOf(whole: Uint8Array, trimmed: Uint8Array, start: Offset): boolean {
+  const textOf = (bytes: Uint8Array, from: Offset): string =>
+    JSON.stringify(recordsOfBatch(Uint8Array.from(bytes)).filter(({ offset }) => offset >= from));
+  return textOf(whole, start) === textOf(trimmed, 0);
+}
 
 export function tieredStorage(context: RunContext): Invariant {
   const { bucket } = context;
@@ -45,7 +54,11 @@ export function tieredStorage(context: RunContext): Invariant {
     return undefined;
   }
 
-  function checkObject(key: string, objectKey: string, { dataBytes }: ObjectEntry): void {
+  function checkObject(
+    key: string,
+    objectKey: string,
+    { dataBytes, trimmedOffset = 0 }: CountedEntry,
+  ): void {
     const bytes = objects.get(objectKey)?.bytes;
     if (bytes === undefined) context.fail(KEPT, `${objectKey} is committed and missing`);
     if (bytes === undefined || context.logs.replicas(key)[0]?.originals !== undefined) return;
@@ -53,6 +66,12 @@ export function tieredStorage(context: RunContext): Invariant {
       const { baseOffset, leaderEpoch, crc } = batch.header;
       if (baseOffset < (firstStored.get(key) ?? Number.POSITIVE_INFINITY)) continue;
       const known = stored.get(key, leaderEpoch, baseOffset);
+      if (
+        known !== undefined &&
+        baseOffset < trimmedOffset &&
+        isRestOf(known, batch.bytes, trimmedOffset)
+      )
+        continue;
       if (known === undefined || Buffer.compare(known, batch.bytes) !== 0) {
         context.fail(EQUAL, `${objectKey} has a batch at ${baseOffset} that no replica stored`);
       }
@@ -71,11 +90,13 @@ export function tieredStorage(context: RunContext): Invariant {
     const paged = manifest.pages.flatMap(
       ({ name }) => read<Page>("page", folder + name)?.objects ?? [],
     );
-    const entries = [...paged, ...manifest.objects];
+    const entries: CountedEntry[] = [...paged, ...manifest.objects];
     let end = Math.min(remote.startOffset, entries[0]?.baseOffset ?? remote.startOffset);
     for (const entry of entries) {
       if (entry.baseOffset !== end)
         context.fail(KEPT, `the objects of ${key} have a gap at ${end}`);
+      if ((entry.trimmedOffset ?? 0) > remote.startOffset)
+        context.fail(KEPT, `${entry.name} of ${key} is trimmed beyond the log start`);
       end = entry.endOffset;
       if (before?.has(folder + entry.name) !== true) checkObject(key, folder + entry.name, entry);
     }

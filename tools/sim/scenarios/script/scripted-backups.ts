@@ -1,12 +1,11 @@
 /** Steps that make backups, and read their restore points from the simulated store. */
 import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
-import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import type { BrokerId, TopicId } from "../../../../src/core/model/ids.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
-import type { ObjectStore } from "../../../../src/ports/object-store.ts";
 import { verifyStep } from "../../../../src/server/tiering/backup/verify.ts";
-import { Bucket } from "../../../../src/server/tiering/bucket.ts";
+import type { Bucket } from "../../../../src/server/tiering/bucket.ts";
 import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
-import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { batchesOf, storeView } from "../../backups/store-view.ts";
 import type { Script } from "./script.ts";
 
 export const STORE = { "remote.log.storage.url": "s3://sim/backups?region=sim" } as const;
@@ -28,12 +27,17 @@ export async function untilEnded(script: Script, id: string): Promise<void> {
   await script.until("the backup ends", () => backupsOf(script.image).running?.id !== id, 60_000);
 }
 
-/** Waits for the backup, and verifies its point. */
-export async function pointOf(script: Script, id: string): Promise<PointSummary> {
+/** Waits for the backup. */
+export async function lastPoint(script: Script, id: string): Promise<PointSummary> {
   await untilEnded(script, id);
   const { failure, last } = backupsOf(script.image);
   script.expect("the backup stores a point", last?.id === id, JSON.stringify(failure));
-  const { point } = last!;
+  return last!.point;
+}
+
+/** Waits for the backup, and verifies its point. */
+export async function pointOf(script: Script, id: string): Promise<PointSummary> {
+  const point = await lastPoint(script, id);
   await expectIntact(script, point.id);
   return point;
 }
@@ -53,35 +57,15 @@ export async function batchesIn(
   script: Script,
   { id }: PointSummary,
   topic: string,
+  wantedId: TopicId | undefined = script.image.topicIds.get(topic),
 ): Promise<Batch[]> {
   const bucket = storedIn(script);
   const { partitions } = await bucket.readContents(id);
-  const backup = partitions.find(({ topicId }) => topicId === script.image.topicIds.get(topic));
+  const backup = partitions.find(({ topicId }) => topicId === wantedId);
   if (backup === undefined) throw new Error(`point ${id} lacks ${topic}`);
-  const batches: Batch[] = [];
-  for await (const object of bucket.objectsOf(backup)) {
-    const { blocks } = await bucket.readFooter(backup, object);
-    batches.push(...(await bucket.readBlocks(backup, object, blocks)));
-  }
-  return batches.filter(({ header }) => header.baseOffset < backup.endOffset);
+  return await batchesOf(bucket, backup);
 }
 
-/** A view of the store that takes no virtual time and has no faults. */
 export function storedIn(script: Script): Bucket {
-  const { objects, url } = simBucket(script);
-  const refuse = (): Promise<never> => Promise.reject(new Error("the view only gets and lists"));
-  const store: ObjectStore = {
-    url,
-    get: async (key, range) => objects.get(key)?.bytes.slice(range?.start, range?.end),
-    list: async (folder) => ({
-      objects: [...objects]
-        .filter(([key]) => key.startsWith(folder))
-        .map(([key, { bytes, modifiedMs }]) => ({ key, sizeBytes: bytes.length, modifiedMs })),
-      continuation: undefined,
-    }),
-    put: refuse,
-    delete: refuse,
-    folders: refuse,
-  };
-  return new Bucket(store, script.image.clusterId ?? "", crc32c);
+  return storeView(simBucket(script), script.image.clusterId);
 }

@@ -1,14 +1,13 @@
 /** A backup's cut under transactions and failovers, and the life of restore points. */
 
-import { Admin, Producer } from "../../../../src/client/index.ts";
 import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { readMarker } from "../../../../src/core/record/markers.ts";
 import type { BackupUp } from "../../../../src/core/tier/backup-messages.ts";
-import { processOn } from "../../backups/restored-cluster.ts";
 import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
 import type { Scenario } from "../scenario.ts";
+import { BackedUpTopic } from "../script/backed-up-topic.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 import {
   backUp,
@@ -31,6 +30,7 @@ import {
   TRANSACTIONAL,
   untilMarked,
 } from "../script/scripted-transactions.ts";
+import { BACKUP_REPAIR_SCENARIOS } from "./backup-repairs.ts";
 
 const GROUP = "billing";
 const PLAIN = { ...DEDICATED_CONTROLLER, properties: STORE };
@@ -252,34 +252,14 @@ const outage = scenario(
   },
 );
 
-/** A topic on the script's replicas whose records may be deleted. */
-async function shortLived(script: Script, topic: string, configs: Record<string, string> = {}) {
-  const { options } = processOn(script.cluster, topic);
-  const [admin, producer] = [new Admin(options), new Producer(options)];
-  const place = { topic, partition: 0 };
-  const created = admin.createTopics([{ name: topic, assignment: [script.replicas], configs }]);
-  await settle(script, `${topic} exists`, created);
-  return {
-    send: () => settle(script, "a record is sent", producer.send({ topic, value: "record" })),
-    async start(): Promise<number | undefined> {
-      const listed = admin.listOffsets([{ ...place, offset: "beginning" }]);
-      return (await settle(script, "the start is listed", listed))[0]?.offset;
-    },
-    deleteAll: (timeoutMs: number) =>
-      script.clients.call(2, "delete records", (api) =>
-        api.deleteRecords([{ ...place, beforeOffset: NONE }], timeoutMs),
-      ),
-    async expectKept(point: PointSummary): Promise<void> {
-      const { length } = await batchesIn(script, point, topic);
-      script.expectEqual(
-        `the point has the record of ${topic}`,
-        [length, point.incomplete],
-        [1, null],
-      );
-      await script.wait(1_000);
-      script.expectEqual("the record is deleted afterwards", await this.start(), 1);
-    },
-  };
+async function expectKept(
+  script: Script,
+  topic: BackedUpTopic,
+  point: PointSummary,
+): Promise<void> {
+  await topic.expectValues(point, ["record"]);
+  await script.wait(1_000);
+  script.expectEqual("the record is deleted afterwards", await topic.start(), 1);
 }
 
 const PROMPT_RETENTION = {
@@ -288,22 +268,23 @@ const PROMPT_RETENTION = {
   overrides: { retentionCheckIntervalMs: 100 },
 };
 const ONE_SECOND = { "retention.ms": "1000", "segment.ms": "100" };
+const ONE_BATCH_SEGMENTS = { "internal.segment.bytes": "100" };
 const EXPIRING = { local: ONE_SECOND, tiered: { ...ONE_SECOND, "remote.storage.enable": "true" } };
 
 const pinned = scenario(
   "backup-delays-deletions",
-  "retention, also of a tiered topic, and DeleteRecords wait until a backup has the records",
+  "retention, also of a tiered topic, waits until a backup has the records",
   PROMPT_RETENTION,
   async (script) => {
-    for (const [name, configs] of Object.entries({ ...EXPIRING, purged: {} })) {
-      const topic = await shortLived(script, name, configs);
+    for (const [name, configs] of Object.entries(EXPIRING)) {
+      const topic = await BackedUpTopic.create(script, name, configs);
       await topic.send();
       await script.wait(600);
-      const point = await slowCut(script, () => {
-        if (name === "purged") topic.deleteAll(30_000);
-        return script.wait(1_000);
+      const point = await slowCut(script, async () => {
+        await script.wait(1_000);
+        script.expectEqual("the record is retained", await topic.start(), 0);
       });
-      await topic.expectKept(point);
+      await expectKept(script, topic, point);
     }
   },
 );
@@ -315,21 +296,21 @@ const heldToTheEnd = scenario(
   async (script) => {
     const topics = [];
     for (const [name, configs] of Object.entries(EXPIRING)) {
-      topics.push(await shortLived(script, name, configs));
+      topics.push(await BackedUpTopic.create(script, name, configs));
     }
-    const purged = await shortLived(script, "purged");
+    const purged = await BackedUpTopic.create(script, "purged");
     for (const topic of [purged, ...topics]) await topic.send();
     await script.wait(500);
     // The next leader does not hear of the backup until the records have expired.
     script.mute([1], [3]);
     const point = await slowCut(script, async () => {
-      purged.deleteAll(400);
+      await purged.deleteBefore(1);
       await script.wait(1_000);
       script.unmute([1], [3]);
       script.kill(2);
     });
     script.expect("the backup takes another cut", cutsRepeated(script) > 0);
-    for (const topic of topics) await topic.expectKept(point);
+    for (const topic of topics) await expectKept(script, topic, point);
   },
 );
 
@@ -338,8 +319,8 @@ const postponed = scenario(
   "a retention check during a backup applies to excluded topics at once, and to others at its end",
   { ...PLAIN, overrides: { retentionCheckIntervalMs: 5_000 } },
   async (script) => {
-    const included = await shortLived(script, "included", ONE_SECOND);
-    const excluded = await shortLived(script, "excluded", {
+    const included = await BackedUpTopic.create(script, "included", ONE_SECOND);
+    const excluded = await BackedUpTopic.create(script, "excluded", {
       ...ONE_SECOND,
       "backup.enable": "false",
     });
@@ -352,36 +333,105 @@ const postponed = scenario(
       await script.wait(1_000);
       script.expectEqual("the excluded topic does not wait", await excluded.start(), 2);
     });
-    await included.expectKept(point);
+    await expectKept(script, included, point);
+  },
+);
+
+const purging = scenario(
+  "backup-amid-frequent-deletions",
+  "DeleteRecords takes effect at once throughout a slow backup, whose first cut keeps its records",
+  PROMPT_RETENTION,
+  async (script) => {
+    for (const tiered of ["false", "true"]) {
+      const configs = { ...ONE_BATCH_SEGMENTS, "remote.storage.enable": tiered };
+      const topic = await BackedUpTopic.create(script, `tiered-${tiered}`, configs);
+      await topic.send({ a: "a" });
+      await backUp(script);
+      simBucket(script).faults = { delayMs: 1_000 };
+      await topic.send({ b: "b" });
+      let end = 2;
+      const purge = async (): Promise<void> => {
+        await script.wait(150);
+        await topic.send();
+        await topic.deleteBefore(++end);
+        script.expectEqual("clients see the deletion", await topic.start(), end);
+      };
+      const id = await startBackup(script);
+      // A tiered deletion needs the controller, which a delayed cut cannot reach.
+      if (tiered === "false") await delayCut(script, purge);
+      while (backupsOf(script.image).running !== null && end < 300) await purge();
+      script.expectEqual("the backup ends meanwhile", backupsOf(script.image).running, null);
+      simBucket(script).heal();
+      await topic.expectValues(await pointOf(script, id), ["a", "b"]);
+      await script.wait(2_000);
+      script.expectEqual("the records stay deleted", await topic.start(), end);
+      script.expectEqual("they leave the disk", topic.storedBatchesCount(2), 0);
+    }
   },
 );
 
 const overtaken = scenario(
   "backup-overtaken-by-deletions",
-  "a deletion that cannot wait causes another cut, and one in every attempt an incomplete point",
+  "a new leader lacks the deleted records that its predecessor kept, so the backup takes another cut",
   PLAIN,
   async (script) => {
-    const topic = await shortLived(script, "purged");
-    const overtake = async (): Promise<void> => {
-      await topic.send();
-      const deletion = topic.deleteAll(400);
-      await script.until("the deletion ends", () => deletion.settled);
-      script.expectEqual("it succeeds in time", deletion.value?.[0]?.error, undefined);
-    };
+    const topic = await BackedUpTopic.create(script, "purged", ONE_BATCH_SEGMENTS);
     await topic.send();
-    const point = await slowCut(script, overtake);
-    script.expectEqual(
-      "the second cut is complete",
-      [cutsRepeated(script), point.incomplete],
-      [1, null],
-    );
-    await topic.send();
+    simBucket(script).faults = { hangPercent: 100 };
     const id = await startBackup(script);
-    for (let attempt = 1; attempt <= 6; attempt++) {
-      await delayCut(script, () => overtake().then(topic.send));
-    }
-    const reason = (await pointOf(script, id)).incomplete ?? "";
-    script.expect("the point names the loss", /purged-0 .* were deleted/.test(reason), reason);
+    await script.wait(300);
+    await topic.send({ key: "later" });
+    await topic.deleteBefore(1);
+    script.kill(2);
+    simBucket(script).heal();
+    await topic.expectValues(await pointOf(script, id), ["later"]);
+    script.start(2);
+    await script.untilAtRest();
+    script.expectEqual("the restart frees the kept segment", topic.storedBatchesCount(2), 1);
+  },
+);
+
+const deletedTopics = scenario(
+  "backup-of-deleted-topics",
+  "a topic that is deleted during a backup is in the point, or the point is incomplete and names it",
+  PLAIN,
+  async (script) => {
+    await moveLeader(script, TOPIC, [3, 2, 4]);
+    const deleteWhileStalled = async (name: string, broker: number) => {
+      const topic = await BackedUpTopic.create(script, name);
+      await topic.send();
+      await script.produce(name);
+      simBucket(script).faults = { hangPercent: 100, machines: [script.cluster.nodeOf(broker)] };
+      const id = await startBackup(script);
+      await script.wait(500);
+      await topic.delete();
+      simBucket(script).heal();
+      return { topic, point: await pointOf(script, id) };
+    };
+    const { point, topic } = await deleteWhileStalled("uploaded", 3);
+    await topic.expectValues(point, ["record"]);
+    const { incomplete } = (await deleteWhileStalled("early", 2)).point;
+    script.expectEqual(
+      "the point says why",
+      incomplete,
+      "topic early was deleted before its upload",
+    );
+  },
+);
+
+const inheritedSettings = scenario(
+  "backup-stores-inherited-settings",
+  "a point has the settings that a topic takes from its leader, and not those that it sets itself",
+  {
+    ...PLAIN,
+    properties: { ...STORE, "log.retention.hours": "-1", "log.roll.ms": "5000" },
+    configs: { "segment.ms": "9000" },
+  },
+  async (script) => {
+    const contents = await storedIn(script).readContents((await backUp(script)).id);
+    const settings = contents.inheritedSettings?.[script.topicId] ?? {};
+    script.expectEqual("it has the retention", settings["retention.ms"], "-1");
+    script.expect("it lacks the topic's own", !("segment.ms" in settings));
   },
 );
 
@@ -396,5 +446,9 @@ export const BACKUP_SCENARIOS: readonly Scenario[] = [
   pinned,
   heldToTheEnd,
   postponed,
+  purging,
   overtaken,
+  deletedTopics,
+  inheritedSettings,
+  ...BACKUP_REPAIR_SCENARIOS,
 ];

@@ -19,7 +19,7 @@ export const BACKUP_RULES = {
     return await broker.listRestorePoints();
   },
 
-  // It changes nothing, but it downloads the whole backup.
+  // It downloads the whole backup, and marks damaged objects.
   async verifyRestorePoint({ broker, rights }, step) {
     rights.require("VerifyRestorePoint", "alter", "cluster");
     return await broker.verifyRestorePoint(step);

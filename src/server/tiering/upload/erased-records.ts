@@ -1,0 +1,111 @@
+/** Keeps records that have left a log out of its objects. */
+import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
+import {
+  attributesWithoutRecords,
+  BATCH_HEADER_BYTES,
+  type Batch,
+  compressionOf,
+  lastOffset,
+} from "../../../core/record/batch.ts";
+import { batchOf } from "../../../core/record/batch-compaction.ts";
+import { type Block, LogObjectBuilder } from "../../../core/tier/log-object.ts";
+import type { ObjectEntry } from "../../../core/tier/manifest.ts";
+import type { CountedEntry } from "../../../core/tier/upload-rules.ts";
+import { TimeSlices } from "../../scheduling/time-slices.ts";
+import type { PartitionLog } from "../../storage/log-api.ts";
+import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
+import { inReads } from "../backup/object-check.ts";
+import type { CopyResources } from "./log-copy.ts";
+
+const SCAN_BYTES = 128 * 1024;
+
+/** Stores a copy of the object without the records below `start`, which must be one of its offsets. */
+export function trimObject(
+  { bucket, largeObjects, ports, sendPace }: CopyResources,
+  at: TopicPartition,
+  object: ObjectEntry,
+  { nameOf, start }: { readonly start: Offset; readonly nameOf: (offset: Offset) => string },
+): Promise<CountedEntry> {
+  return largeObjects.run(async () => {
+    const { blocks, ...state } = await bucket().readFooter(at, object);
+    const builder = new LogObjectBuilder(ports.codecs.crc32c);
+    const first = blocks.findLastIndex(({ baseOffset }) => baseOffset <= start);
+    const add = async (some: readonly Block[]): Promise<void> => {
+      for (const batch of await bucket().readBlocks(at, object, some)) {
+        if (lastOffset(batch.header) < start) continue;
+        builder.add(batch.header.baseOffset < start ? await trimBatch(ports, batch, start) : batch);
+      }
+    };
+    await add(blocks.slice(first, first + 1));
+    const name = nameOf(builder.baseOffset);
+    let entry = object;
+    async function* pieces(): AsyncGenerator<readonly Uint8Array[]> {
+      for (const some of inReads(blocks.slice(first + 1))) {
+        yield builder.take();
+        await add(some);
+      }
+      const finished = builder.finish(name, state);
+      ({ entry } = finished);
+      yield finished.parts;
+    }
+    const pace = (wantedBytes: number): Promise<number> => sendPace.take(wantedBytes);
+    await bucket().store.put(bucket().keyOf(at, name), { pieces: pieces(), pace });
+    // Without a timestamp, retention counts from the time that it did before.
+    const uploadedMs =
+      entry.maxTimestamp < 0 ? (object.uploadedMs ?? object.maxTimestamp) : undefined;
+    return { ...entry, uploadedMs, trimmedOffset: start };
+  });
+}
+
+/** Whether an object has more records than the log has at its offsets. None has a record below `start`. */
+export async function hasErasedRecords(
+  { ports }: Pick<CopyResources, "ports">,
+  log: Pick<PartitionLog, "logEndOffset" | "read">,
+  objects: readonly CountedEntry[],
+  start: Offset,
+): Promise<boolean> {
+  const slices = new TimeSlices(ports);
+  let offset = start;
+  for (const { baseOffset, endOffset, recordsCount = endOffset - baseOffset } of objects) {
+    let localCount = 0;
+    while (offset < endOffset) {
+      // Compaction may have extended the last batch beyond the object.
+      const batches = await log.read(offset, { maxBytes: SCAN_BYTES, upTo: log.logEndOffset });
+      if (batches.length === 0) return true;
+      for (const batch of batches.filter(({ header }) => header.baseOffset < endOffset)) {
+        const { header } =
+          batch.header.baseOffset < start ? await trimBatch(ports, batch, start) : batch;
+        localCount += header.recordsCount;
+        offset = lastOffset(header) + 1;
+      }
+      if (slices.due) await slices.pause();
+    }
+    if (localCount < recordsCount) return true;
+  }
+  return false;
+}
+
+/** The batch keeps its offsets and its producer, as it does in a compaction. */
+export async function trimBatch(ports: WalkPorts, batch: Batch, start: Offset): Promise<Batch> {
+  const { codecs } = ports;
+  let { recordsCount } = batch.header;
+  let bytes = new Uint8Array(BATCH_HEADER_BYTES);
+  await walkRecords(ports, batch, (record) => {
+    if (record.offset < start) {
+      recordsCount--;
+      return false;
+    }
+    const rest = record.bytes.subarray(record.start);
+    bytes = new Uint8Array(BATCH_HEADER_BYTES + rest.length);
+    bytes.set(rest, BATCH_HEADER_BYTES);
+    return true;
+  });
+  if (recordsCount === batch.header.recordsCount) return batch;
+  const attributes =
+    recordsCount === 0 ? attributesWithoutRecords(batch.header) : batch.header.attributes;
+  const header = { ...batch.header, attributes, recordsCount };
+  const codec = compressionOf(header) ?? "none";
+  const records = bytes.subarray(BATCH_HEADER_BYTES);
+  const compressed = codec === "none" ? undefined : await codecs.compress(codec, records);
+  return batchOf({ header, bytes }, compressed, codecs.crc32c);
+}

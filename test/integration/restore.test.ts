@@ -131,8 +131,11 @@ test("a dry run shows the plan, finds a missing object, and changes nothing", as
   const { bytes, path } = ordersObject();
   rmSync(path);
   const missing = await restore(url, "--dry-run");
+  const allowed = await restore(url, "--dry-run", "--allow-missing");
   writeFileSync(path, bytes);
   expect(missing.stderr).toMatch(/REMOTE_OBJECT_DAMAGED/);
+  expect(missing.stderr).toContain("--allow-missing");
+  expect(allowed.stdout).toMatch(/orders +0 +2-4 +object .* is missing/);
   expect(await admin.listTopics()).toEqual([]);
 });
 
@@ -181,4 +184,15 @@ test("a cluster with topics takes only single topics, under a free name", async 
   expect(taken.stderr).toContain("choose another name with --as");
   expect(renamed.code, renamed.stderr).toBe(0);
   expect(await read("copy", 3)).toEqual(ORDERS);
+});
+
+test("--allow-missing lists a damaged batch, and a consumer reads across it", async () => {
+  const { bytes, path } = ordersObject();
+  bytes[bytes.indexOf("\x04o3") + 1] ^= 1;
+  writeFileSync(path, bytes);
+  const words = ["--topic", "orders", "--as", "rest", "--allow-missing", "--output", "json"];
+  const { stderr, stdout } = await restore(url, ...words);
+  const missing = [{ topic: "rest", partition: 0, firstOffset: 3, lastOffset: 3 }];
+  expect(jsonLines(stdout), stderr).toMatchObject([{ missing, aborted: [] }]);
+  expect(await read("rest", 2)).toEqual(["2=o2", "4=o4"]);
 });

@@ -49,7 +49,7 @@ const LAYERS = {
   "server/replication": layer(DATA),
   "server/controller": layer(`${COMMON} core/metadata ports ${server("scheduling quorum")}`),
   "server/coordinator": layer(`${DATA} server/replication`),
-  "server/tiering": layer(`${DATA} server/replication`),
+  "server/tiering": layer(`${DATA} core/registry server/replication`),
   "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator tiering")}`),
   "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(

@@ -1,5 +1,5 @@
 /** A restore in the metadata: the mark on its topics, its records, and its requests to the controller. */
-import type { ClusterId, LeaderEpoch, TopicId } from "../model/ids.ts";
+import type { ClusterId, LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
 import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaChange, UserChange } from "./security-commands.ts";
 
@@ -9,9 +9,21 @@ export interface RestoreSource {
   readonly point: string;
   /** The topic's name in the point, or null if the whole cluster is restored. */
   readonly topic: string | null;
+  /** Only in a topic's mark. A resumed restore learns from it what its earlier runs left out. */
+  readonly gaps?: readonly RestoreGap[] | undefined;
 }
 
-/** Follows the `topic` record, in the same entry. */
+/** Offsets that a restore leaves empty, because their objects are lost. */
+export interface RestoreGap {
+  readonly partition: PartitionIndex;
+  readonly firstOffset: Offset;
+  readonly lastOffset: Offset;
+}
+
+/** The most gaps in a mark. A resumed restore finds the others again in the store. */
+export const RESTORE_GAPS_COUNT = 2_000;
+
+/** Follows the `topic` record, in the same entry. A later one replaces it to add gaps. */
 export interface TopicRestoringRecord {
   readonly type: "topic-restoring";
   readonly topicId: TopicId;
@@ -54,6 +66,8 @@ export interface RestoreTopic {
   /** The first leader epoch of every partition. */
   readonly leaderEpoch: LeaderEpoch;
   readonly configs: Readonly<Record<string, string>>;
+  /** Added to the mark of a topic that is being restored. */
+  readonly gaps?: readonly RestoreGap[] | undefined;
 }
 
 /** Creates those of the topics that this restore has not created yet. */
@@ -70,6 +84,7 @@ export interface StartedTopic {
   /** "" if the topic was only validated. */
   readonly topicId: TopicId;
   readonly replicationFactor: number;
+  readonly gaps?: readonly RestoreGap[] | undefined;
 }
 
 export interface RestoredConfig {

@@ -1,5 +1,5 @@
 /** Validators for the requests of a restore. */
-import type { RestoreRequests } from "../../core/metadata/restores.ts";
+import { RESTORE_GAPS_COUNT, type RestoreRequests } from "../../core/metadata/restores.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { SECURITY_LIMITS } from "../../core/security/limits.ts";
 import { SECURITY_SHAPES } from "./security-shapes.ts";
@@ -11,6 +11,7 @@ import {
   nullable,
   object,
   oneOf,
+  optional,
   type Shape,
   string,
 } from "./shapes.ts";
@@ -20,6 +21,7 @@ const name = string(1_000);
 const VALUE_CHARACTERS = 2 * LIMITS.configValueCharacters;
 /** Epochs are int32s, and must have space to grow. */
 const leaderEpoch = integer(0, 2 ** 30);
+const gap = object({ partition: integer(0), firstOffset: integer(0), lastOffset: integer(0) });
 
 export const RESTORE_SHAPES: {
   readonly [Name in keyof RestoreRequests]: Shape<RestoreRequests[Name]["request"]>;
@@ -35,6 +37,7 @@ export const RESTORE_SHAPES: {
         replicationFactor: integer(1),
         leaderEpoch,
         configs: dictionary(1_000, VALUE_CHARACTERS),
+        gaps: optional(list(gap, RESTORE_GAPS_COUNT)),
       }),
       LIMITS.topicsPerRequestCount,
     ),

@@ -31,12 +31,12 @@ import type { ByteRange, ListedObject, ObjectStore } from "../../ports/object-st
 export class Bucket {
   readonly store: ObjectStore;
   readonly clusterId: ClusterId;
-  readonly #crc32c: Checksum;
+  readonly crc32c: Checksum;
 
   constructor(store: ObjectStore, clusterId: ClusterId, crc32c: Checksum) {
     this.store = store;
     this.clusterId = clusterId;
-    this.#crc32c = crc32c;
+    this.crc32c = crc32c;
   }
 
   keyOf(at: TopicPartition, name: string): string {
@@ -74,7 +74,7 @@ export class Bucket {
     const key = this.keyOf(at, object.name);
     const last = blocks.at(-1)!;
     const range = { start: blocks[0]!.position, end: last.position + last.sizeBytes };
-    return batchesOfBlocks(key, blocks, await this.#get(key, range), this.#crc32c);
+    return batchesOfBlocks(key, blocks, await this.#get(key, range), this.crc32c);
   }
 
   /** The objects that overlap the backup's offsets, in order. */
@@ -174,10 +174,10 @@ export class Bucket {
   }
 
   async #read<Value>(kind: DocumentKind, key: string, range?: ByteRange): Promise<Value> {
-    return decodeDocument(kind, key, await this.#get(key, range), this.#crc32c);
+    return decodeDocument(kind, key, await this.#get(key, range), this.crc32c);
   }
 
   #write(kind: DocumentKind, key: string, value: object): Promise<void> {
-    return this.store.put(key, [encodeDocument(kind, value, this.#crc32c)]);
+    return this.store.put(key, [encodeDocument(kind, value, this.crc32c)]);
   }
 }

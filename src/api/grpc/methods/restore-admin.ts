@@ -51,10 +51,16 @@ async function start(
     replicationFactor: topic.replicationFactor ?? 0,
     leaderEpoch: topic.leaderEpoch ?? 0,
     configs: { ...topic.configs },
+    gaps: (topic.gaps ?? []).map((gap) => ({
+      partition: gap.partition ?? 0,
+      firstOffset: checkNumber("gaps.first_offset", gap.firstOffset, 0),
+      lastOffset: checkNumber("gaps.last_offset", gap.lastOffset, 0),
+    })),
   }));
   const nextProducerId = checkNumber("next_producer_id", request.nextProducerId, 0);
   const asked = { source, nextProducerId, topics, validateOnly: request.validateOnly ?? false };
-  return { topics: [...(await broker.controller("start-restore", asked, timeoutMs)).topics] };
+  const reply = await broker.controller("start-restore", asked, timeoutMs);
+  return { topics: reply.topics.map(({ gaps = [], ...topic }) => ({ gaps: [...gaps], ...topic })) };
 }
 
 async function restoreBatches(

@@ -7,6 +7,7 @@ import { utf8 } from "../../../core/base/bytes.ts";
 import type { RestoreRequests } from "../../../core/metadata/restores.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { RestoreTarget } from "../../../server/tiering/restore/target.ts";
+import { targetSettings } from "./target-settings.ts";
 
 /** A frozen broker keeps its connection, so a call is given up after this long and tried again. */
 const ATTEMPT_MS = 15_000;
@@ -50,13 +51,20 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
       });
       return { clusterId, restores: running };
     },
-    "start-restore": ({ source, ...rest }) =>
-      call("StartRestore", { ...rest, source: { ...source, topic: source.topic ?? "" } }),
+    "start-restore": ({ source, topics, ...rest }) =>
+      call("StartRestore", {
+        ...rest,
+        source: { ...source, topic: source.topic ?? "" },
+        topics: topics.map(({ gaps = [], ...topic }) => ({ gaps, ...topic })),
+      }),
     "finish-restore": ({ topicId, ...settings }) =>
       call("FinishRestore", { topicId: topicId ?? "", settings: utf8(JSON.stringify(settings)) }),
     "cancel-restore": (request) => call("CancelRestore", request),
   };
   return {
+    ...targetSettings(cluster, (attempt) =>
+      retrying((leftMs) => attempt({ timeoutMs: Math.min(leftMs, ATTEMPT_MS) })),
+    ),
     ask: (name, request) => asks[name](request),
     async append(request) {
       const { topic, partition } = request;

@@ -17,8 +17,13 @@ export function registerRestore(cluster: Command): void {
     .option("--cluster-id <id>", "the cluster that made the backup, if the store has several")
     .option("--topic <name>", "restore only this topic, into a running cluster")
     .option("--as <name>", "the new name of that topic")
-    .option("--config <key=value>", "replace a setting of that topic; repeatable", collect)
+    .option("--config <key=value>", "replace a setting of the restored topics; repeatable", collect)
     .option("--allow-incomplete", "accept a point that is marked incomplete", false)
+    .option(
+      "--allow-missing",
+      "restore the rest if objects are lost, and list the missing offsets",
+      false,
+    )
     .option("--dry-run", "check the point and the cluster, and change nothing", false)
     .option("--cancel", "delete the topics of an unfinished restore", false)
     .addHelpText(
@@ -31,16 +36,15 @@ Examples:
   $ ottla cluster restore file:///mnt/backups --dry-run
   $ ottla cluster restore 's3://backups/prod?region=eu-west-1'
   $ ottla cluster restore file:///mnt/backups --topic orders --as orders-restored
+  $ ottla cluster restore file:///mnt/backups --allow-missing --config retention.ms=-1
   $ ottla cluster restore --cancel`,
     );
   withOutput(withCluster(restore, TIMEOUT_MS)).action(
     async (url: string | undefined, options: RestoreCommandOptions) => {
-      const { as, cancel, config, dryRun, topic } = options;
+      const { as, cancel, dryRun, topic } = options;
       if (url === undefined && !cancel) throw new UsageError("missing required argument 'url'");
       if (cancel && dryRun) throw new UsageError("--cancel cannot be used with --dry-run");
-      if (topic === undefined && (as !== undefined || config !== undefined)) {
-        throw new UsageError(`${as === undefined ? "--config" : "--as"} needs --topic`);
-      }
+      if (topic === undefined && as !== undefined) throw new UsageError("--as needs --topic");
       const { runRestore } = await import("./run-restore.ts");
       await runRestore(cancel ? undefined : url, options);
     },

@@ -1,6 +1,7 @@
 /** Runs `ottla cluster restore` and prints its plan, progress and result. */
 import { openObjectStore } from "../../../adapters/object-store/open-object-store.ts";
 import { ClusterClient } from "../../../client/cluster/cluster-client.ts";
+import type { Finding } from "../../../server/tiering/restore/core/findings.ts";
 import {
   cancelRestore,
   prepareRestore,
@@ -8,6 +9,7 @@ import {
   type RestoreOptions,
   type RestorePlan,
   type RestoreProgress,
+  type RestoreResult,
 } from "../../../server/tiering/restore/restore.ts";
 import { configs } from "../../arguments.ts";
 import type { ClusterOptions, OutputOptions } from "../../common.ts";
@@ -64,10 +66,10 @@ async function restore(context: RestoreContext, options: RestoreCommandOptions):
   const seconds = (): number => (clock.monotonicMs() - startMs) / 1_000;
   let progress: RestoreProgress | undefined;
   const timer = setInterval(() => progress && note(formatProgress(progress)), PROGRESS_MS);
-  let skipped: readonly string[] = [];
+  let result: RestoreResult = { missing: plan.missing, aborted: [], notes: [] };
   try {
     if (!dryRun) {
-      skipped = await run((now) => {
+      result = await run((now) => {
         progress = now;
       });
     }
@@ -77,11 +79,34 @@ async function restore(context: RestoreContext, options: RestoreCommandOptions):
   } finally {
     clearInterval(timer);
   }
-  for (const text of skipped) note(`warning: ${text}`);
-  if (output === "json") await writeJson({ ...plan, notes: [...plan.notes, ...skipped], dryRun });
-  else if (dryRun) await writeLine("dry run: the restore can start, and nothing was changed");
-  else
-    await writeLine(`restored ${count(plan.topics.length, "topic")} in ${seconds().toFixed(1)} s`);
+  for (const text of result.notes) note(`warning: ${text}`);
+  if (output === "json") {
+    await writeJson({ ...plan, ...result, notes: [...plan.notes, ...result.notes], dryRun });
+    return;
+  }
+  await writeFindings("MISSING OFFSETS", result.missing);
+  await writeFindings("ABORTED WITHIN", result.aborted);
+  const lostCount = result.missing.reduce(
+    (sum, one) => sum + one.lastOffset - one.firstOffset + 1,
+    0,
+  );
+  const without = lostCount === 0 ? "" : ` without ${count(lostCount, "offset")}`;
+  await writeLine(
+    dryRun
+      ? `dry run: the restore can start${without}, and nothing was changed`
+      : `restored ${count(plan.topics.length, "topic")}${without} in ${seconds().toFixed(1)} s`,
+  );
+}
+
+async function writeFindings(heading: string, findings: readonly Finding[]): Promise<void> {
+  const rows = findings.map(({ firstOffset, lastOffset, partition, reason, topic }) => [
+    topic,
+    partition,
+    `${firstOffset}-${lastOffset}`,
+    reason,
+  ]);
+  if (rows.length > 0)
+    await writeLine(formatTable(["TOPIC", "PARTITION", heading, "REASON"], rows));
 }
 
 function formatPlan(plan: RestorePlan): string {

@@ -14,11 +14,14 @@ import { MetadataDelta } from "../delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { configResource } from "../image-configs.ts";
 import type { MetadataRecord } from "../records.ts";
+import { REMOTE_STORAGE_ENABLE } from "../remote-settings.ts";
 import {
   type FinishRestore,
   isOfClusterRestore,
+  RESTORE_GAPS_COUNT,
   RESTORE_PRODUCER_ID_STEP,
   type RestoredConfig,
+  type RestoreGap,
   type RestoreRequests,
   type RestoreSource,
   restoredWith,
@@ -32,6 +35,7 @@ import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
 import { decideCreateTopics } from "./topics/create-topics.ts";
+import { restoredTiering } from "./topics/tiering-checks.ts";
 
 type Decided<Name extends keyof RestoreRequests> = Decision<RestoreRequests[Name]["reply"]>;
 
@@ -60,19 +64,26 @@ export function decideStartRestore(
   if (source.topic !== null) checkSingleTopic(image, request);
   const prepared = imageAfter(image, records);
   const started: StartedTopic[] = [];
-  const missing = topics.filter(({ name }) => {
+  const missing = topics.filter(({ gaps: added = [], name }) => {
     const topic = topicByName(prepared, name);
     if (topic === undefined) return true;
     checkResumable(topic, source);
     const replicationFactor = topic.partitions[0]?.replicas.length ?? 0;
-    started.push({ name, topicId: topic.id, replicationFactor });
+    const noted = topic.restoring?.gaps ?? [];
+    const gaps = withGaps(noted, added);
+    if (gaps.length > noted.length) {
+      records.push({ type: "topic-restoring", topicId: topic.id, source: { ...source, gaps } });
+    }
+    started.push({ name, topicId: topic.id, replicationFactor, gaps });
     return false;
   });
-  const newTopics = missing.map((topic) => ({
-    ...topic,
-    clampReplicationFactor: true,
-    assignment: [],
-  }));
+  const tiering = new Map<string, readonly MetadataRecord[]>();
+  const newTopics = missing.map((topic) => {
+    const { [REMOTE_STORAGE_ENABLE]: enable, ...configs } = topic.configs;
+    if (enable !== undefined)
+      tiering.set(topic.name, restoredTiering(topic.name, enable, context.properties));
+    return { ...topic, configs, clampReplicationFactor: true, assignment: [] };
+  });
   const creation = decideCreateTopics(prepared, { topics: newTopics, validateOnly }, context);
   const epochs = new Map<TopicId, number>();
   for (const [index, created] of creation.reply.topics.entries()) {
@@ -86,9 +97,17 @@ export function decideStartRestore(
       records.push({ ...record, leaderEpoch: epochs.get(record.topicId)! });
     } else if (record.type === "topic") {
       records.push(record, { type: "topic-restoring", topicId: record.topicId, source });
+      records.push(...(tiering.get(record.name) ?? []));
     } else records.push(record);
   }
   return { records: validateOnly ? [] : records, reply: { topics: started } };
+}
+
+function withGaps(noted: readonly RestoreGap[], added: readonly RestoreGap[]): RestoreGap[] {
+  const keyed = [...noted, ...added].map(
+    (gap) => [`${gap.partition} ${gap.firstOffset} ${gap.lastOffset}`, gap] as const,
+  );
+  return [...new Map(keyed).values()].slice(0, RESTORE_GAPS_COUNT);
 }
 
 /** The coordinators' topics do not count as contents: any client that connects may have made them. */
@@ -160,7 +179,15 @@ export function decideFinishRestore(
       if (error !== null) skipped.push(`${nameOf(index)} was not restored: ${error.message}`);
     }
   };
-  const resources = newConfigs(image, request.configs, skipped);
+  // One refused default must not take the others with it, because the topics' retention relies on them.
+  const valid = request.configs.filter((config) => {
+    if (config.resource !== "broker") return true;
+    const one = { resources: newConfigs(image, [config], []), validateOnly: true };
+    const error = decideAlterConfigs(image, one, { properties }).reply.resources[0]?.error ?? null;
+    report([error], () => `${config.key} of ${describeResource(config)}`);
+    return error === null;
+  });
+  const resources = newConfigs(image, valid, skipped);
   const configs = decideAlterConfigs(image, { resources, validateOnly: false }, { properties });
   report(
     configs.reply.resources.map(({ error }) => error),

@@ -1,75 +1,61 @@
-/** Reads one partition's backup, in order and checked. */
-import type { Offset } from "../../../core/model/ids.ts";
-import { type Batch, lastOffset } from "../../../core/record/batch.ts";
-import { damagedObject, missingObject } from "../../../core/tier/document.ts";
-import { partitionFolder } from "../../../core/tier/keys.ts";
+/** Reads the pieces of one partition's backup, in order and checked. */
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { TopicPartition } from "../../../core/model/ids.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
 import type { Block } from "../../../core/tier/log-object.ts";
-import type { ObjectEntry } from "../../../core/tier/manifest.ts";
-import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Bucket } from "../bucket.ts";
+import type { Chunk, Piece } from "./core/pieces.ts";
+import { type Read, readAhead } from "./read-ahead.ts";
+import { SMALL_OBJECT_BYTES, StoredObject } from "./stored-object.ts";
 
 const READ_BYTES = 4 * 1024 * 1024;
-const READS_AHEAD_COUNT = 2;
+/** Once for footers and small objects, and once for the blocks of large ones. */
+const AHEAD_BYTES = 8 * 1024 * 1024;
 
-/** Finds missing and truncated objects without downloading any records. */
-export async function checkObjects(bucket: Bucket, backup: PartitionBackup): Promise<void> {
-  if (backup.startOffset >= backup.endOffset) return;
-  const sizes = new Map<string, number>();
-  for await (const { key, sizeBytes } of bucket.list(partitionFolder(bucket.clusterId, backup))) {
-    sizes.set(key, sizeBytes);
+export async function* readPieces(
+  bucket: Bucket,
+  at: TopicPartition,
+  pieces: readonly Piece[],
+): AsyncGenerator<Chunk> {
+  const openings = pieces.map((piece) => {
+    const { dataBytes = 0, sizeBytes = 0 } = piece.object ?? {};
+    const heldBytes = Math.min(dataBytes, SMALL_OBJECT_BYTES) + sizeBytes - dataBytes;
+    return { sizeBytes: heldBytes, start: () => readsOf(bucket, at, piece) };
+  });
+  async function* reads(): AsyncGenerator<Read<Chunk[]>> {
+    for await (const some of readAhead(openings, AHEAD_BYTES)) yield* some;
   }
-  for await (const { name, sizeBytes } of objectsFrom(bucket, backup, backup.startOffset)) {
-    const key = bucket.keyOf(backup, name);
-    const size = sizes.get(key);
-    if (size === undefined) throw missingObject(key);
-    if (size !== sizeBytes) throw damagedObject(key, `it has ${size} bytes, not ${sizeBytes}`);
-  }
+  for await (const chunks of readAhead(reads(), AHEAD_BYTES)) yield* chunks;
 }
 
-/** Yields the backup's batches from the one that holds `from`, a few MiB at a time. */
-export async function* readBackup(
-  bucket: Bucket,
-  backup: PartitionBackup,
-  from: Offset,
-): AsyncGenerator<Batch[]> {
-  const start = Math.max(from, backup.startOffset);
-  const isWanted = ({ header }: Batch): boolean =>
-    lastOffset(header) >= start && header.baseOffset < backup.endOffset;
-  const reads: Promise<Batch[]>[] = [];
-  for await (const object of objectsFrom(bucket, backup, start)) {
-    const { blocks } = await bucket.readFooter(backup, object);
-    const wanted = blocks.filter(
-      ({ baseOffset }, at) =>
-        (blocks[at + 1]?.baseOffset ?? object.endOffset) > start && baseOffset < backup.endOffset,
-    );
-    for (const some of inReads(wanted)) {
-      const read = bucket.readBlocks(backup, object, some).then((all) => all.filter(isWanted));
-      // It is awaited in its turn, unless the reader stops before.
-      read.catch(() => undefined);
-      if (reads.push(read) > READS_AHEAD_COUNT) yield await reads.shift()!;
-    }
+/** Fetches the footer, and returns the reads of the piece's batches. */
+async function readsOf(bucket: Bucket, at: TopicPartition, piece: Piece): Promise<Read<Chunk[]>[]> {
+  const { damage, from, isDecided = false, object, to } = piece;
+  if (object === undefined) return [{ sizeBytes: 0, start: async () => [{ batches: [], damage }] }];
+  const stored = new StoredObject(bucket, at, object);
+  const footer = await stored.footer(object.dataBytes);
+  const wanted = (chunks: readonly Chunk[]): Chunk[] =>
+    chunks.map((chunk) => ({
+      batches: chunk.batches.filter(
+        ({ header }) => lastOffset(header) >= from && header.baseOffset < to,
+      ),
+      damage: chunk.damage,
+      footer: footer instanceof OttlaError ? undefined : footer,
+      isDecided,
+    }));
+  if (footer instanceof OttlaError) {
+    const start = () => stored.salvage(damage ?? footer.message).then(wanted);
+    return [{ sizeBytes: object.sizeBytes, start }];
   }
-  while (reads.length > 0) yield await reads.shift()!;
-}
-
-/** Throws unless the objects cover every offset from `from` to the backup's end exactly once. */
-async function* objectsFrom(
-  bucket: Bucket,
-  backup: PartitionBackup,
-  from: Offset,
-): AsyncGenerator<ObjectEntry> {
-  let end: Offset | undefined;
-  const gap = (): Error =>
-    damagedObject(
-      bucket.keyOf(backup, backup.manifest ?? ""),
-      `the point names no object that continues at offset ${end ?? from}`,
-    );
-  for await (const object of bucket.objectsOf({ ...backup, startOffset: from })) {
-    if (end === undefined ? object.baseOffset > from : object.baseOffset !== end) throw gap();
-    end = object.endOffset;
-    yield object;
-  }
-  if ((end ?? from) < backup.endOffset) throw gap();
+  const blocks = footer.blocks.filter(
+    ({ baseOffset }, index, all) =>
+      (all[index + 1]?.baseOffset ?? object.endOffset) > from && baseOffset < to,
+  );
+  const footerBytes = object.sizeBytes - object.dataBytes;
+  return [...inReads(blocks)].map((some) => ({
+    sizeBytes: some.reduce((sum, { sizeBytes }) => sum + sizeBytes, footerBytes),
+    start: () => stored.blocks(some).then(wanted),
+  }));
 }
 
 function* inReads(blocks: readonly Block[]): Generator<Block[]> {

@@ -1,6 +1,7 @@
 /** Fills one partition of the target. The log's end is the only state, so a copy resumes anywhere. */
 import { concatBytes, EMPTY_BYTES } from "../../../core/base/bytes.ts";
-import { NONE, type Offset, type PartitionIndex } from "../../../core/model/ids.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
@@ -9,6 +10,7 @@ import {
   compressionOf,
   isControl,
   isTransactional,
+  lastOffset,
   placeBatch,
   readBatchHeader,
   recordsSection,
@@ -18,14 +20,17 @@ import { BatchBuilder, visitRecords } from "../../../core/record/records.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
-import { readBackup } from "./backup-reader.ts";
-import { emptyBatches, moveRegistryMark, retireProducer } from "./core/batches.ts";
+import { readPieces } from "./backup-reader.ts";
+import { emptyBatches, moveRegistryMark, NO_PRODUCER, retireProducer } from "./core/batches.ts";
 import { GroupPositions, type RestoredTopic } from "./core/group-positions.ts";
+import { type Gap, LogMender } from "./core/log-mender.ts";
+import type { Piece, Range } from "./core/pieces.ts";
+import { needsAllowMissing } from "./damage.ts";
+import { namedPieces } from "./layout.ts";
 import type { RestoreTarget } from "./target.ts";
 
 const REQUEST_BYTES = 4 * 1024 * 1024;
 const POSITIONS_BATCH_BYTES = 64 * 1024;
-const NO_PRODUCER = { producerId: NONE, producerEpoch: NONE, baseSequence: NONE };
 
 export interface CopyContext {
   readonly ports: Pick<Ports, "clock" | "codecs">;
@@ -33,36 +38,56 @@ export interface CopyContext {
   readonly target: RestoreTarget;
   /** All topics of the restore. */
   readonly topics: readonly RestoredTopic[];
+  readonly allowsMissing: boolean;
   /** Throws if the restore has failed elsewhere. */
   readonly checkRunning: () => void;
 }
 
-/** `onProgress` gets the fraction of the partition that is done. */
-export async function copyPartition(
-  context: CopyContext,
-  topic: RestoredTopic,
-  partition: PartitionIndex,
-  onProgress: (fraction: number) => void,
-): Promise<void> {
-  const backup = topic.backups[partition];
-  if (backup === undefined) return;
+export interface PartitionCopy {
+  readonly topic: RestoredTopic;
+  readonly backup: PartitionBackup;
+  /** Set if they differ from those that the manifest names. */
+  readonly pieces: readonly Piece[] | undefined;
+  /** The gaps that the target has noted. */
+  readonly earlierGaps: readonly Range[];
+  /** Has the target note gaps, before they are written. */
+  readonly noteGaps: (gaps: readonly Gap[]) => Promise<void>;
+  /** Gets the fraction of the partition that is done. */
+  readonly onProgress: (fraction: number) => void;
+}
+
+export type Losses = Pick<LogMender, "gaps" | "hidden">;
+
+export async function copyPartition(context: CopyContext, copy: PartitionCopy): Promise<Losses> {
+  const { backup, onProgress, topic } = copy;
   const isOffsets = topic.name === OFFSETS_TOPIC;
   const startOffset = isOffsets ? 0 : backup.startOffset;
   const send = (baseOffset: Offset, batches: Uint8Array, isLast = false) => {
     context.checkRunning();
-    const at = { topic: topic.name, topicId: topic.topicId, partition };
+    const at = { topic: topic.name, topicId: topic.topicId, partition: backup.partition };
     return context.target.append({ ...at, baseOffset, batches, startOffset, isLast });
   };
-  const positions = isOffsets ? await readPositions(context, backup) : undefined;
+  const earlierGaps = [...copy.earlierGaps];
+  let source = readLog(context, copy, 0);
+  const positions = isOffsets ? await readPositions(context, source.batches) : undefined;
   let log = await send(NONE, EMPTY_BYTES);
   do {
     log = { isAppended: true, endOffset: log.endOffset };
     const from = log.endOffset;
+    // What goes into a gap depends on the transactions before it.
+    const first = context.allowsMissing ? 0 : from;
+    if (!isOffsets) source = readLog(context, { ...copy, earlierGaps: [...earlierGaps] }, first);
     // Positions are written again from their beginning, because the last value of a key counts.
     const batches = positions
       ? [placed(positions, from)]
-      : recordsFrom(context, topic, backup, from);
+      : recordsFrom(context, copy, source.batches, from);
+    let notedCount = 0;
     for await (const request of inRequests(batches)) {
+      const gaps = isOffsets ? [] : source.losses.gaps.slice(notedCount);
+      checkResumable(copy, from, gaps, earlierGaps);
+      if (gaps.length > 0) await copy.noteGaps(gaps);
+      earlierGaps.push(...gaps);
+      notedCount += gaps.length;
       log = await send(log.endOffset, request);
       if (!log.isAppended) break;
       const done = (log.endOffset - startOffset) / (backup.endOffset - startOffset);
@@ -71,12 +96,61 @@ export async function copyPartition(
     if (log.isAppended) log = await send(log.endOffset, EMPTY_BYTES, true);
   } while (!log.isAppended);
   onProgress(1);
+  return source.losses;
+}
+
+/** The target may have transactions open that only the lost batches would show. */
+function checkResumable(
+  { backup, topic }: PartitionCopy,
+  end: Offset,
+  gaps: readonly Gap[],
+  earlierGaps: readonly Range[],
+): void {
+  const holdsEnd = ({ from, to }: Range): boolean => from < end && end < to;
+  const gap = gaps.find(holdsEnd);
+  if (gap === undefined || earlierGaps.some(holdsEnd)) return;
+  const message = `${gap.reason}, and ${topic.name}-${backup.partition} has a part of it already; end the restore with --cancel, and start it again`;
+  throw new OttlaError("RESTORE_REFUSED", message);
+}
+
+type Batches = AsyncIterable<readonly Batch[]>;
+
+/** The backup's batches from the one that holds `first`. `losses` grows while they are read. */
+function readLog(
+  { allowsMissing, bucket, checkRunning }: CopyContext,
+  { backup, earlierGaps, pieces, topic }: PartitionCopy,
+  first: Offset,
+): { readonly batches: Batches; readonly losses: Losses } {
+  const from = Math.max(first, backup.startOffset);
+  const isRegistry = allowsMissing && topic.name === SCHEMAS_TOPIC;
+  const mender = new LogMender({
+    from,
+    to: backup.endOffset,
+    crc32c: bucket.crc32c,
+    earlierGaps,
+    isRegistry,
+  });
+  const checked = (batches: Batch[], damage?: string): Batch[] => {
+    checkRunning();
+    const [gap] = mender.gaps;
+    const problem =
+      damage ?? (gap && `no object of ${topic.name}-${backup.partition} holds offset ${gap.from}`);
+    if (problem !== undefined && !allowsMissing) throw needsAllowMissing(problem);
+    return batches;
+  };
+  async function* read(): AsyncGenerator<Batch[]> {
+    const wanted = pieces ?? (await namedPieces(bucket, { ...backup, startOffset: from }));
+    for await (const chunk of readPieces(bucket, backup, wanted))
+      yield checked(mender.add(chunk), chunk.damage);
+    yield checked(mender.finish());
+  }
+  return { batches: read(), losses: mender };
 }
 
 async function* recordsFrom(
-  { bucket, ports }: CopyContext,
-  topic: RestoredTopic,
-  backup: PartitionBackup,
+  { ports }: CopyContext,
+  { backup, topic }: PartitionCopy,
+  source: Batches,
   from: Offset,
 ): AsyncGenerator<readonly Batch[]> {
   const { crc32c } = ports.codecs;
@@ -85,7 +159,8 @@ async function* recordsFrom(
     return;
   }
   let isFirst = true;
-  for await (const batches of readBackup(bucket, backup, from)) {
+  for await (const read of source) {
+    const batches = read.filter(({ header }) => lastOffset(header) >= from);
     const first = batches[0]?.header;
     if (first === undefined) continue;
     if (isFirst) yield emptyBatches(from, first.baseOffset, first.leaderEpoch, crc32c);
@@ -98,11 +173,10 @@ async function* recordsFrom(
   }
 }
 
-async function readPositions(context: CopyContext, backup: PartitionBackup): Promise<Uint8Array[]> {
+async function readPositions(context: CopyContext, source: Batches): Promise<Uint8Array[]> {
   const { clock, codecs } = context.ports;
   const positions = new GroupPositions(context.topics);
-  for await (const batches of readBackup(context.bucket, backup, 0)) {
-    context.checkRunning();
+  for await (const batches of source) {
     for (const batch of batches) {
       const { header } = batch;
       const marker = readMarker(batch);

@@ -2,9 +2,8 @@
  * Restores a cluster or one topic. This runs in the command: it reads the store and sends batches to the
  * leaders, so the target needs no store, and no broker opens a URL that a client names.
  */
-import { configNumber } from "../../../config/values.ts";
+import { validateConfigValue } from "../../../config/definitions.ts";
 import { topicByName } from "../../../core/metadata/image.ts";
-import { configResource, MIN_INSYNC_REPLICAS } from "../../../core/metadata/image-configs.ts";
 import type {
   RestoredSettings,
   RestoreSource,
@@ -12,12 +11,20 @@ import type {
   StartedTopic,
 } from "../../../core/metadata/restores.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import type { PointSummary } from "../../../core/tier/restore-point.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
-import { inParallel } from "../../storage/in-parallel.ts";
-import { checkObjects } from "./backup-reader.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
+import {
+  checkTopics,
+  copyTopics,
+  type RestoreLosses,
+  type RestoreProgress,
+} from "./all-partitions.ts";
 import { type ChosenPoint, choosePoint, type PointChoice } from "./choose-point.ts";
+import { configureTopics } from "./configure-topics.ts";
+import type { Finding } from "./core/findings.ts";
+import type { Lack } from "./core/inventory.ts";
+import { listed, missingNotes, retentionNotes } from "./core/notes.ts";
 import {
   NO_SETTINGS,
   type PlannedTopic,
@@ -27,17 +34,16 @@ import {
   settingsRequests,
   topicRequests,
 } from "./core/plan.ts";
-import { type CopyContext, copyPartition } from "./partition-copy.ts";
+import type { CopyContext } from "./partition-copy.ts";
+import { READS_AT_ONCE_COUNT } from "./read-ahead.ts";
 import type { RestoreTarget } from "./target.ts";
 
-/** Each holds up to about 20 MiB. */
-const PARTITIONS_AT_ONCE_COUNT = 8;
-const NAMED_TOPICS_COUNT = 5;
+export type { RestoreProgress };
 
 export interface RestoreOptions extends PointChoice {
   /** The name of a single topic in the target. Default: its name in the point. */
   readonly as?: string | undefined;
-  /** Settings that replace those of a single topic. */
+  /** Settings that replace those of the single topic, or of all topics but the cluster's own. */
   readonly configs?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -53,21 +59,23 @@ export interface RestorePlan {
   readonly usersCount: number;
   readonly aclsCount: number;
   readonly quotasCount: number;
+  /** What earlier points have and this one lacks. */
+  readonly lacks: readonly Lack[];
+  /** The offsets that are past the retention of their restored topic. */
+  readonly expiring: readonly Finding[];
+  /** The lost offsets that are known without downloading every object. */
+  readonly missing: readonly Finding[];
   readonly notes: readonly string[];
 }
 
-export interface RestoreProgress {
-  readonly partitionsDone: number;
-  readonly partitionsTotal: number;
-  /** Estimated from offsets within a partition. */
-  readonly bytesDone: number;
-  readonly bytesTotal: number;
+export interface RestoreResult extends RestoreLosses {
+  /** The warnings that the plan did not have. */
+  readonly notes: readonly string[];
 }
 
 export interface PreparedRestore {
   readonly plan: RestorePlan;
-  /** Resolves with one sentence for each setting that was left out. */
-  run(onProgress?: (progress: RestoreProgress) => void): Promise<readonly string[]>;
+  run(onProgress?: (progress: RestoreProgress) => void): Promise<RestoreResult>;
 }
 
 export interface RestoreContext extends Pick<CopyContext, "ports" | "target"> {
@@ -79,22 +87,37 @@ export async function prepareRestore(
   context: RestoreContext,
   options: RestoreOptions,
 ): Promise<PreparedRestore> {
-  const { ports, store, target } = context;
+  const { ports, target } = context;
+  const { allowMissing: allowsMissing = false, configs: changes = {} } = options;
+  for (const [key, value] of Object.entries(changes)) validateConfigValue("topic", key, value);
+  const store = withReadLimit(context.store);
   const { clusterId, restores } = await target.ask("describe-restores", {});
   const running = restoreOf(restores, options)?.source;
   // Newer points may have appeared since an interrupted restore began.
-  const isOpen = options.point === undefined && options.clusterId === undefined;
+  const isOpen =
+    options.point === undefined && [undefined, running?.clusterId].includes(options.clusterId);
   const choice = running && isOpen ? { clusterId: running.clusterId, point: running.point } : {};
   const point = await choosePoint(store, ports.codecs.crc32c, clusterId, { ...options, ...choice });
   const { bucket, image, summary } = point;
   const source = { clusterId: bucket.clusterId, point: summary.id, topic: options.topic ?? null };
-  const topics = options.topic === undefined ? planCluster(point) : [single(point, options)];
-  const settings = options.topic === undefined ? settingsOf(image) : NO_SETTINGS;
-  const start = (validateOnly: boolean) =>
-    startTopics(target, topics, { source, nextProducerId: image.nextProducerId, validateOnly });
-  const checked = await start(true);
-  const backups = topics.flatMap((topic) => topic.backups.flatMap((backup) => backup ?? []));
-  await untilFailure(backups, (backup) => checkObjects(bucket, backup));
+  const isSingle = options.topic !== undefined;
+  const planned = isSingle ? [single(point, options)] : planCluster(point);
+  const settings = isSingle ? NO_SETTINGS : settingsOf(image);
+  const start = (some: readonly PlannedTopic[], validateOnly: boolean) =>
+    startTopics(target, some, { source, nextProducerId: image.nextProducerId, validateOnly });
+  const checked = await start(planned, true);
+  const configured = await configureTopics(target, {
+    point,
+    topics: planned,
+    checked,
+    clusterConfigs: settings.configs,
+    changes,
+    isSingle,
+  });
+  const { effective, outdated, topics } = configured;
+  const found = await checkTopics({ ports, bucket, allowsMissing }, configured, checked);
+  const isCompacted = (name: string): boolean =>
+    effective.get(name)!.cleanupPolicy.includes("compact");
   const plan: RestorePlan = {
     point: summary,
     isResumed: running !== undefined,
@@ -105,21 +128,44 @@ export async function prepareRestore(
     usersCount: settings.users.length,
     aclsCount: settings.acls.length,
     quotasCount: settings.quotas.length,
-    notes: [...point.notes, ...topicNotes(point, topics, checked, ports.clock.wallMs())],
+    lacks: point.lacks,
+    expiring: found.expiring,
+    missing: found.missing,
+    notes: [
+      ...point.notes,
+      ...configured.notes,
+      ...retentionNotes(found.expiring),
+      ...listed(
+        "the records of lost manifests are found by the names of their objects",
+        found.rebuilt,
+      ),
+      ...missingNotes(found.missing, isCompacted),
+    ],
   };
   return {
     plan,
     async run(onProgress = () => undefined) {
-      const started = await start(false);
-      const created = topics.map((one) => ({ ...one, topicId: started.get(one.name)!.topicId }));
-      await copyTopics({ ports, target, bucket, topics: created }, onProgress);
+      const started = await start(topics, false);
+      await target.alterTopics(outdated, changes);
+      const created = topics.map((one) => {
+        const { gaps, topicId } = started.get(one.name)!;
+        return { ...one, gaps, topicId };
+      });
+      const losses = await copyTopics(
+        { ports, target, bucket, allowsMissing, topics: created },
+        { pieces: found.pieces, noteGaps: (topic) => start([topic], false), onProgress },
+      );
       // A topic that was deleted meanwhile would be created again, empty.
-      for (const [name, { topicId }] of await start(true)) {
+      for (const [name, { topicId }] of await start(topics, true)) {
         if (topicId === started.get(name)?.topicId) continue;
         const message = `topic ${name} was deleted during the restore; run the command again`;
         throw new OttlaError("RESTORE_REFUSED", message);
       }
-      return await finish(target, settings, created[0]?.topicId ?? null);
+      const skipped = await finish(target, settings, created[0]?.topicId ?? null);
+      const notes = missingNotes(losses.missing, isCompacted).filter(
+        (note) => !plan.notes.includes(note),
+      );
+      return { ...losses, notes: [...notes, ...skipped] };
     },
   };
 }
@@ -148,10 +194,19 @@ function restoreOf(
 
 function single(point: ChosenPoint, options: RestoreOptions): PlannedTopic {
   const topic = planTopic(point, topicByName(point.image, options.topic!)!);
+  return { ...topic, name: options.as ?? topic.name };
+}
+
+/** Reads wait here and not in the store, where their deadlines would be running. */
+function withReadLimit(store: ObjectStore): ObjectStore {
+  const reads = new Semaphore(READS_AT_ONCE_COUNT);
   return {
-    ...topic,
-    name: options.as ?? topic.name,
-    configs: { ...topic.configs, ...options.configs },
+    url: store.url,
+    get: (key, range) => reads.run(() => store.get(key, range)),
+    list: store.list.bind(store),
+    folders: store.folders.bind(store),
+    put: store.put.bind(store),
+    delete: store.delete.bind(store),
   };
 }
 
@@ -168,34 +223,6 @@ async function startTopics(
   return started;
 }
 
-async function copyTopics(
-  context: Omit<CopyContext, "checkRunning">,
-  onProgress: (progress: RestoreProgress) => void,
-): Promise<void> {
-  const partitions = context.topics
-    .flatMap((topic) =>
-      topic.backups.map((backup, index) => ({ topic, index, sizeBytes: backup?.sizeBytes ?? 0 })),
-    )
-    .sort((left, right) => right.sizeBytes - left.sizeBytes);
-  const progress = {
-    partitionsDone: 0,
-    partitionsTotal: partitions.length,
-    bytesDone: 0,
-    bytesTotal: partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-  };
-  await untilFailure(partitions, async ({ topic, index, sizeBytes }, checkRunning) => {
-    let counted = 0;
-    await copyPartition({ ...context, checkRunning }, topic, index, (fraction) => {
-      const bytes = Math.round(fraction * sizeBytes);
-      progress.bytesDone += bytes - counted;
-      counted = bytes;
-      onProgress({ ...progress });
-    });
-    progress.partitionsDone++;
-    onProgress({ ...progress });
-  });
-}
-
 async function finish(
   target: RestoreTarget,
   settings: RestoredSettings,
@@ -208,64 +235,4 @@ async function finish(
     skipped.push(...(await target.ask("finish-restore", request)).skipped);
   }
   return skipped;
-}
-
-/** After the first failure, the other work stops at its next `checkRunning`. Then that one is thrown. */
-async function untilFailure<Item>(
-  items: readonly Item[],
-  work: (item: Item, checkRunning: () => void) => Promise<void>,
-): Promise<void> {
-  const failures: unknown[] = [];
-  const checkRunning = (): void => {
-    if (failures.length > 0) throw failures[0];
-  };
-  await inParallel(items, PARTITIONS_AT_ONCE_COUNT, async (item) => {
-    if (failures.length > 0) return;
-    await work(item, checkRunning).catch((thrown: unknown) => failures.push(thrown));
-  });
-  checkRunning();
-}
-
-function topicNotes(
-  { image, summary }: ChosenPoint,
-  topics: readonly PlannedTopic[],
-  started: ReadonlyMap<string, StartedTopic>,
-  nowMs: number,
-): string[] {
-  const allBrokers = image.configs.get(configResource("broker", ""));
-  const setting = ({ configs }: PlannedTopic, key: string): number => {
-    const topic = new Map(Object.entries(configs));
-    return configNumber("topic", key, { topic, allBrokers, properties: new Map() });
-  };
-  const factorOf = ({ name }: PlannedTopic): number => started.get(name)!.replicationFactor;
-  const note = (applies: (topic: PlannedTopic) => boolean, sentence: string): string[] => {
-    const names = topics.filter(applies).map(({ name }) => name);
-    const more = names.length - NAMED_TOPICS_COUNT;
-    const shown = names.slice(0, NAMED_TOPICS_COUNT).join(", ");
-    return names.length === 0
-      ? []
-      : [`${sentence}: ${shown}${more > 0 ? ` and ${more} more` : ""}`];
-  };
-  const isLowered = (topic: PlannedTopic): boolean => factorOf(topic) < topic.replicationFactor;
-  const expires = (topic: PlannedTopic): boolean => {
-    const deletes = topic.configs["cleanup.policy"]?.includes("delete") ?? true;
-    const retentionMs = setting(topic, "retention.ms");
-    const isOld = retentionMs >= 0 && retentionMs < nowMs - summary.createdMs;
-    return deletes && isOld && topic.sizeBytes > 0 && topic.name !== OFFSETS_TOPIC;
-  };
-  return [
-    ...note(isLowered, "the replication factor is lowered to the number of brokers"),
-    ...note(
-      (topic) => isLowered(topic) && factorOf(topic) < setting(topic, MIN_INSYNC_REPLICAS),
-      "the effective min.insync.replicas is lowered to the replication factor",
-    ),
-    ...note(
-      ({ backups }) => backups.includes(undefined),
-      "topics without records in the point are created empty",
-    ),
-    ...note(
-      expires,
-      "the point is older than retention.ms, so retention will delete the records of",
-    ),
-  ];
 }

@@ -1,6 +1,8 @@
 /** The cluster that is being filled, as the restorer sees it. */
+import type { ConfigSources } from "../../../config/values.ts";
 import type { RestoreRequests } from "../../../core/metadata/restores.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
+import type { Settings } from "./core/topic-settings.ts";
 
 export interface RestoreBatches {
   readonly topic: string;
@@ -22,11 +24,20 @@ export interface RestoredBatches {
   readonly endOffset: Offset;
 }
 
-/** Both calls retry until they succeed, are refused, or have made no progress for a timeout. */
+/** It omits the brokers and topics that the caller may not describe. */
+export interface TargetSettings {
+  readonly brokers: readonly ConfigSources[];
+  /** Each topic's own settings. */
+  readonly topics: ReadonlyMap<string, Settings>;
+}
+
+/** All calls retry until they succeed, are refused, or have made no progress for a timeout. */
 export interface RestoreTarget {
   ask<Name extends keyof RestoreRequests>(
     name: Name,
     request: RestoreRequests[Name]["request"],
   ): Promise<RestoreRequests[Name]["reply"]>;
   append(request: RestoreBatches): Promise<RestoredBatches>;
+  describeSettings(topics: readonly string[]): Promise<TargetSettings>;
+  alterTopics(topics: readonly string[], settings: Settings): Promise<void>;
 }

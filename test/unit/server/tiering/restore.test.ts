@@ -77,6 +77,20 @@ describe("the controller's part of a restore", () => {
     expect(states()).toEqual(["a,101,open", "c,100,p1"]);
   });
 
+  test("a refused cluster-wide setting does not take the others with it", () => {
+    const configs = ["log.retention.ms", "message.max.bytes"].map(
+      (key) => ({ resource: "broker", name: "", key, value: "-1" }) as const,
+    );
+    const request = { ...NO_SETTINGS, configs, topicId: null };
+    const { records, reply } = decideFinishRestore(
+      controller().image(),
+      request,
+      new MetadataCluster().context,
+    );
+    expect(records).toMatchObject([{ key: "log.retention.ms" }]);
+    expect(reply.skipped).toEqual([expect.stringContaining("message.max.bytes")]);
+  });
+
   test("the mark survives a snapshot", () => {
     const { image, start } = controller();
     const [{ topicId }] = start(["a"]);

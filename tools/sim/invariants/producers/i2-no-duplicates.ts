@@ -41,6 +41,16 @@ function mayBeForgotten(log: ObservedLog, before: ObservedBatch, batch: Observed
   return ids.has(batch.producerId) && ids.size > LIMITS.producersKeptCount;
 }
 
+/** Whether the skipped sequences fit into the empty batches that a restore wrote for lost records. */
+function skipsLostRecords(log: ObservedLog, before: ObservedBatch, batch: ObservedBatch): boolean {
+  const lostCount = log.batches
+    .slice(log.indexOf(before.endOffset), log.indexOf(batch.baseOffset))
+    .filter(({ recordsCount }) => recordsCount === 0)
+    .reduce((sum, { baseOffset, endOffset }) => sum + endOffset - baseOffset, 0);
+  const skippedCount = batch.baseSequence - before.baseSequence - before.recordsCount;
+  return skippedCount > 0 && skippedCount <= lostCount;
+}
+
 export function noDuplicates(context: RunContext): Invariant {
   const logs = new Map<ObservedLog, Map<number, Producer>>();
   const producerOf = (log: ObservedLog, { producerId }: ObservedBatch): Producer =>
@@ -103,6 +113,7 @@ export function noDuplicates(context: RunContext): Invariant {
           : (before.baseSequence + before.recordsCount) % SEQUENCES;
       if (restored || batch.baseSequence === expected) return;
       if (before !== undefined && mayBeForgotten(log, before, batch)) return;
+      if (before !== undefined && isOfBackup && skipsLostRecords(log, before, batch)) return;
       context.fail(
         "I2 each sequence once and in order",
         `${log.node} ${log.key} producer ${batch.producerId}/${batch.producerEpoch}: ${describeBatch(batch)} has sequence ${batch.baseSequence}, expected is ${expected}`,

@@ -1,56 +1,21 @@
-/** A cluster, or one topic, is lost and comes back from a restore point. */
-import { grpcTarget } from "../../../../src/cli/cluster/restore/grpc-target.ts";
-import { ClusterClient } from "../../../../src/client/cluster/cluster-client.ts";
 import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
 import { text } from "../../../../src/core/base/bytes.ts";
 import { backupsOf } from "../../../../src/core/metadata/backups.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
-import {
-  prepareRestore,
-  type RestoreOptions,
-} from "../../../../src/server/tiering/restore/restore.ts";
-import type { RestoreBatches } from "../../../../src/server/tiering/restore/target.ts";
-import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
-import { clusterBeside, processOn } from "../../backups/restored-cluster.ts";
+import { processOn } from "../../backups/restored-cluster.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { allInvariants } from "../../invariants/all.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
-import { highWatermarkTap } from "../../observers/requests/high-watermark-tap.ts";
 import { logStart } from "../../observers/run-context.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import { batchesIn } from "../script/scripted-backups.ts";
-import {
-  ScriptedTransactor,
-  settle,
-  TRANSACTIONAL,
-  untilMarked,
-} from "../script/scripted-transactions.ts";
+import { newCluster, readAll, SHAPE, startRestore } from "../script/scripted-restores.ts";
+import { ScriptedTransactor, settle, untilMarked } from "../script/scripted-transactions.ts";
+import { LOST_OBJECT_SCENARIOS } from "./lost-objects.ts";
+import { RESTORE_SURPRISE_SCENARIOS } from "./restore-surprises.ts";
 
-const SHAPE = {
-  ...TRANSACTIONAL,
-  properties: { ...TRANSACTIONAL.properties, "remote.log.storage.url": "s3://sim/x?region=sim" },
-};
 const OUTPUTS = ["left", "right"];
 const GROUP = "billing";
-
-/** Runs the command. `onAppended` sees each request that added records. */
-function startRestore(
-  cluster: Cluster,
-  name: string,
-  choice: RestoreOptions,
-  onAppended: (request: RestoreBatches, command: SimNode) => void = () => undefined,
-): Promise<unknown> {
-  const { node, options, ports } = processOn(cluster, name);
-  const target = grpcTarget(new ClusterClient(options), 60_000);
-  const append = async (request: RestoreBatches) => {
-    const reply = await target.append(request);
-    if (reply.isAppended && request.batches.length > 0) onAppended(request, node);
-    return reply;
-  };
-  const context = { ports, store: ports.objects!, target: { ...target, append } };
-  return prepareRestore(context, choice).then(({ run }) => run());
-}
 
 /** Copies each input to both outputs, in transactions that also commit the group's offset. */
 function startTransform(script: Script, cluster: Cluster, name: string) {
@@ -77,40 +42,11 @@ function startTransform(script: Script, cluster: Cluster, name: string) {
   return { node, seen };
 }
 
-/** What a read_committed consumer gets within two seconds, as `[offset, value]`. */
-async function readAll(script: Script, cluster: Cluster, topic: string) {
-  const { node, options } = processOn(cluster, `reader-${script.world.eventsCount}`);
-  const records: [number, string][] = [];
-  const read = async (): Promise<void> => {
-    const consumer = new Consumer({ ...options, isolationLevel: "read_committed" });
-    await consumer.assign([{ topic, partition: 0, offset: "beginning" }]);
-    for await (const { offset, value } of consumer) records.push([offset, text(value!)]);
-  };
-  read().catch((thrown: unknown) => script.world.fail(`${topic} is readable`, String(thrown)));
-  await script.wait(2_000);
-  node.crash();
-  return records;
-}
-
 async function expectOutputs(script: Script, cluster: Cluster, what: string, wanted: string[]) {
   for (const topic of OUTPUTS) {
     const values = (await readAll(script, cluster, topic)).map(([, value]) => value);
     script.expectEqual(`${topic} has ${what}`, values, wanted);
   }
-}
-
-/** Three new machines on a network of their own, with the same bucket. */
-async function newCluster(script: Script): Promise<Cluster> {
-  const cluster = clusterBeside(script.cluster, {
-    ...script.cluster.shape,
-    brokersCount: 3,
-    votersCount: 3,
-  });
-  const invariants = allInvariants(cluster);
-  cluster.watch([...invariants, highWatermarkTap(invariants)]);
-  for (const broker of cluster.brokers) cluster.start(broker);
-  await script.until("the new cluster is ready", () => cluster.atRest, 30_000);
-  return cluster;
 }
 
 const lostCluster = scenario(
@@ -286,4 +222,11 @@ const scheduledRecords = scenario(
   },
 );
 
-export const RESTORE_SCENARIOS = [lostCluster, deletedTopic, tieredTopic, scheduledRecords];
+export const RESTORE_SCENARIOS = [
+  lostCluster,
+  deletedTopic,
+  tieredTopic,
+  scheduledRecords,
+  ...LOST_OBJECT_SCENARIOS,
+  ...RESTORE_SURPRISE_SCENARIOS,
+];

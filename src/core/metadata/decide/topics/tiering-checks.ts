@@ -6,6 +6,7 @@
  * Setting the key again removes the mark.
  */
 
+import { validateConfigValue } from "../../../../config/definitions.ts";
 import { allowsTiering } from "../../../../config/remote/remote-config.ts";
 import {
   type ConfigSources,
@@ -84,6 +85,22 @@ export function dormantRecord(name: string, dormant: boolean): ConfigRecord {
   return { type: "config", resource: "topic", name, key: DORMANT_TIERING, value };
 }
 
+/**
+ * Sets `remote.storage.enable` of a restored topic without `checkTiered`. The source's defaults arrive only
+ * when the restore ends, and may have changed since the source checked the topic against them.
+ */
+export function restoredTiering(
+  name: string,
+  value: string,
+  properties: ReadonlyMap<string, string>,
+): ConfigRecord[] {
+  const key = REMOTE_STORAGE_ENABLE;
+  validateConfigValue("topic", key, value);
+  const record: ConfigRecord = { type: "config", resource: "topic", name, key, value };
+  const dormant = asksForTiering(new Map([[key, value]])) && !allowsTiering(properties);
+  return dormant ? [dormantRecord(name, true), record] : [record];
+}
+
 function checkDisabling(sources: ConfigSources): void {
   if (configBoolean("topic", "remote.log.delete.on.disable", sources)) return;
   throw refusal(
@@ -92,7 +109,8 @@ function checkDisabling(sources: ConfigSources): void {
   );
 }
 
-function checkTiered(image: MetadataImage, name: string, sources: ConfigSources): void {
+/** Throws unless a topic with these settings can be tiered. */
+export function checkTiered(image: MetadataImage, name: string, sources: ConfigSources): void {
   if (isInternalTopic(name, image.metadataVersion)) {
     throw refusal(
       REMOTE_STORAGE_ENABLE,

@@ -19,6 +19,7 @@ import type { Checksum } from "../../../../core/tier/document.ts";
 
 /** No cluster hands out ids this high. */
 export const RETIRED_PRODUCER_IDS: number = 2 ** 52;
+export const NO_PRODUCER = { producerId: -1, producerEpoch: -1, baseSequence: -1 } as const;
 const EMPTY_BATCH_OFFSETS = 2 ** 30;
 
 /**
@@ -54,7 +55,8 @@ function reseal(bytes: Uint8Array, crc32c: Checksum): void {
 
 /**
  * Batches without records for the offsets `[from, to)`. They carry a new log to the backup's first
- * offset through ordinary replication, and are deleted when the log start is raised.
+ * offset through ordinary replication, and are deleted when the log start is raised. They also stand
+ * in for lost records.
  */
 export function emptyBatches(
   from: Offset,
@@ -72,9 +74,7 @@ export function emptyBatches(
       lastOffsetDelta: Math.min(EMPTY_BATCH_OFFSETS, to - baseOffset) - 1,
       baseTimestamp: NONE,
       maxTimestamp: NONE,
-      producerId: NONE,
-      producerEpoch: NONE,
-      baseSequence: NONE,
+      ...NO_PRODUCER,
       recordsCount: 0,
     };
     writeBatchHeader(bytes, header, crc32c);

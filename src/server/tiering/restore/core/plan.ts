@@ -19,7 +19,7 @@ import type { PartitionBackup, PointContents } from "../../../../core/tier/resto
  * Leader epochs continue this far above the point's, past those that surviving clients have seen. It
  * is too small to be taken for a recovery (`isRecoveryBetweenEpochs`).
  */
-const LEADER_EPOCH_STEP = 100_000;
+export const LEADER_EPOCH_STEP = 100_000;
 const TOPICS_AT_ONCE_COUNT = 100;
 const PARTITIONS_AT_ONCE_COUNT = 2_000;
 const SETTINGS_AT_ONCE_COUNT = 2_000;
@@ -31,6 +31,7 @@ const DROPPED_BROKER_KEYS =
   /^(backup|remote|listener|ssl|sasl)\.|listeners$|connection|throttled|replication\.factor|password/;
 
 export interface Point {
+  readonly inheritedSettings: PointContents["inheritedSettings"];
   readonly image: MetadataImage;
   /** By the topic's id in the point, and by partition. A topic with `backup.enable=false` has none. */
   readonly backups: ReadonlyMap<TopicId, readonly (PartitionBackup | undefined)[]>;
@@ -42,14 +43,14 @@ export interface PlannedTopic extends RestoreTopic {
   readonly sizeBytes: number;
 }
 
-export function pointOf({ metadata, partitions }: PointContents): Point {
+export function pointOf({ inheritedSettings, metadata, partitions }: PointContents): Point {
   const backups = new Map<TopicId, PartitionBackup[]>();
   for (const backup of partitions) {
     const ofTopic = backups.get(backup.topicId) ?? [];
     ofTopic[backup.partition] = backup;
     backups.set(backup.topicId, ofTopic);
   }
-  return { image: recordsToImage(decodeRecords(utf8(metadata)), 0, 0), backups };
+  return { image: recordsToImage(decodeRecords(utf8(metadata)), 0, 0), backups, inheritedSettings };
 }
 
 export function planTopic({ image, backups }: Point, topic: TopicImage): PlannedTopic {
@@ -144,8 +145,10 @@ export function settingsRequests(settings: RestoredSettings): RestoredSettings[]
   ];
 }
 
-function slices<Item>(items: readonly Item[]): Item[][] {
-  const size = SETTINGS_AT_ONCE_COUNT;
+export function slices<Item>(
+  items: readonly Item[],
+  size: number = SETTINGS_AT_ONCE_COUNT,
+): Item[][] {
   const count = Math.ceil(items.length / size);
   return Array.from({ length: count }, (_, at) => items.slice(at * size, (at + 1) * size));
 }

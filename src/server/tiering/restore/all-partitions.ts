@@ -1,0 +1,166 @@
+/** Checks and copies the partitions of a restore, several at once. */
+import { RESTORE_GAPS_COUNT, type StartedTopic } from "../../../core/metadata/restores.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { TopicId } from "../../../core/model/ids.ts";
+import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
+import { inParallel } from "../../storage/in-parallel.ts";
+import { expiredEnd, knownGaps } from "./check-partition.ts";
+import type { Configured } from "./configure-topics.ts";
+import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
+import { EARLIER_GAP } from "./core/log-mender.ts";
+import type { Piece } from "./core/pieces.ts";
+import { type PlannedTopic, slices } from "./core/plan.ts";
+import { checkLayout } from "./layout.ts";
+import { type CopyContext, copyPartition } from "./partition-copy.ts";
+
+/** Each holds up to about 30 MiB, or one object whose footer is lost. */
+const PARTITIONS_AT_ONCE_COUNT = 8;
+const LOST_MARKER = "a transaction's marker may be among the missing offsets";
+
+export interface RestoreProgress {
+  readonly partitionsDone: number;
+  readonly partitionsTotal: number;
+  /** Estimated from offsets within a partition. */
+  readonly bytesDone: number;
+  readonly bytesTotal: number;
+}
+
+export interface RestoreLosses {
+  readonly missing: readonly Finding[];
+  /** The offsets between which a transaction was aborted that may have committed. */
+  readonly aborted: readonly Finding[];
+}
+
+export interface Checked {
+  readonly missing: Finding[];
+  readonly expiring: Finding[];
+  readonly rebuilt: string[];
+  /** Only of damaged partitions, because those of all might not fit into memory. */
+  readonly pieces: Map<PartitionBackup, readonly Piece[]>;
+}
+
+export async function checkTopics(
+  { allowsMissing, bucket, ports }: Pick<CopyContext, "allowsMissing" | "bucket" | "ports">,
+  { effective, topics }: Configured,
+  started: ReadonlyMap<string, StartedTopic>,
+): Promise<Checked> {
+  const earlier = [...started.values()].flatMap(({ gaps = [], name }) =>
+    gaps.map(({ firstOffset, lastOffset, partition }) =>
+      findingOf(name, partition, { from: firstOffset, to: lastOffset + 1, reason: EARLIER_GAP }),
+    ),
+  );
+  if (earlier.length > 0 && !allowsMissing) {
+    const message = `an earlier run of this restore left out ${describeOffsets(earlier[0]!)}; continue it with --allow-missing, or end it with --cancel`;
+    throw new OttlaError("RESTORE_REFUSED", message);
+  }
+  const found: Checked = { missing: [], expiring: [], rebuilt: [], pieces: new Map() };
+  const nowMs = ports.clock.wallMs();
+  await untilFailure(partitionsOf(topics), async ({ backup, topic: { name } }) => {
+    const { partition, startOffset: from } = backup;
+    const { pieces, rebuilt } = await checkLayout(bucket, backup, allowsMissing);
+    if (rebuilt.length > 0 || pieces.some(({ damage }) => damage)) found.pieces.set(backup, pieces);
+    found.rebuilt.push(...rebuilt);
+    for (const gap of await knownGaps(bucket, backup, pieces))
+      found.missing.push(findingOf(name, partition, gap));
+    const config = effective.get(name)!;
+    const limits = [
+      [`retention.ms=${config.retentionMs}`, { ...config, retentionBytes: -1 }],
+      [`retention.bytes=${config.retentionBytes}`, { ...config, retentionMs: -1 }],
+    ] as const;
+    const ends = await Promise.all(
+      limits.map(([, one]) => expiredEnd(bucket, backup, pieces, { config: one, nowMs })),
+    );
+    const reason = limits.flatMap(([text], at) => (ends[at]! > from ? text : [])).join(" and ");
+    if (reason !== "")
+      found.expiring.push(findingOf(name, partition, { from, to: Math.max(...ends), reason }));
+  });
+  return {
+    ...found,
+    missing: joined([...found.missing, ...earlier]),
+    expiring: joined(found.expiring),
+  };
+}
+
+export interface CopyOptions extends Pick<Checked, "pieces"> {
+  /** Adds the topic's `gaps` to those in the target's metadata. */
+  readonly noteGaps: (topic: PlannedTopic) => Promise<unknown>;
+  readonly onProgress: (progress: RestoreProgress) => void;
+}
+
+interface TopicsContext extends Omit<CopyContext, "checkRunning"> {
+  readonly topics: readonly (PlannedTopic & { readonly topicId: TopicId })[];
+}
+
+export async function copyTopics(
+  context: TopicsContext,
+  options: CopyOptions,
+): Promise<RestoreLosses> {
+  const partitions = partitionsOf(context.topics);
+  const progress = {
+    partitionsDone: 0,
+    partitionsTotal: partitions.length,
+    bytesDone: 0,
+    bytesTotal: partitions.reduce((sum, { backup }) => sum + backup.sizeBytes, 0),
+  };
+  const missing: Finding[] = [];
+  const aborted: Finding[] = [];
+  await untilFailure(partitions, async ({ backup, topic }, checkRunning) => {
+    const { partition, sizeBytes } = backup;
+    let counted = 0;
+    const losses = await copyPartition(
+      { ...context, checkRunning },
+      {
+        topic,
+        backup,
+        pieces: options.pieces.get(backup),
+        earlierGaps: (topic.gaps ?? [])
+          .filter((gap) => gap.partition === partition)
+          .map(({ firstOffset, lastOffset }) => ({ from: firstOffset, to: lastOffset + 1 })),
+        async noteGaps(found) {
+          const all = found.map(({ from, to }) => ({
+            partition,
+            firstOffset: from,
+            lastOffset: to - 1,
+          }));
+          for (const gaps of slices(all, RESTORE_GAPS_COUNT))
+            await options.noteGaps({ ...topic, gaps });
+        },
+        onProgress(fraction) {
+          const bytes = Math.round(fraction * sizeBytes);
+          progress.bytesDone += bytes - counted;
+          counted = bytes;
+          options.onProgress({ ...progress });
+        },
+      },
+    );
+    for (const gap of losses.gaps) missing.push(findingOf(topic.name, partition, gap));
+    for (const range of losses.hidden)
+      aborted.push(findingOf(topic.name, partition, { ...range, reason: LOST_MARKER }));
+    progress.partitionsDone++;
+    options.onProgress({ ...progress });
+  });
+  return { missing: joined(missing), aborted: joined(aborted) };
+}
+
+/** Largest first. */
+function partitionsOf<Topic extends PlannedTopic>(topics: readonly Topic[]) {
+  return topics
+    .flatMap((topic) => topic.backups.flatMap((backup) => (backup ? [{ topic, backup }] : [])))
+    .sort((left, right) => right.backup.sizeBytes - left.backup.sizeBytes);
+}
+
+/** After the first failure, the other work stops at its next `checkRunning`. Then that one is thrown. */
+async function untilFailure<Item>(
+  items: readonly Item[],
+  work: (item: Item, checkRunning: () => void) => Promise<void>,
+): Promise<void> {
+  const failures: unknown[] = [];
+  const checkRunning = (): void => {
+    if (failures.length > 0) throw failures[0];
+  };
+  await inParallel(items, PARTITIONS_AT_ONCE_COUNT, async (item) => {
+    if (failures.length > 0) return;
+    await work(item, checkRunning).catch((thrown: unknown) => failures.push(thrown));
+  });
+  checkRunning();
+}

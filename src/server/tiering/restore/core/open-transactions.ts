@@ -1,0 +1,103 @@
+/**
+ * Ends the transactions whose markers may be lost in a gap. Without a marker, the producer's next one
+ * would decide them, and could commit aborted records.
+ */
+import type { ProducerEpoch, ProducerId } from "../../../../core/model/ids.ts";
+import {
+  type Batch,
+  isControl,
+  isTransactional,
+  lastOffset,
+} from "../../../../core/record/batch.ts";
+import { type Marker, readMarker } from "../../../../core/record/markers.ts";
+import type { Footer } from "../../../../core/tier/log-object.ts";
+import type { Chunk, Range } from "./pieces.ts";
+
+interface Open extends Range {
+  readonly producerId: ProducerId;
+  readonly producerEpoch: ProducerEpoch;
+  /** The footer that came with one of its batches. */
+  readonly witness: Pick<Chunk, "footer" | "isDecided">;
+  /** Set if a gap had no offset left for its marker. Later batches may be another transaction's. */
+  readonly unmarked?: "committed" | "unknown" | undefined;
+}
+
+/** In the order in which they get a gap's offsets. */
+const OUTCOMES = ["aborted", "unknown", "committed"] as const;
+
+export class OpenTransactions {
+  readonly #open = new Map<ProducerId, Open>();
+  readonly #hidden: Range[] = [];
+
+  /** The transactions that end as aborted although they may have committed. */
+  get hidden(): Range[] {
+    return [...this.#hidden, ...[...this.#open.values()].filter(({ unmarked }) => unmarked)];
+  }
+
+  /** Returns the marker that must replace the batch, if any. */
+  add(batch: Batch, { footer, isDecided = false }: Chunk): Marker | undefined {
+    const { header } = batch;
+    if (!isTransactional(header)) return undefined;
+    const { baseOffset, producerEpoch, producerId } = header;
+    const old = this.#open.get(producerId);
+    if (!isControl(header)) {
+      const witness =
+        old?.witness.isDecided && old.witness.footer ? old.witness : { footer, isDecided };
+      const range = { from: old?.from ?? baseOffset, to: lastOffset(header) + 1 };
+      this.#open.set(producerId, {
+        producerId,
+        producerEpoch,
+        witness,
+        unmarked: old?.unmarked,
+        ...range,
+      });
+      return undefined;
+    }
+    const marker = readMarker(batch);
+    if (marker === undefined) return undefined;
+    this.#open.delete(producerId);
+    if (old?.unmarked === undefined || (old.unmarked === "committed" && marker.committed))
+      return undefined;
+    this.#hidden.push({ from: old.from, to: old.to });
+    return { ...marker, committed: false };
+  }
+
+  /** The markers for the gap, at most one per offset. `next` is the footer of the batch after it. */
+  markersFor(gap: Range, next: Footer | undefined): Marker[] {
+    const ending = [...this.#open.values()]
+      .flatMap((open) => {
+        const outcome = outcomeIn(gap, open, next);
+        return outcome === undefined ? [] : [{ open, outcome }];
+      })
+      .sort((left, right) => OUTCOMES.indexOf(left.outcome) - OUTCOMES.indexOf(right.outcome));
+    for (const { open, outcome } of ending.splice(gap.to - gap.from)) {
+      const unmarked = outcome === "committed" ? outcome : "unknown";
+      this.#open.set(open.producerId, { ...open, unmarked });
+    }
+    return ending.map(({ open: { from, producerEpoch, producerId, to }, outcome }) => {
+      this.#open.delete(producerId);
+      if (outcome === "unknown") this.#hidden.push({ from, to });
+      return { producerId, producerEpoch, committed: outcome === "committed", coordinatorEpoch: 0 };
+    });
+  }
+}
+
+/** Undefined if the transaction is known to continue after the gap. */
+function outcomeIn(
+  gap: Range,
+  open: Open,
+  next: Footer | undefined,
+): (typeof OUTCOMES)[number] | undefined {
+  const { from, producerId, unmarked, witness } = open;
+  if (unmarked !== undefined) return "unknown";
+  const abortIn = (footer: Footer | undefined) =>
+    footer?.aborted.find(
+      (one) =>
+        one.producerId === producerId && one.firstOffset < open.to && one.markerOffset > from,
+    );
+  const abort = abortIn(witness.footer) ?? abortIn(next);
+  if (abort !== undefined) return abort.markerOffset < gap.to ? "aborted" : undefined;
+  const start = next?.producers.find((one) => one.producerId === producerId)?.transactionStart;
+  if (start !== undefined && start < gap.from) return undefined;
+  return witness.isDecided && witness.footer ? "committed" : "unknown";
+}

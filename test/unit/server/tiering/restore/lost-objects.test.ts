@@ -1,0 +1,233 @@
+import { describe, expect, test } from "vitest";
+import { crc32c } from "../../../../../src/adapters/codecs/codec-packages.ts";
+import { text, utf8 } from "../../../../../src/core/base/bytes.ts";
+import { Prng } from "../../../../../src/core/base/prng.ts";
+import {
+  type Batch,
+  isControl,
+  lastOffset,
+  placeBatch,
+  readBatchHeader,
+  withTransactional,
+  writeBatchHeader,
+} from "../../../../../src/core/record/batch.ts";
+import { buildMarker } from "../../../../../src/core/record/markers.ts";
+import { BatchBuilder } from "../../../../../src/core/record/records.ts";
+import { highestIdRecord } from "../../../../../src/core/registry/records.ts";
+import { ProducerStates } from "../../../../../src/core/replica/producer-states.ts";
+import { objectName } from "../../../../../src/core/tier/keys.ts";
+import { LogObjectBuilder } from "../../../../../src/core/tier/log-object.ts";
+import { type ObjectEntry, spanOfPage } from "../../../../../src/core/tier/manifest.ts";
+import { readPieces } from "../../../../../src/server/tiering/restore/backup-reader.ts";
+import { knownGaps } from "../../../../../src/server/tiering/restore/check-partition.ts";
+import { LogMender } from "../../../../../src/server/tiering/restore/core/log-mender.ts";
+import { checkLayout } from "../../../../../src/server/tiering/restore/layout.ts";
+import { readAhead } from "../../../../../src/server/tiering/restore/read-ahead.ts";
+import { memoryBucket } from "./memory-bucket.ts";
+
+const AT = { topicId: "topic", partition: 0 };
+const OBJECT_BATCHES_COUNT = 4;
+
+function record(value: Uint8Array, producerId = -1, key: Uint8Array | null = null): Batch {
+  const builder = new BatchBuilder(0);
+  builder.append({ timestamp: 1, key, value, headers: [] });
+  const bytes = builder.seal({
+    codec: "none",
+    producerId,
+    producerEpoch: 0,
+    baseSequence: -1,
+    crc32c,
+  });
+  writeBatchHeader(bytes, withTransactional(readBatchHeader(bytes), producerId >= 0), crc32c);
+  return { bytes, header: readBatchHeader(bytes) };
+}
+
+function logOf(count: number, batchOf: () => Batch): Batch[] {
+  return Array.from({ length: count }, (_, baseOffset) =>
+    placeBatch(batchOf(), { baseOffset, leaderEpoch: 1 }),
+  );
+}
+
+function transactionsOf(log: readonly Batch[]) {
+  const producers = new ProducerStates();
+  return { ended: log.flatMap((batch) => producers.apply(batch) ?? []), producers };
+}
+
+/** The first object is in a page. Those from `tailOffset` on are the tail, whose footers know no later abort. */
+async function stored(log: readonly Batch[], tailOffset = log.length) {
+  const { bucket, objects, reads } = memoryBucket();
+  const nameOf = (kind: "log" | "manifest" | "page", offset: number) =>
+    objectName(kind, offset, { leaderEpoch: 1, revision: offset }, new Uint8Array(1));
+  const entries: ObjectEntry[] = [];
+  for (let from = 0; from < log.length; from += OBJECT_BATCHES_COUNT) {
+    const to = from + OBJECT_BATCHES_COUNT;
+    const builder = new LogObjectBuilder(crc32c);
+    for (const batch of log.slice(from, to)) builder.add(batch);
+    const aborted = transactionsOf(from < tailOffset ? log : log.slice(0, to)).ended.filter(
+      ({ committed, firstOffset, markerOffset }) =>
+        !committed && firstOffset < to && markerOffset >= from,
+    );
+    const producers = transactionsOf(log.slice(0, to)).producers.entries();
+    const { entry, parts } = builder.finish(nameOf("log", from), { aborted, producers });
+    await bucket.store.put(bucket.keyOf(AT, entry.name), parts);
+    entries.push(entry);
+  }
+  const keys = [...objects.keys()];
+  const tail = entries.splice(tailOffset / OBJECT_BATCHES_COUNT);
+  const [page, manifest, paged] = [
+    nameOf("page", 0),
+    nameOf("manifest", tailOffset),
+    entries.splice(0, 1),
+  ];
+  await bucket.writePage(AT, page, { objects: paged });
+  await bucket.writeManifest(AT, manifest, {
+    pages: [spanOfPage(page, paged)],
+    objects: entries,
+    epochs: [],
+  });
+  const backup = { ...AT, startOffset: 0, endOffset: log.length, manifest, tail, sizeBytes: 0 };
+  const restore = async (isRegistry = false) => {
+    const { pieces } = await checkLayout(bucket, backup, true);
+    const mender = new LogMender({ from: 0, to: log.length, crc32c, isRegistry });
+    const batches: Batch[] = [];
+    for await (const chunk of readPieces(bucket, backup, pieces))
+      batches.push(...mender.add(chunk));
+    batches.push(...mender.finish());
+    expect([...batches.map(({ header }) => header.baseOffset), log.length]).toEqual([
+      0,
+      ...batches.map(({ header }) => lastOffset(header) + 1),
+    ]);
+    return { batches, mender, known: await knownGaps(bucket, backup, pieces) };
+  };
+  return {
+    keys,
+    objects,
+    reads,
+    restore,
+    page: bucket.keyOf(AT, page),
+    manifest: bucket.keyOf(AT, manifest),
+  };
+}
+
+describe.each([10, 300_000])("objects with records of %i bytes", (valueBytes) => {
+  const log = logOf(12, () => record(new Uint8Array(valueBytes)));
+  const batchBytes = log[0].bytes.length;
+  type Damage = (store: Awaited<ReturnType<typeof stored>>) => unknown;
+  const lose =
+    (index: number): Damage =>
+    ({ keys, objects }) =>
+      objects.delete(keys[index]);
+  const cut =
+    (end: number): Damage =>
+    ({ keys, objects }) =>
+      objects.set(keys[1], objects.get(keys[1]).slice(0, end));
+  const flip =
+    (at: number): Damage =>
+    ({ keys, objects }) => {
+      objects.get(keys[1])[at] ^= 64;
+    };
+  const manifest: Damage = (store) => store.objects.delete(store.manifest);
+
+  test.each<[string, Damage[], string, string]>([
+    ["the first is lost", [lose(0)], "0-4", "0-4"],
+    ["the last is lost", [lose(2)], "8-12", "8-12"],
+    ["one is truncated", [cut(2 * batchBytes + 5)], "6-8", "6-8"],
+    ["one is empty", [cut(0)], "4-8", "4-8"],
+    ["a footer is truncated", [cut(-9)], "", ""],
+    ["a record is corrupt", [flip(batchBytes + 70)], "5-6", ""],
+    ["a leader epoch is corrupt", [flip(batchBytes + 12)], "", ""],
+    ["a page is lost", [({ objects, page }) => objects.delete(page)], "", ""],
+    ["the manifest is lost", [manifest], "", ""],
+    ["the manifest and an object are lost", [manifest, lose(1)], "4-8", "4-8"],
+    ["the manifest is lost, and one is truncated", [manifest, cut(batchBytes)], "5-8", "5-8"],
+  ])("%s", async (_, damages, gaps, knownBefore) => {
+    const store = await stored(log);
+    for (const damage of damages) damage(store);
+    const { batches, known, mender } = await store.restore();
+    const texts = [mender.gaps, known].map((all) =>
+      all.map(({ from, to }) => `${from}-${to}`).join(),
+    );
+    expect(texts).toEqual([gaps, knownBefore]);
+    expect(batches.filter(({ bytes }) => readBatchHeader(bytes).leaderEpoch > 1)).toEqual([]);
+  });
+});
+
+test("no aborted record becomes visible, and every committed one is visible or listed", async () => {
+  const visibleIn = (log: readonly Batch[]): number[] =>
+    transactionsOf(log)
+      .ended.filter(({ committed }) => committed)
+      .flatMap(({ firstOffset, markerOffset, producerId }) =>
+        log
+          .filter(({ header }) => header.producerId === producerId && !isControl(header))
+          .map(({ header }) => header.baseOffset)
+          .filter((offset) => offset >= firstOffset && offset < markerOffset),
+      );
+  for (let seed = 1; seed <= 200; seed++) {
+    const prng = new Prng(seed);
+    let offset = 0;
+    const log = logOf(40, () => {
+      const isEnd = offset++ >= 34;
+      const producerId = isEnd ? offset % 6 : prng.below(1 + (seed % 6));
+      const marker = {
+        producerId,
+        producerEpoch: 0,
+        committed: prng.below(2) === 0,
+        coordinatorEpoch: 0,
+      };
+      return isEnd || prng.below(3) === 0
+        ? buildMarker(marker, 1, crc32c)
+        : record(utf8("v"), producerId);
+    });
+    const { keys, manifest, objects, restore } = await stored(
+      log,
+      OBJECT_BATCHES_COUNT * (1 + prng.below(10)),
+    );
+    for (const key of [...keys, manifest]) {
+      const bytes = objects.get(key);
+      const [how, at] = [prng.below(8), prng.below(Math.min(400, bytes.length))];
+      if (how === 0) objects.delete(key);
+      if (how === 1) objects.set(key, bytes.slice(0, at));
+      if (how === 2) bytes[at] ^= 1;
+    }
+    const { batches, mender } = await restore();
+    const [before, after] = [visibleIn(log), visibleIn(batches)];
+    const isListed = (at: number) =>
+      [...mender.gaps, ...mender.hidden].some(({ from, to }) => from <= at && at < to);
+    expect(
+      after.filter((at) => !before.includes(at)),
+      `seed ${seed}`,
+    ).toEqual([]);
+    expect(
+      before.filter((at) => !after.includes(at) && !isListed(at)),
+      `seed ${seed}`,
+    ).toEqual([]);
+  }
+});
+
+test("the registry skips the ids that lost records may have had", async () => {
+  const [key, value] = highestIdRecord(".", 7);
+  const { keys, objects, restore } = await stored(
+    logOf(8, () => record(utf8(value), -1, utf8(key))),
+  );
+  objects.delete(keys[1]);
+  expect(text((await restore(true)).batches[4].bytes)).toContain('"id":11');
+});
+
+test("a small object costs one request", async () => {
+  const { keys, reads, restore } = await stored(logOf(12, () => record(utf8("v"))));
+  await restore();
+  expect(reads.filter((key) => key.endsWith(".log"))).toEqual(keys);
+});
+
+test.each([
+  [100, 10],
+  [1, 256],
+])("of reads of %i bytes, %i run ahead", async (sizeBytes, count) => {
+  let startedCount = 0;
+  const reads = Array.from({ length: 999 }, () => ({
+    sizeBytes,
+    start: async () => startedCount++,
+  }));
+  await readAhead(reads, 1_000).next();
+  expect(startedCount).toBe(count);
+});

@@ -22,6 +22,7 @@ import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
+import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { simulation } from "./workloads/simulation.ts";
 import { streamsKeys, streamsRate, streamsRestart } from "./workloads/streams/streams.ts";
@@ -41,7 +42,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote groups bullmq keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -94,6 +95,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   failover: () => failover(kills),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
+  "small-backups": () => smallBackups(runs, Number(options.scale)),
   groups: () => groups(runs),
   bullmq: () => jobs(runs, Number(options.scale)),
   keys: () => orderPerKey(runs, Number(options.scale)),

@@ -10,7 +10,7 @@ import type { ObjectStream, Pace } from "../../../ports/object-store.ts";
 import { Semaphore } from "../../../server/scheduling/semaphore.ts";
 import { PACKAGE_ROOT } from "../../system/package-root.ts";
 import { groupsOf, unavailable } from "../store-calls.ts";
-import type { UploadAnswer, UploadCall, UploadThreadData } from "./upload-thread.ts";
+import type { UploadAnswer, UploadCall, UploadThreadData } from "./upload-messages.ts";
 
 /** Always the built code: Node 20 cannot run the sources. */
 const THREAD_FILE = join(PACKAGE_ROOT, "dist/adapters/object-store/s3/upload-thread.js");

@@ -1,32 +1,11 @@
 /** The thread of `ThreadedUploads`. It collects each object in reused buffers, and then sends it. */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import type { S3Location } from "../../../config/remote/store-url.ts";
-import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { lowerThreadPriority } from "../../workers/thread-priority.ts";
 import { groupsOf } from "../store-calls.ts";
 import { STEP_BYTES } from "./exchange.ts";
-import type { S3Options } from "./s3-requests.ts";
 import { S3Store } from "./s3-store.ts";
-
-export interface UploadThreadData {
-  readonly location: S3Location;
-  readonly options: S3Options;
-  /** It belongs to this thread from an `append` until its answer. */
-  readonly shared: Uint8Array;
-}
-
-/** `append` and `send` are answered. `allow` answers a `pace`. `end` also cancels a running `send`. */
-export type UploadCall = { readonly id: number } & (
-  | { readonly type: "append" | "allow"; readonly bytes: number }
-  | { readonly type: "send"; readonly key: string }
-  | { readonly type: "end" }
-);
-
-export type UploadAnswer = { readonly id: number } & (
-  | { readonly type: "done" }
-  | { readonly type: "pace"; readonly bytes: number }
-  | { readonly type: "failed"; readonly code: ErrorCode; readonly message: string }
-);
+import type { UploadAnswer, UploadCall, UploadThreadData } from "./upload-messages.ts";
 
 const { location, options, shared } = workerData as UploadThreadData;
 const port = parentPort as MessagePort;

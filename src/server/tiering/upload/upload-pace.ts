@@ -8,6 +8,8 @@ import { Serial } from "../../storage/serial.ts";
 const TURN_MS = 50;
 /** This much unused time is kept, which makes up for late timers. */
 const CREDIT_MS = 100;
+/** After a pause of this length none is kept, so a backup does not begin with a burst. */
+const PAUSE_MS = 1_000;
 
 export class UploadPace {
   readonly #ports: Pick<Ports, "clock" | "timers">;
@@ -32,6 +34,7 @@ export class UploadPace {
       const nowMs = this.#ports.clock.monotonicMs();
       const bytesPerMs = this.#bytesPerSecond() / 1_000;
       const bytes = Math.min(wantedBytes, Math.ceil(TURN_MS * bytesPerMs));
+      if (nowMs - this.#paidUntilMs > PAUSE_MS) this.#paidUntilMs = nowMs;
       this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - CREDIT_MS) + bytes / bytesPerMs;
       const waitMs = Math.floor(this.#paidUntilMs - nowMs);
       if (waitMs > 0) await sleep(this.#ports.timers, waitMs, this.#signal);

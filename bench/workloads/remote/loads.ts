@@ -10,7 +10,7 @@ export const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const VALUE_BYTES = 1_000;
 const RECORDS_PER_MB = 1e6 / VALUE_BYTES;
 const PENDING_MB = 16;
-const PROBES_PER_MS = 1;
+const PROBES_PER_MS = 0.2;
 const WAIT_MS = 120_000;
 
 export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
@@ -51,7 +51,7 @@ export async function readAll(cluster: Cluster, topic: string, megabytes: number
   }
 }
 
-/** The times to the acknowledgement of 1,000 records/s that are sent while `work` runs. */
+/** The times to the acknowledgement of 200 records/s that are sent while `work` runs. */
 export async function probe(
   producer: Producer,
   topic: string,
@@ -98,9 +98,13 @@ export function megabytesOf(objects: readonly ListedObject[]): number {
 
 /** In MB/s. It writes objects of the same sizes. */
 export function plainPuts(store: ObjectStore, objects: readonly ListedObject[]): Promise<number> {
-  const bytes = randomBytes(Math.max(...objects.map(({ sizeBytes }) => sizeBytes)));
+  const part = randomBytes(2 ** 20);
+  const partsOf = (bytes: number): Uint8Array[] =>
+    Array.from({ length: Math.ceil(bytes / part.length) }, (_, at) =>
+      part.subarray(0, bytes - at * part.length),
+    );
   return rateOf(objects, ({ key, sizeBytes }) =>
-    store.put(`plain/${key}.copy`, [bytes.subarray(0, sizeBytes)]),
+    store.put(`plain/${key}.copy`, partsOf(sizeBytes)),
   );
 }
 

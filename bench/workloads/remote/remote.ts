@@ -1,55 +1,33 @@
 /** Backups, restores and tiered storage on a real S3 server, each against a baseline of the same run. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { openObjectStore } from "../../../src/adapters/object-store/open-object-store.ts";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
-import { Admin, type ConfigChange, Producer } from "../../../src/client/index.ts";
-import type { ObjectStore } from "../../../src/ports/object-store.ts";
-import { type Cluster, startCluster } from "../../../src/testing/index.ts";
+import { Admin } from "../../../src/client/index.ts";
+import { startCluster } from "../../../src/testing/index.ts";
 import { startS3Server } from "../../../tools/s3/s3-server.ts";
 import { type Figure, numberText } from "../../report.ts";
 import { memoryOf } from "../footprint.ts";
+import { produceDuringBackup } from "./backup-latency.ts";
 import {
   fill,
   megabytesOf,
   objectsOf,
   PARTITIONS,
-  p99,
   plainGets,
   plainPuts,
-  probe,
   readAll,
   secondsOf,
   until,
 } from "./loads.ts";
+import { create, type Ratio, type Setup } from "./setup.ts";
 
 const BACKUP_MB = 300;
 const TIERED_MB = 1_000;
-const THROTTLE_MB = 5;
-const COPY_RATE = "remote.log.manager.copy.max.bytes.per.second";
-const WARM_MS = 10_000;
-const QUIET_MS = 4_000;
 const MIB = 2 ** 20;
 /** Not the voter, so that the metadata quorum plays no part. */
 const REPLACED = 3;
-
-interface Setup {
-  readonly cluster: Cluster;
-  readonly admin: Admin;
-  readonly store: ObjectStore;
-  readonly scale: number;
-  readonly report: (ratio: Ratio) => void;
-}
-
-interface Ratio {
-  readonly name: string;
-  readonly unit: string;
-  readonly value: number;
-  readonly baseline: number;
-  readonly target?: string;
-}
 
 /** One run. A `scale` below 1 is a trial, whose figures mean nothing. */
 export async function remote(scale: number): Promise<Figure[]> {
@@ -80,6 +58,7 @@ export async function remote(scale: number): Promise<Figure[]> {
     await using admin = new Admin(cluster.clientOptions);
     const setup = { cluster, admin, store, scale, report };
     await backUpAndRestore(setup);
+    await admin.deleteTopics(["saved"]);
     await produceDuringBackup(setup);
     await tier(setup);
     return figures;
@@ -120,30 +99,6 @@ async function backUpAndRestore(setup: Setup): Promise<void> {
     value: megabytes / seconds,
     baseline: megabytes / fillSeconds,
   });
-}
-
-async function produceDuringBackup({ admin, cluster, report, scale }: Setup): Promise<void> {
-  await create(admin, "probe");
-  await fill(cluster, "saved", Math.ceil(BACKUP_MB * scale));
-  await using producer = new Producer({ ...cluster.clientOptions, lingerMs: 0 });
-  const during = (work: () => Promise<unknown>) => probe(producer, "probe", work);
-  await during(() => sleep(WARM_MS * scale));
-  const before = await during(() => sleep(QUIET_MS * scale));
-  const busy = await during(() => admin.createBackup());
-  const after = await during(() => sleep(QUIET_MS * scale));
-  const name = "produce p99 at 1,000 records/s: during a backup";
-  const latency = { unit: "ms", baseline: p99([...before, ...after]) };
-  report({ ...latency, name: `${name} / without`, value: p99(busy), target: "1.5x at most" });
-
-  const throttle = (change: Omit<ConfigChange, "key">) =>
-    admin.alterConfigs([{ type: "broker", name: "", changes: [{ key: COPY_RATE, ...change }] }]);
-  await fill(cluster, "saved", Math.ceil((BACKUP_MB / 4) * scale));
-  await throttle({ operation: "set", value: THROTTLE_MB * 1e6 });
-  await during(() => sleep((QUIET_MS / 2) * scale));
-  const value = p99(await during(() => admin.createBackup()));
-  report({ ...latency, name: `${name} at ${THROTTLE_MB} MB/s per broker / without`, value });
-  await throttle({ operation: "delete" });
-  await admin.deleteTopics(["probe", "saved"]);
 }
 
 async function tier(setup: Setup): Promise<void> {
@@ -223,20 +178,6 @@ async function replaceBroker({ admin, cluster }: Setup, topic: string): Promise<
     await cluster.startBroker(REPLACED);
     await until("the broker was in sync", async () => (await inSyncCount()) === PARTITIONS.length);
   });
-}
-
-/** Returns the topic's id. */
-async function create(
-  admin: Admin,
-  name: string,
-  configs: Readonly<Record<string, number | boolean>> = {},
-): Promise<string> {
-  await admin.createTopics([
-    { name, partitions: PARTITIONS.length, replicationFactor: 3, configs },
-  ]);
-  const [topic] = await admin.describeTopics([name]);
-  if (topic === undefined) throw new Error(`topic ${name} was not created`);
-  return topic.id;
 }
 
 /** The bytes on disk of each replica. */

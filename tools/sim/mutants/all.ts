@@ -13,6 +13,7 @@ import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
+import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FENCING_MUTANTS,
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...REAL_STORE_MUTANTS,
   ...UPLOAD_MUTANTS,
   ...TIERED_READ_MUTANTS,
   ...OLDER_METADATA_MUTANTS,

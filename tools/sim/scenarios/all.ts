@@ -81,6 +81,7 @@ import { tornLog } from "./storage/torn-log.ts";
 import { STREAMS_SCENARIOS } from "./streams/all.ts";
 import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { OLDER_METADATA_SCENARIOS } from "./tiering/older-metadata.ts";
+import { REAL_STORE_SCENARIOS } from "./tiering/real-stores.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
@@ -160,6 +161,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
   ...CLOSED_SEGMENT_SCENARIOS,
+  ...REAL_STORE_SCENARIOS,
   ...UPLOAD_SCENARIOS,
   ...OLDER_METADATA_SCENARIOS,
   ...TIERED_READ_SCENARIOS,

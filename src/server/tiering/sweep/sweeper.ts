@@ -14,6 +14,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { Deletions } from "./deletions.ts";
 import { keepObjects, keptNotes, markFork, unaccountedTopics } from "./kept.ts";
 import { sweep } from "./sweep.ts";
 import { isSoleOwner, readForeignTokens, storedTokens } from "./tokens.ts";
@@ -48,6 +49,11 @@ export class Sweeper {
   #quietImage: MetadataImage | undefined;
   #hasTwin = false;
   #keptCount = 0;
+  /**
+   * Added to the time between tokens and between sweeps. The metadata lists every token that a locked
+   * bucket keeps. Each one delays the next, so their number grows only with the square root of time.
+   */
+  #lockedIntervals = 0;
   /** The tiered topics in the last token's catalog, and the task intervals since. */
   #token = { topics: "[]", ageIntervals: TOKEN_INTERVALS };
 
@@ -60,9 +66,15 @@ export class Sweeper {
       set("ottla_remote_kept_notes", {}, this.#keptCount);
     });
     Promise.all([
-      this.#repeat(SWEEP_INTERVALS - GRACE_INTERVALS, () => this.#sweep()),
+      this.#repeat(SWEEP_INTERVALS - GRACE_INTERVALS, async () => {
+        await this.#sweep();
+        for (let waited = 0; waited < this.#lockedIntervals && !this.#isStopped; waited++) {
+          await this.#pause(1);
+        }
+      }),
       this.#repeat(1, async () => {
-        if (this.#isTokenDue()) await this.#renewToken(options.bucket());
+        if (this.#isTokenDue() || (await this.#findsNewTwin()))
+          await this.#renewToken(options.bucket());
       }),
     ]).catch((error: unknown) => ports.fatal("the sweeper failed", error));
   }
@@ -115,13 +127,14 @@ export class Sweeper {
       return;
     }
     this.#hasTwin = false;
+    const deletions = new Deletions(bucket.store);
     await sweep({
       bucket,
       image,
       topicIds,
       isStopped: () => this.#isStopped || this.#hasTwin,
       remove: async (key) => {
-        await bucket.store.delete(key);
+        if (!(await deletions.delete(key))) return;
         this.#ports.meter.count(
           "kafka_server_brokertopicmetrics_remotedeleterequests_total",
           {},
@@ -133,12 +146,27 @@ export class Sweeper {
         this.#onError(error);
       },
     });
+    this.#report(deletions);
+  }
+
+  /** While tokens are rare, a clone's token has to be answered before its grace time ends. */
+  async #findsNewTwin(): Promise<boolean> {
+    const { bucket, watch } = this.#options;
+    const isDue = this.#lockedIntervals > 0 && this.#token.ageIntervals % TOKEN_INTERVALS === 0;
+    return isDue && !this.#hasTwin && !(await isSoleOwner(bucket(), watch.image));
+  }
+
+  #report({ firstRefusal, refusedCount }: Deletions): void {
+    if (firstRefusal === undefined) return;
+    const message = `${firstRefusal.message} (refused deletions: ${refusedCount})`;
+    this.#onError(new OttlaError(firstRefusal.code, message));
   }
 
   #isTokenDue(): boolean {
     const { watch, properties } = this.#options;
     const image = watch.image();
-    const isOld = ++this.#token.ageIntervals >= TOKEN_INTERVALS && image.remoteLogs.size > 0;
+    const dueIntervals = TOKEN_INTERVALS + this.#lockedIntervals;
+    const isOld = ++this.#token.ageIntervals >= dueIntervals && image.remoteLogs.size > 0;
     return isOld || JSON.stringify(catalogTopics(image, properties)) !== this.#token.topics;
   }
 
@@ -162,9 +190,12 @@ export class Sweeper {
     await bucket.writeDocument("catalog", folder + token, { createdMs, topics, untiered });
     this.#token = { topics: JSON.stringify(topics), ageIntervals: 0 };
     this.#keptCount = (await bucket.names(keptFolder(bucket.clusterId))).length;
+    const deletions = new Deletions(bucket.store);
     for (const old of stored) {
-      if (image.remoteTokens.includes(old)) await bucket.store.delete(folder + old);
+      if (image.remoteTokens.includes(old)) await deletions.delete(folder + old);
     }
+    this.#lockedIntervals = TOKEN_INTERVALS * deletions.refusedCount;
+    this.#report(deletions);
     return image;
   }
 

@@ -114,10 +114,12 @@ function riskTable(partitions: readonly Partition[]): string {
 }
 
 function losses(report: Report, atRisk: readonly Partition[]): readonly string[] {
-  const { metadata, restoredTopics, unassigned } = report;
+  const { metadata, tiered, unassigned } = report;
+  const tieredTopics = new Set(tiered.partitions.map(({ topic }) => topic));
+  const restoredTopics = report.restoredTopics.filter((topic) => !tieredTopics.has(topic));
   const behind = atRisk.filter(({ outcome }) => outcome === "behind").length;
   const offline = atRisk.length - behind;
-  const butTiered = report.tiered.partitions.length > 0 ? ", except what was tiered" : "";
+  const butTiered = tieredTopics.size > 0 ? ", except what was tiered" : "";
   const unassignedNames = unassigned.map(({ topic, partition }) => `${topic}-${partition}`);
   return [
     `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}.`,
@@ -131,7 +133,7 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
       ([name, consequence]) => atRisk.some(({ topic }) => topic === name) && consequence,
     ),
     restoredTopics.length > 0 &&
-      `The settings and other replicas of ${restoredTopics.join(", ")}. The metadata lacks these partitions, so they are restored with one replica.`,
+      `The settings and other replicas of ${restoredTopics.join(", ")}. The metadata lacks these partitions, so they are restored from the disk with one replica.`,
     unassigned.length > 0 &&
       `Access to replicas that the metadata does not assign to this node. They stay on disk: ${unassignedNames.join(", ")}.`,
   ].filter((line) => line !== false);

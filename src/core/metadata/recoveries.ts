@@ -3,7 +3,13 @@
  * `metadata.version`, so all of it fits the records of level 1.
  */
 
-import type { BrokerId, IncarnationId, LeaderEpoch, TopicPartition } from "../model/ids.ts";
+import type {
+  BrokerId,
+  IncarnationId,
+  LeaderEpoch,
+  TopicId,
+  TopicPartition,
+} from "../model/ids.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";
 import { remoteRevisionOf } from "./remote-logs.ts";
@@ -37,6 +43,15 @@ export function withRecovery(image: MetadataImage, id: string): MetadataImage {
 export function awaitsStore(image: MetadataImage, at: TopicPartition): boolean {
   const revisions = image.configs.get(RESOURCE)?.get(`revisions.${at.topicId}`)?.split(",");
   return revisions?.[at.partition] === String(remoteRevisionOf(image, at));
+}
+
+/** Whether the topic was tiered at the last recovery, and none of its partitions still awaits the store. */
+export function isRejoined(image: MetadataImage, topicId: TopicId): boolean {
+  const { partitions = [] } = image.topics.get(topicId) ?? {};
+  const wasTiered = image.configs.get(RESOURCE)?.has(`revisions.${topicId}`) === true;
+  return (
+    wasTiered && partitions.every((_, partition) => !awaitsStore(image, { topicId, partition }))
+  );
 }
 
 export function isRecoveryBetween(before: MetadataImage, after: MetadataImage): boolean {

@@ -1,10 +1,12 @@
 /** A catalog describes a cluster's tiered topics in the store, for a cluster that has older metadata. */
+
 import { configNumber } from "../../config/values.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { configResource, topicSources } from "../metadata/image-configs.ts";
 import { remoteLogOf } from "../metadata/remote-logs.ts";
 import { isTieredTopic } from "../metadata/remote-settings.ts";
-import type { Offset, TopicId } from "../model/ids.ts";
+import type { BrokerId, Offset, TopicId } from "../model/ids.ts";
+import type { TieredTopic } from "./manifest.ts";
 
 export interface Catalog {
   readonly createdMs: number;
@@ -20,6 +22,7 @@ export interface CatalogTopic {
   readonly configs: Readonly<Record<string, string>>;
   /** The log start of each partition, or 0. */
   readonly startOffsets: readonly Offset[];
+  readonly replicas?: readonly (readonly BrokerId[])[];
 }
 
 type Properties = ReadonlyMap<string, string>;
@@ -35,8 +38,25 @@ export function catalogTopics(image: MetadataImage, properties: Properties): Cat
     const startOffsets = partitions.map(
       (_, at) => remoteLogOf(image, topicId, at)?.startOffset ?? 0,
     );
-    return { topicId, name, configs: Object.fromEntries([...own, ...retention]), startOffsets };
+    const replicas = partitions.map((state) => state.replicas);
+    return {
+      topicId,
+      name,
+      configs: Object.fromEntries([...own, ...retention]),
+      startOffsets,
+      replicas,
+    };
   });
+}
+
+export function tieredTopicOf(
+  image: MetadataImage,
+  topicId: TopicId,
+  nowMs: number,
+): TieredTopic | undefined {
+  const topic = image.topics.get(topicId);
+  if (topic === undefined || !isTieredTopic(image, topic.name)) return undefined;
+  return { name: topic.name, partitionsCount: topic.partitions.length, atMs: Math.floor(nowMs) };
 }
 
 /** The catalog's retention settings that keep more than those of the image's topic `name`. */

@@ -33,6 +33,12 @@ export interface Page {
   readonly objects: readonly ObjectEntry[];
 }
 
+export interface TieredTopic {
+  readonly name: string;
+  readonly partitionsCount: number;
+  readonly atMs: number;
+}
+
 export interface Manifest {
   readonly pages: readonly Span[];
   /** The objects after the last page. */
@@ -44,6 +50,8 @@ export interface Manifest {
    * so the objects cannot show the log as it was at an earlier offset.
    */
   readonly cleanedOffset?: Offset | undefined;
+  /** Only for a tiered log. With it, a recovery finds a topic that no catalog lists. */
+  readonly tieredTopic?: TieredTopic | undefined;
 }
 
 export const EMPTY_MANIFEST: Manifest = { pages: [], objects: [], epochs: [] };

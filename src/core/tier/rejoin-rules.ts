@@ -1,8 +1,10 @@
 /** Decides how a partition goes on when the store is newer than the metadata. */
+
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
+import { type BatchHeader, isCompacted, lastOffset } from "../record/batch.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
-import { continuesRemote, type LocalRange } from "./joining.ts";
+import { continuesRemote, joinedEpochs, type LocalRange } from "./joining.ts";
 import type { Footer } from "./log-object.ts";
 import type { ObjectEntry } from "./manifest.ts";
 
@@ -13,6 +15,8 @@ export interface StoredLog {
   readonly epochs: readonly EpochStart[];
   readonly startOffset: Offset;
   readonly endOffset: Offset;
+  /** The folder also has a newer log with other records, such as a clone's. */
+  readonly hasRival?: boolean;
 }
 
 export interface RejoinFacts {
@@ -21,15 +25,33 @@ export interface RejoinFacts {
   readonly hasManifest: boolean;
   readonly stored: StoredLog;
   readonly local: LocalRange;
-  /** Whether both logs have the same batch at `lastSharedOffset`. Undefined if there is none. */
-  readonly isSameBatch: boolean | undefined;
+  /**
+   * How the logs compare at their last shared offset. Undefined if there is none. `uncommitted`: they
+   * differ only above the high watermark.
+   */
+  readonly overlap: "same" | "uncommitted" | "different" | undefined;
   /** Since what the partition has taken no writes. */
   readonly idleSince: "recovery" | "start" | undefined;
 }
 
-export function lastSharedOffset(stored: StoredLog, local: LocalRange): Offset | undefined {
-  const offset = Math.min(stored.endOffset, local.logEndOffset) - 1;
-  return offset >= Math.max(stored.startOffset, local.logStartOffset) ? offset : undefined;
+/** Disks that were rolled back repeat their leader epochs. A batch that lost records has a new checksum. */
+export function isSameBatch(a: BatchHeader, b: BatchHeader): boolean {
+  if (a.leaderEpoch !== b.leaderEpoch || lastOffset(a) !== lastOffset(b)) return false;
+  return isCompacted(a) || isCompacted(b) ? a.maxTimestamp === b.maxTimestamp : a.crc === b.crc;
+}
+
+/** Puts the objects of `older` before `log`. Undefined if none of them ends where it starts. */
+export function withEarlier(older: StoredLog, log: StoredLog): StoredLog | undefined {
+  const objects = older.objects.filter(({ endOffset }) => endOffset <= log.startOffset);
+  const epochs = older.epochs.filter(({ startOffset }) => startOffset < log.startOffset);
+  const epoch = epochs.at(-1)?.epoch ?? NONE;
+  if (objects.at(-1)?.endOffset !== log.startOffset || (log.epochs[0]?.epoch ?? epoch) < epoch)
+    return undefined;
+  const joined = {
+    objects: [...objects, ...log.objects],
+    epochs: joinedEpochs(epochs, log.epochs).starts,
+  };
+  return { ...log, ...joined, startOffset: older.startOffset };
 }
 
 /**
@@ -39,9 +61,9 @@ export function lastSharedOffset(stored: StoredLog, local: LocalRange): Offset |
 export function planRejoin(facts: RejoinFacts): StoredLog | undefined {
   const { committed, hasManifest, idleSince, local, stored } = facts;
   const isTiered = committed?.tiered === true;
-  // A recovered leader uploads again what it still has. Otherwise another replica may lack that.
-  const localFrom = idleSince === "recovery" ? local.logStartOffset : Number.POSITIVE_INFINITY;
-  if (isTiered && stored.endOffset < Math.min(committed.endOffset, localFrom)) return undefined;
+  // The leader uploads again what it still has.
+  if (isTiered && stored.endOffset < Math.min(committed.endOffset, local.logStartOffset))
+    return undefined;
   // Until the store is part of the log, records below the local start are deleted ones.
   const deletedBelow = isTiered || idleSince === "recovery" ? 0 : local.logStartOffset;
   const startOffset = Math.max(stored.startOffset, committed?.startOffset ?? 0, deletedBelow);
@@ -59,12 +81,12 @@ export function lastEpochOf({ epochs }: StoredLog): number {
   return epochs.at(-1)?.epoch ?? NONE;
 }
 
-function storeWins({ idleSince, isSameBatch, local, stored }: RejoinFacts): boolean {
+function storeWins({ idleSince, overlap, local, stored }: RejoinFacts): boolean {
   if (idleSince === undefined) return false;
-  if (isSameBatch === true) return true;
+  if (overlap === "same" || overlap === "different") return overlap === "same";
   const lastEpoch = lastEpochOf(stored);
   // A survivor that was cut off may end with records that were never committed.
-  if (isSameBatch === false) return idleSince === "recovery" && local.epochs.latest < lastEpoch;
+  if (overlap === "uncommitted") return idleSince === "recovery" && local.epochs.latest < lastEpoch;
   if (continuesRemote(local, { ...stored, lastEpoch })) return true;
   const isEmpty = local.logStartOffset === local.logEndOffset;
   return isEmpty || lastEpoch === NONE || local.epochs.latest <= lastEpoch;
@@ -73,18 +95,22 @@ function storeWins({ idleSince, isSameBatch, local, stored }: RejoinFacts): bool
 /**
  * How many of these consecutive objects, which no manifest lists, can be read safely. Such an object
  * may be a restore point's tail, whose footer lacks the transactions that were aborted after the upload.
+ * The first `committedCount` end at a committed end, and count unless a later footer contradicts them.
  */
-export function decidedCount(footers: readonly Pick<Footer, "aborted" | "producers">[]): number {
+export function decidedCount(
+  footers: readonly Pick<Footer, "aborted" | "producers">[],
+  committedCount = 0,
+): number {
   /** The first object that shows each open transaction as committed. */
   const assumed = new Map<string, number>();
   for (const [at, { aborted, producers }] of footers.entries()) {
     const aborts = new Set(aborted.map((one) => `${one.producerId} ${one.firstOffset}`));
-    if ([...assumed.keys()].some((key) => aborts.has(key))) break;
+    if ([...assumed.keys()].some((key) => aborts.has(key))) return Math.min(...assumed.values());
     const open = producers
       .filter(({ transactionStart }) => transactionStart !== undefined)
       .map(({ producerId, transactionStart }) => `${producerId} ${transactionStart}`);
     for (const key of assumed.keys()) if (!open.includes(key)) assumed.delete(key);
     for (const key of open) if (!aborts.has(key) && !assumed.has(key)) assumed.set(key, at);
   }
-  return Math.min(footers.length, ...assumed.values());
+  return Math.max(committedCount, Math.min(footers.length, ...assumed.values()));
 }

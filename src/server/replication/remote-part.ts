@@ -36,6 +36,7 @@ export interface ElectedReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
   readonly leaderEpoch: LeaderEpoch;
+  readonly highWatermark: Offset;
   /** Whether a leader has answered it since the broker started. */
   readonly hasFollowed: boolean;
   /** Makes it try to lead again. */

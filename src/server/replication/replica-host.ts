@@ -453,6 +453,8 @@ export class ReplicaHost {
       name: this.name,
       log,
       leaderEpoch: state.leaderEpoch,
+      // The saved one may lag, but an only replica has committed its whole log.
+      highWatermark: state.replicas.length === 1 ? log.logEndOffset : this.#highWatermark,
       hasFollowed: this.#hasFollowed,
     };
     if (!this.#owner.mayLead({ ...elected, retry: () => this.#reconcile() })) return;

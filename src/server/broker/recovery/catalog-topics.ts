@@ -51,7 +51,12 @@ export function withCatalogTopics(
     ...one,
     topic: listed.get(one.topicId)?.name ?? one.topic,
   }));
-  const image = withUnknownReplicas(before, [...named, ...lastPartitions], config);
+  const image = withUnknownReplicas(
+    before,
+    [...named, ...lastPartitions],
+    config,
+    (topicId, at) => listed.get(topicId)?.replicas?.[at] ?? [],
+  );
   const delta = new MetadataDelta(image);
   for (const topic of listed.values()) {
     const { topicId, name, startOffsets } = topic;

@@ -2,8 +2,10 @@
  * The tiered part of a recovery. The store's catalogs bring back topics and settings. Each leader finds
  * its partition's newest objects by itself, and the plan shows what it will find.
  */
+
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { recoveriesOf } from "../../../core/metadata/recoveries.ts";
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, type Offset, partitionKey } from "../../../core/model/ids.ts";
@@ -17,12 +19,14 @@ import { findStoredLog } from "../../tiering/rejoin/stored-log.ts";
 import {
   type KeptNote,
   keepObjects,
+  keptFromOf,
   keptNotes,
   markFork,
   unaccountedTopics,
 } from "../../tiering/sweep/kept.ts";
 import { readForeignTokens, storedTokens } from "../../tiering/sweep/tokens.ts";
 import { withCatalogTopics } from "./catalog-topics.ts";
+import { uncatalogedTopics } from "./uncataloged-topics.ts";
 import { withUnknownReplicas } from "./unknown-replicas.ts";
 
 export interface TieredPartition {
@@ -89,7 +93,8 @@ export async function keepUnaccounted(
   if (bucket === undefined || error !== null || image.remoteTokens.length + kept.length === 0)
     return;
   await markFork(ports, bucket);
-  for (const note of kept) await keepObjects(ports, bucket, note);
+  const recovery = recoveriesOf(image).at(-1);
+  for (const note of kept) await keepObjects(ports, bucket, { ...note, recovery });
 }
 
 function bucketOf({ objects, codecs }: Ports, { clusterId }: MetadataImage): Bucket | undefined {
@@ -107,6 +112,8 @@ async function readStore(
   const notes = await keptNotes(bucket);
   const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
   const topics = [...notes.flatMap(({ topic }) => topic ?? []), ...foreign.topics];
+  const others = topicIds.filter((id) => !topics.some(({ topicId }) => topicId === id));
+  topics.push(...(await uncatalogedTopics(bucket, before, others, foreign)));
   const { image, changes } = withCatalogTopics(before, { topics, tokens, replicas, config });
   // A topic that only the disk knows may have been tiered after the last catalog.
   const isKnown = ([id, { name }]: [string, { name: string }]): boolean =>
@@ -122,8 +129,10 @@ async function readStore(
     const key = partitionKey(at.topicId, at.partition);
     const folder = await listPartition(bucket, at);
     storedEpochs.set(key, folder.at(-1)?.leaderEpoch ?? 0);
-    const { objects = [], ...log } = (await findStoredLog(bucket, at, folder, committed)) ?? NO_LOG;
-    const startOffset = Math.max(log.startOffset, committed?.startOffset ?? 0);
+    const keptFrom = keptFromOf(notes, at);
+    const search = { bucket, at, folder, committed, isRecovered: true, keptFrom };
+    const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
+    const startOffset = Math.max(log.startOffset, keptFrom ?? committed?.startOffset ?? 0);
     const endOffset = Math.max(startOffset, log.endOffset);
     const names = new Set(folder.map(({ name }) => name));
     const localStart = committed?.tiered === true ? (onDisk.get(key)?.logStartOffset ?? 0) : 0;

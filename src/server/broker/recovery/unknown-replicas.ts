@@ -1,6 +1,6 @@
 /**
  * Metadata that was restored from a copy can be older than the replicas on disk. This adds their
- * partitions to it, with the survivor as the only replica.
+ * partitions to it, with the survivor as the only replica unless the object store names others.
  */
 
 import type { BrokerConfig } from "../../../config/broker-config.ts";
@@ -9,7 +9,7 @@ import { transactionsConfig } from "../../../config/transactions-config.ts";
 import type { NewTopic } from "../../../core/metadata/commands.ts";
 import { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { NONE, type TopicId } from "../../../core/model/ids.ts";
+import { type BrokerId, NONE, type TopicId } from "../../../core/model/ids.ts";
 import {
   OFFSETS_TOPIC,
   SCHEDULED_TOPIC,
@@ -28,6 +28,7 @@ export function withUnknownReplicas(
   image: MetadataImage,
   stored: readonly ReplicaName[],
   config: BrokerConfig,
+  replicasOf: (topicId: TopicId, partition: number) => readonly BrokerId[] = () => [],
 ): MetadataImage {
   const lastOfTopic = new Map<TopicId, ReplicaName>();
   for (const replica of stored.toSorted((left, right) => left.partition - right.partition)) {
@@ -49,16 +50,18 @@ export function withUnknownReplicas(
       }
     }
     for (let partition = known?.partitions.length ?? 0; partition < partitionsCount; partition++) {
+      const named = replicasOf(topicId, partition).filter((id) => image.brokers.has(id));
+      const replicas = named.length > 0 ? named : [config.nodeId];
       // No replica is known to be in sync.
       delta.replay({
         type: "partition",
         topicId,
         partition,
-        replicas: [config.nodeId],
-        directories: [""],
+        replicas,
+        directories: replicas.map(() => ""),
         isr: [],
         elr: [],
-        lastKnownLeader: config.nodeId,
+        lastKnownLeader: replicas[0]!,
         lastKnownLeaderLost: true,
         adding: [],
         removing: [],

@@ -1,29 +1,30 @@
 /** Compares a tiered partition's folder with the metadata, and takes over what only the folder has. */
+
 import { awaitsStore } from "../../../core/metadata/recoveries.ts";
 import {
   NO_REMOTE_LOG,
   type RejoinStep,
   type RemoteLog,
 } from "../../../core/metadata/remote-logs.ts";
-import type { LeaderEpoch } from "../../../core/model/ids.ts";
-import { lastOffset } from "../../../core/record/batch.ts";
+import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
+import { tieredTopicOf } from "../../../core/tier/catalog.ts";
 import { type Origin, objectName, timeOfToken } from "../../../core/tier/keys.ts";
 import {
+  isSameBatch,
   lastEpochOf,
-  lastSharedOffset,
   planRejoin,
+  type RejoinFacts,
   type StoredLog,
 } from "../../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
-import { keepObjects, markFork } from "../sweep/kept.ts";
+import { keepObjects, keptFromOf, keptNotes, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
-import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
 import { type FolderObject, listPartition } from "./partition-folder.ts";
-import { canReadManifest, findStoredLog } from "./stored-log.ts";
+import { findStoredLog, readListed, type Search, storedBatchAt } from "./stored-log.ts";
 
 export interface RejoinContext {
   readonly ports: Ports;
@@ -31,6 +32,7 @@ export interface RejoinContext {
   readonly watch: ImageWatch;
   readonly name: ReplicaName;
   readonly log: PartitionLog;
+  readonly highWatermark: Offset;
   /** When this broker started. */
   readonly startedMs: number;
   readonly taskIntervalMs: number;
@@ -58,14 +60,17 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const folder = await listPartition(bucket, at);
   const before = committedNow();
   const isRecovered = awaitsStore(watch.image(), at);
-  const hasManifest = await canReadManifest(bucket, at, before?.manifest);
+  const hasManifest = (await readListed({ bucket, at }, before?.manifest)) !== undefined;
   const isStale = isRecovered || (await isStoreNewer(context, folder, before, epoch));
   if (!isStale && (hasManifest || before?.tiered !== true)) return epoch;
 
   const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
   const canPass = storedEpoch - epoch < EPOCHS_BEHIND_MAX;
-  const stored = canPass ? await findStoredLog(bucket, at, folder, before) : undefined;
-  if (!isStale && (stored?.endOffset ?? -1) < (before?.endOffset ?? 0)) return epoch;
+  const keptFrom = isRecovered ? keptFromOf(await keptNotes(bucket, at.topicId), at) : undefined;
+  const search = { bucket, at, folder, committed: before, isRecovered, keptFrom };
+  const stored = canPass ? await findStoredLog(search) : undefined;
+  if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
+    return epoch;
 
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
@@ -74,12 +79,13 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const isRolledBack = context.isIdleSinceStart() && !isOfClone(context, folder, stored);
   const sinceStart = isRolledBack ? "start" : undefined;
   const idleSince = isRecovered ? "recovery" : sinceStart;
-  const isSameBatch = stored && (await compareLastBatch(context, stored));
-  const next =
-    stored && planRejoin({ committed, hasManifest, stored, local: log, isSameBatch, idleSince });
+  const overlap = stored && (await overlapOf(context, stored));
+  const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
+  const facts = { committed: known, hasManifest, local: log, overlap, idleSince } as const;
+  const next = stored && planRejoin({ ...facts, stored });
 
   await markFork(ports, bucket);
-  await keepTheRest(context, folder, { committed, next, hasManifest, isRecovered });
+  await keepTheRest(context, { ...search, committed: known }, { next, hasManifest });
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
   const saved = next && (await save(context, next, { leaderEpoch, revision }, isRecovered));
@@ -144,38 +150,33 @@ async function raiseEpoch(
   return nextEpoch;
 }
 
-/** Disks that were rolled back repeat their leader epochs, so this also compares the checksums. */
-async function compareLastBatch(
-  { bucket, log, name }: RejoinContext,
+async function overlapOf(
+  { bucket, log, name: at, highWatermark }: RejoinContext,
   stored: StoredLog,
-): Promise<boolean | undefined> {
-  const offset = lastSharedOffset(stored, log);
-  if (offset === undefined) return undefined;
-  const object = stored.objects.find(({ endOffset }) => endOffset > offset)!;
-  const batches = await unlessDamaged(
-    bucket.readFooter(name, object).then(({ blocks }) => {
-      const block = blocks.findLast(({ baseOffset }) => baseOffset <= offset)!;
-      return bucket.readBlocks(name, object, [block]);
-    }),
-  );
-  const remote = batches?.find(({ header }) => lastOffset(header) >= offset)?.header;
-  if (remote === undefined) return undefined;
-  const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
-  return local?.header.crc === remote.crc && local.header.leaderEpoch === remote.leaderEpoch;
+): Promise<RejoinFacts["overlap"]> {
+  const isSameBelow = async (end: Offset): Promise<boolean | undefined> => {
+    const offset = Math.min(end, stored.endOffset, log.logEndOffset) - 1;
+    const remote =
+      offset < log.logStartOffset ? undefined : await storedBatchAt({ bucket, at }, stored, offset);
+    if (remote === undefined) return undefined;
+    const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
+    return local !== undefined && isSameBatch(local.header, remote);
+  };
+  const isSame = await isSameBelow(log.logEndOffset);
+  if (isSame !== false) return isSame && "same";
+  return (await isSameBelow(highWatermark)) === false ? "different" : "uncommitted";
 }
 
 interface Outcome {
-  readonly committed: RemoteLog | undefined;
   readonly next: StoredLog | undefined;
   readonly hasManifest: boolean;
-  readonly isRecovered: boolean;
 }
 
 /** Keeps the objects whose records clients will not see, unless they are known to be deleted. */
 async function keepTheRest(
   { bucket, log, name, ports }: RejoinContext,
-  folder: readonly FolderObject[],
-  { committed, next, hasManifest, isRecovered }: Outcome,
+  { folder, committed, isRecovered, keptFrom }: Search,
+  { next, hasManifest }: Outcome,
 ): Promise<void> {
   const { revision = 0, tiered = false, startOffset = 0 } = committed ?? {};
   const range = next ?? (tiered ? committed : undefined);
@@ -183,9 +184,14 @@ async function keepTheRest(
     range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
   const isLeft = (one: FolderObject): boolean => {
     if (hasGap || (next === undefined && tiered && !hasManifest)) return true;
-    if (next === undefined || one.offset >= next.endOffset) return one.revision > revision;
+    const isUnknown = keptFrom !== undefined || one.revision > revision;
+    if (next === undefined || next.hasRival || one.offset >= next.endOffset) return isUnknown;
     // Without a recovery, it may be a clone that has deleted the oldest records.
-    return !isRecovered && one.offset >= startOffset && one.offset < next.startOffset;
+    return (
+      (!isRecovered || keptFrom !== undefined) &&
+      one.offset >= startOffset &&
+      one.offset < next.startOffset
+    );
   };
   const left = folder.filter(isLeft);
   const offsets = left.filter((one) => one.name.endsWith(".log")).map(({ offset }) => offset);
@@ -201,7 +207,7 @@ async function keepTheRest(
 }
 
 async function save(
-  { bucket, name, ports }: RejoinContext,
+  { bucket, name, ports, watch }: RejoinContext,
   next: StoredLog,
   origin: Origin,
   isRecovered: boolean,
@@ -212,6 +218,7 @@ async function save(
     isRecovered || one.endOffset < endOffset ? one : { ...one, hasForeignProducers: true },
   );
   const draft = new ManifestDraft(bucket, name, { pages: [], objects, epochs });
+  draft.tieredTopic = tieredTopicOf(watch.image(), name.topicId, ports.clock.wallMs());
   const manifest = await draft.save(
     (kind, offset) => objectName(kind, offset, origin, ports.random.bytes(8)),
     endOffset,

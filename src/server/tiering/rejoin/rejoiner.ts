@@ -118,7 +118,7 @@ export class Rejoiner {
   #run(check: Check): Promise<void> {
     const compare = async (): Promise<void> => {
       const { bucket, ...options } = this.#options;
-      const { log, name, leaderEpoch } = check.replica;
+      const { log, name, leaderEpoch, highWatermark } = check.replica;
       const isIdleSinceStart = (): boolean => isCold(check) && log.logEndOffset === check.firstEnd;
       const hold = (): void => {
         check.isHeld = true;
@@ -130,7 +130,7 @@ export class Rejoiner {
         startedMs: this.#startedMs,
       };
       check.checkedEpoch = await rejoin(
-        { ...shared, log, name, isIdleSinceStart, hold },
+        { ...shared, highWatermark, log, name, isIdleSinceStart, hold },
         leaderEpoch,
       );
     };

@@ -1,72 +1,146 @@
 /** Finds the newest log in a partition's folder: the newest manifest, and the objects that continue it. */
 import type { RemoteLog } from "../../../core/metadata/remote-logs.ts";
-import { NONE, type TopicPartition } from "../../../core/model/ids.ts";
+import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.ts";
+import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { compareOrigins, originOf } from "../../../core/tier/keys.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
-import { decidedCount, lastEpochOf, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
+import {
+  decidedCount,
+  isSameBatch,
+  lastEpochOf,
+  type StoredLog,
+  withEarlier,
+} from "../../../core/tier/rejoin-rules.ts";
 import type { Bucket } from "../bucket.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import type { FolderObject } from "./partition-folder.ts";
 import { readUnlistedObject, type UnlistedObject } from "./unlisted-object.ts";
 
+export interface Search {
+  readonly bucket: Bucket;
+  readonly at: TopicPartition;
+  readonly folder: readonly FolderObject[];
+  readonly committed: RemoteLog | undefined;
+  readonly isRecovered: boolean;
+  /** A note has kept the objects from this offset on, even those that the log has dropped since. */
+  readonly keptFrom: Offset | undefined;
+}
+
 /** Undefined if the folder holds no log. It writes nothing. */
-export async function findStoredLog(
-  bucket: Bucket,
-  at: TopicPartition,
-  folder: readonly FolderObject[],
-  committed: RemoteLog | undefined,
-): Promise<StoredLog | undefined> {
-  const { manifest = null, revision = 0, startOffset = 0 } = committed ?? {};
-  const origin = originOf(manifest ?? "");
-  const isLost = manifest !== null && !(await canReadManifest(bucket, at, manifest));
-  // The sweep may be deleting the orphans of used revisions, unless it lacks the committed manifest.
-  const usable = folder.filter((one) => isLost || one.revision > revision || one.name === manifest);
-  const logs = usable.filter(({ name }) => name.endsWith(".log"));
-  for (const one of usable.toReversed()) {
-    if (!one.name.endsWith(".manifest") || (origin && compareOrigins(one, origin) < 0)) continue;
-    const listed = await unlessDamaged(readListed(bucket, at, one.name));
-    if (listed === undefined) continue;
-    // Release 0.3.0 named an empty manifest after offset 0.
-    const floor = listed.objects.length > 0 ? 0 : Math.max(startOffset, committed?.endOffset ?? 0);
-    const endOffset = Math.max(one.offset, floor);
-    const base = { ...listed, endOffset, startOffset: listed.objects[0]?.baseOffset ?? endOffset };
-    return await extend(bucket, at, base, logs);
+export async function findStoredLog(search: Search): Promise<StoredLog | undefined> {
+  const { committed, folder, keptFrom = Number.POSITIVE_INFINITY } = search;
+  let log = await newestLog(search);
+  const names = new Set(folder.map(({ name }) => name));
+  for (const one of folder.filter(isManifest).toReversed()) {
+    if (log === undefined || log.startOffset <= keptFrom) break;
+    const older = one.offset < log.startOffset ? undefined : await readListed(search, one.name);
+    if (older === undefined || older.startOffset >= log.startOffset) continue;
+    if (!older.objects.every(({ name }) => names.has(name))) continue;
+    // A copy for backups can give way, because the local log has its records.
+    log = withEarlier(older, log) ?? (committed?.tiered === true ? log : older);
   }
+  return log;
+}
+
+/** Undefined if the manifest or one of its pages is lost. */
+export function readListed(
+  { bucket, at }: Pick<Search, "at" | "bucket">,
+  name: string | null = null,
+): Promise<StoredLog | undefined> {
+  const read = async (manifest: string): Promise<StoredLog> => {
+    const { pages, objects: last, epochs } = await bucket.readManifest(at, manifest);
+    const objects: ObjectEntry[] = [];
+    for (const page of pages) objects.push(...(await bucket.readPage(at, page.name)).objects);
+    objects.push(...last);
+    const endOffset = Number.parseInt(manifest, 10);
+    return { objects, epochs, startOffset: objects[0]?.baseOffset ?? endOffset, endOffset };
+  };
+  return name === null ? Promise.resolve(undefined) : unlessDamaged(read(name));
+}
+
+/** Undefined if the log lacks the offset, or its object is lost. */
+export async function storedBatchAt(
+  { bucket, at }: Pick<Search, "at" | "bucket">,
+  { objects }: StoredLog,
+  offset: Offset,
+): Promise<BatchHeader | undefined> {
+  const object = objects.find((one) => one.baseOffset <= offset && offset < one.endOffset);
+  const footer = object && (await unlessDamaged(bucket.readFooter(at, object)));
+  const block = footer?.blocks.findLast(({ baseOffset }) => baseOffset <= offset);
+  const batches = object && block && (await unlessDamaged(bucket.readBlocks(at, object, [block])));
+  return batches?.find(({ header }) => lastOffset(header) >= offset)?.header;
+}
+
+function isManifest({ name }: FolderObject): boolean {
+  return name.endsWith(".manifest");
+}
+
+async function newestLog(search: Search): Promise<StoredLog | undefined> {
+  const { committed, folder, isRecovered, keptFrom } = search;
+  const { manifest = null, revision = 0, startOffset = 0, endOffset = 0 } = committed ?? {};
+  const origin = originOf(manifest ?? "");
+  const own = await readListed(search, manifest);
+  // Otherwise the sweep may be deleting the orphans of used revisions.
+  const isUnswept = keptFrom !== undefined || (manifest !== null && (isRecovered || !own));
+  const usable = folder.filter(
+    (one) => isUnswept || one.revision > revision || one.name === manifest,
+  );
+  const logs = usable.filter(({ name }) => name.endsWith(".log"));
+  const names = new Set(folder.map(({ name }) => name));
+  for (const one of usable.filter(isManifest).toReversed()) {
+    if (origin !== undefined && compareOrigins(one, origin) < 0) break;
+    const listed = one.name === manifest ? own : await readListed(search, one.name);
+    if (listed === undefined) continue;
+    const isOrphan = listed !== own && one.revision <= revision;
+    if (isOrphan && !listed.objects.every(({ name }) => names.has(name))) continue;
+    if (listed !== own && (await isRival(search, own, listed))) {
+      return own && { ...own, hasRival: true };
+    }
+    // Release 0.3.0 named an empty manifest after offset 0.
+    const emptyEnd = Math.max(listed.endOffset, startOffset, endOffset);
+    return await extend(search, listed.objects.length > 0 ? listed : emptyAt(emptyEnd), logs);
+  }
+  return await rebuild(search, logs);
+}
+
+/** Whether another history has other records where the tiered log ends. */
+async function isRival(
+  search: Search,
+  own: StoredLog | undefined,
+  other: StoredLog,
+): Promise<boolean> {
+  const { tiered = false, endOffset = 0, lastEpoch = NONE } = search.committed ?? {};
+  if (!tiered || lastEpoch === NONE) return false;
+  if (other.objects.length > 0 && other.endOffset < endOffset) return own !== undefined;
+  const theirs = await storedBatchAt(search, other, endOffset - 1);
+  if (theirs === undefined) return false;
+  const ours = own && (await storedBatchAt(search, own, endOffset - 1));
+  return ours === undefined ? theirs.leaderEpoch !== lastEpoch : !isSameBatch(ours, theirs);
+}
+
+function emptyAt(offset: Offset): StoredLog {
+  return { objects: [], epochs: [], startOffset: offset, endOffset: offset };
+}
+
+async function rebuild(
+  search: Search,
+  logs: readonly FolderObject[],
+): Promise<StoredLog | undefined> {
+  const { tiered = false, startOffset = 0 } = search.committed ?? {};
   const offsets = logs.map(({ offset }) => offset).sort((a, b) => a - b);
   // Records that are missing at the start of a tiered log must not pass for deleted ones.
   const first =
-    offsets.findLast((offset) => offset <= startOffset) ??
-    (committed?.tiered === true ? startOffset : offsets[0]);
+    offsets.findLast((offset) => offset <= startOffset) ?? (tiered ? startOffset : offsets[0]);
   if (first === undefined) return undefined;
-  const empty = { objects: [], epochs: [], startOffset: first, endOffset: first };
-  const rebuilt = await extend(bucket, at, empty, logs);
-  return rebuilt.objects.length > 0 || committed?.tiered === true ? rebuilt : undefined;
-}
-
-export async function canReadManifest(
-  bucket: Bucket,
-  at: TopicPartition,
-  name: string | null = null,
-): Promise<boolean> {
-  return name !== null && (await unlessDamaged(readListed(bucket, at, name))) !== undefined;
-}
-
-async function readListed(
-  bucket: Bucket,
-  at: TopicPartition,
-  name: string,
-): Promise<Pick<StoredLog, "epochs" | "objects">> {
-  const { pages, objects, epochs } = await bucket.readManifest(at, name);
-  const paged: ObjectEntry[] = [];
-  for (const page of pages) paged.push(...(await bucket.readPage(at, page.name)).objects);
-  return { objects: [...paged, ...objects], epochs };
+  const log = await extend(search, emptyAt(first), logs);
+  if (log.objects.length > 0 && log.endOffset >= startOffset) return log;
+  return tiered ? emptyAt(startOffset) : undefined;
 }
 
 /** Of the objects that begin at one offset, the newest one wins. */
 async function extend(
-  bucket: Bucket,
-  at: TopicPartition,
+  { bucket, at, committed }: Search,
   base: StoredLog,
   logs: readonly FolderObject[],
 ): Promise<StoredLog> {
@@ -81,7 +155,10 @@ async function extend(
     epoch = object.epochs.at(-1)?.epoch ?? epoch;
     next = byOffset.get(object.entry.endOffset);
   }
-  const added = found.slice(0, decidedCount(found.map(({ footer }) => footer)));
+  const committedCount =
+    1 + found.findIndex(({ entry }) => entry.endOffset === committed?.endOffset);
+  const footers = found.map(({ footer }) => footer);
+  const added = found.slice(0, decidedCount(footers, committedCount));
   const epochs = new LeaderEpochs(base.epochs);
   for (const one of added.flatMap((object) => object.epochs))
     epochs.assign(one.epoch, one.startOffset);

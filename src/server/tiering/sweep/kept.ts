@@ -1,10 +1,18 @@
 /**
- * Notes that keep the sweep from objects which the metadata does not account for. Only an operator
- * deletes a note.
+ * Notes that keep the sweep from objects which the metadata does not account for. A note stays until
+ * a recovery has accounted for its topic, or an operator deletes it.
  */
+
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { isRejoined, recoveriesOf } from "../../../core/metadata/recoveries.ts";
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
-import { type PartitionIndex, type TopicId, uuidFrom } from "../../../core/model/ids.ts";
+import {
+  type Offset,
+  type PartitionIndex,
+  type TopicId,
+  type TopicPartition,
+  uuidFrom,
+} from "../../../core/model/ids.ts";
 import { type CatalogTopic, shortfallOf } from "../../../core/tier/catalog.ts";
 import { dayOf, forksFolder, keptFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -22,18 +30,47 @@ export interface KeptNote {
   readonly objects?: readonly string[];
   /** With this, a later recovery can bring the topic back. */
   readonly topic?: CatalogTopic | undefined;
+  /** The cluster's last recovery when the note was written. */
+  readonly recovery?: string | undefined;
 }
+
+type StoredNote = KeptNote & { readonly key: string };
 
 type NotePorts = Pick<Ports, "clock" | "logger" | "random">;
 
-export async function keptNotes(bucket: Bucket): Promise<KeptNote[]> {
+export async function keptNotes(bucket: Bucket, ofTopic: TopicId = ""): Promise<StoredNote[]> {
   const folder = keptFolder(bucket.clusterId);
-  const notes: KeptNote[] = [];
+  const notes: StoredNote[] = [];
   for (const name of await bucket.names(folder)) {
+    if (!name.startsWith(ofTopic)) continue;
     const note = await unlessDamaged(bucket.readDocument<KeptNote>("kept", folder + name));
-    notes.push(note ?? { topicId: name.split(".")[0]!, reason: "its note is damaged" });
+    notes.push({
+      key: folder + name,
+      topicId: name.split(".")[0]!,
+      reason: "its note is damaged",
+      ...note,
+    });
   }
   return notes;
+}
+
+/** The partition's log start in the history that a note of its whole topic describes. */
+export function keptFromOf(notes: readonly KeptNote[], at: TopicPartition): Offset | undefined {
+  const note = notes.find(
+    ({ topicId, objects }) => topicId === at.topicId && objects === undefined,
+  );
+  return note && (note.topic?.startOffsets[at.partition] ?? 0);
+}
+
+/** Whether the topic's leaders have searched the store since the note. They wrote notes for what they left. */
+export function isAccountedFor(
+  image: MetadataImage,
+  note: KeptNote,
+  properties: ReadonlyMap<string, string>,
+): boolean {
+  if (note.objects !== undefined || note.recovery === recoveriesOf(image).at(-1)) return false;
+  const listed = image.topics.has(note.topicId) ? note.topic : undefined;
+  return isRejoined(image, note.topicId) && !(listed && shortfallOf(image, listed, properties));
 }
 
 export async function keepObjects(ports: NotePorts, bucket: Bucket, note: KeptNote): Promise<void> {
@@ -68,10 +105,13 @@ export function unaccountedTopics(
       store.isDescribed || isTieredTopic(image, known.name) || known.name.startsWith("__");
     return isClear ? undefined : "the store does not say whether the topic was tiered";
   };
+  const recovery = recoveriesOf(image).at(-1);
   return store.topicIds.flatMap((topicId) => {
     const [topic, reason] = [listed.get(topicId), reasonOf(topicId)];
     if (reason === undefined || noted.has(topicId)) return [];
-    return [{ topicId, name: topic?.name ?? image.topics.get(topicId)?.name, reason, topic }];
+    return [
+      { topicId, name: topic?.name ?? image.topics.get(topicId)?.name, reason, topic, recovery },
+    ];
   });
 }
 

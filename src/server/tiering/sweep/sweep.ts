@@ -1,6 +1,7 @@
 /** One pass over the store. It deletes what no remote log of an image, restore point or note names. */
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { awaitsStore } from "../../../core/metadata/recoveries.ts";
 import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { partitionKey, type TopicId, type TopicPartition } from "../../../core/model/ids.ts";
@@ -8,12 +9,13 @@ import { dataFolder, partitionFolder, timeOfPointId } from "../../../core/tier/k
 import { isSettled, manifestsToRead, strayMarks } from "../../../core/tier/sweep-rules.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
-import { hasForkSince, keptNotes } from "./kept.ts";
+import { hasForkSince, isAccountedFor, keptNotes } from "./kept.ts";
 
 export interface SweepOptions {
   readonly bucket: Bucket;
   /** No backup was running in it, and it was current after `topicIds` were listed. */
   readonly image: MetadataImage;
+  readonly properties: ReadonlyMap<string, string>;
   readonly topicIds: readonly TopicId[];
   readonly isStopped: () => boolean;
   readonly remove: (key: string) => Promise<void>;
@@ -29,6 +31,9 @@ export async function sweep(options: SweepOptions): Promise<void> {
   const inPoints = await namesInPoints(bucket, pointIds);
   const isForked = pointIds.length > 0 && (await hasForkSince(bucket, timeOfPointId(pointIds[0]!)));
   const allNotes = await keptNotes(bucket);
+  for (const note of allNotes) {
+    if (isAccountedFor(options.image, note, options.properties)) await options.remove(note.key);
+  }
   for (const topicId of options.topicIds) {
     const notes = allNotes.filter((note) => note.topicId === topicId);
     if (notes.some(({ objects }) => objects === undefined)) continue;
@@ -36,6 +41,7 @@ export async function sweep(options: SweepOptions): Promise<void> {
       if (options.isStopped()) return;
       if (!/^(0|[1-9]\d*)$/.test(folder)) continue;
       const at = { topicId, partition: Number(folder) };
+      if (options.image.topics.has(topicId) && awaitsStore(options.image, at)) continue;
       const roots = new Set(inPoints.get(partitionKey(topicId, at.partition)));
       const current = remoteLogOf(options.image, topicId, at.partition);
       if (current !== undefined) roots.add(current.manifest);

@@ -12,6 +12,7 @@ import { catalogTopics } from "../../../core/tier/catalog.ts";
 import { dataFolder, keptFolder, tokenName, tokensFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
+import { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { Deletions } from "./deletions.ts";
@@ -44,6 +45,7 @@ const TOKEN_INTERVALS = 4;
 export class Sweeper {
   readonly #ports: Ports;
   readonly #options: SweeperOptions;
+  readonly #noting = new Serial();
   readonly #abort = new AbortController();
   /** The latest image without a running backup. */
   #quietImage: MetadataImage | undefined;
@@ -132,6 +134,7 @@ export class Sweeper {
       bucket,
       image,
       topicIds,
+      properties: this.#options.properties,
       isStopped: () => this.#isStopped || this.#hasTwin,
       remove: async (key) => {
         if (!(await deletions.delete(key))) return;
@@ -181,7 +184,8 @@ export class Sweeper {
     const folder = tokensFolder(bucket.clusterId);
     const hasTwin = stored.some((old) => !image.remoteTokens.includes(old));
     // The notes precede the alert, because the operator then deletes the tokens.
-    if (hasTwin) await this.#keepUnaccounted(bucket, image, { stored, topicIds });
+    if (hasTwin)
+      await this.#noting.run(() => this.#keepUnaccounted(bucket, image, { stored, topicIds }));
     this.#hasTwin = hasTwin;
     const topics = catalogTopics(image, properties);
     const tiered = new Set(topics.map(({ topicId }) => topicId));

@@ -18,6 +18,8 @@ export interface ForeignTokens {
   readonly isDescribed: boolean;
   /** The tiered topics of the newest catalog. */
   readonly topics: readonly CatalogTopic[];
+  /** The time of that catalog, or 0. */
+  readonly createdMs: number;
   /** The topics that are known to have no tiered records. */
   readonly untiered: ReadonlySet<TopicId>;
 }
@@ -43,9 +45,9 @@ export async function readForeignTokens(
     const catalog = await unlessDamaged(bucket.readDocument<Catalog>("catalog", key));
     if ((catalog?.createdMs ?? -1) > (newest?.createdMs ?? -1)) newest = catalog;
   });
-  const { topics = [], untiered = [] } = newest ?? {};
+  const { topics = [], untiered = [], createdMs = 0 } = newest ?? {};
   const isDescribed = isAlone || newest !== undefined;
-  return { isDescribed, topics: isAlone ? [] : topics, untiered: new Set(untiered) };
+  return { isDescribed, createdMs, topics: isAlone ? [] : topics, untiered: new Set(untiered) };
 }
 
 /** Whether the active controller may delete from the store. */

@@ -8,6 +8,7 @@ import {
   PAGE_ENTRIES_COUNT,
   type Span,
   spanOfPage,
+  type TieredTopic,
 } from "../../../core/tier/manifest.ts";
 import type { Bucket } from "../bucket.ts";
 
@@ -15,6 +16,7 @@ export class ManifestDraft {
   readonly epochs: LeaderEpochs;
   /** See `Manifest`. */
   cleanedOffset: Offset | undefined;
+  tieredTopic: TieredTopic | undefined;
   readonly #bucket: Bucket;
   readonly #at: TopicPartition;
   readonly #pages: Span[];
@@ -93,6 +95,7 @@ export class ManifestDraft {
       objects: this.#objects,
       epochs: this.epochs.starts,
       cleanedOffset: this.cleanedOffset,
+      tieredTopic: this.tieredTopic,
     });
     return name;
   }

@@ -8,6 +8,7 @@ import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import { runningBackupOf } from "../../../core/tier/backup-cut.ts";
+import { tieredTopicOf } from "../../../core/tier/catalog.ts";
 import { type Origin, objectName, type PartitionObjectKind } from "../../../core/tier/keys.ts";
 import { EMPTY_MANIFEST, type Manifest, type ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { OffsetRange, PartitionBackup } from "../../../core/tier/restore-point.ts";
@@ -360,6 +361,12 @@ export class PartitionUploader {
       const producers = uploads ? await this.#producersAfter(round, draft) : undefined;
       const droppedEnd = await draft.dropWhile((one, bytes) => this.#isDropped(round, one, bytes));
       if (uploads) await this.#append(round, draft, producers);
+      const { ports, watch } = this.#shared;
+      draft.tieredTopic = tieredTopicOf(
+        watch.image(),
+        this.leader.name.topicId,
+        ports.clock.wallMs(),
+      );
       const manifest = await draft.save(
         (kind, offset) => this.#nameOf(kind, offset, origin),
         Math.max(round.startOffset, droppedEnd),

@@ -17,7 +17,7 @@ const FACTS = {
     endOffset: 30,
   },
   local: localLog(10, 15),
-  isSameBatch: true,
+  overlap: "same",
   idleSince: "recovery",
 };
 
@@ -25,14 +25,15 @@ test.each([
   ["a survivor that is behind", {}, [0, 30]],
   [
     "a survivor with an uncommitted tail",
-    { isSameBatch: false, local: localLog(10, 15, 1) },
+    { overlap: "uncommitted", local: localLog(10, 15, 1) },
     [0, 30],
   ],
   [
     "a survivor of an unclean election",
-    { isSameBatch: false, local: localLog(10, 15, 3) },
+    { overlap: "uncommitted", local: localLog(10, 15, 3) },
     undefined,
   ],
+  ["other committed records", { overlap: "different", local: localLog(10, 15, 1) }, undefined],
   ["a leader that has taken writes", { idleSince: undefined }, undefined],
   ["one whose manifest is gone", { idleSince: undefined, hasManifest: false }, [0, 10]],
   ["one with a gap below its log", { idleSince: undefined, local: localLog(15, 40) }, [0, 20]],
@@ -55,6 +56,7 @@ describe("unlisted objects", () => {
   test("are taken once the outcome of their transactions is known", () => {
     expect(decidedCount([footer(), footer(open), footer(open)])).toBe(1);
     expect(decidedCount([footer(open), footer(open), footer()])).toBe(3);
+    expect(decidedCount([footer(), footer(open), footer(open)], 2)).toBe(2);
     expect(decidedCount([footer(open, abort)])).toBe(1);
   });
 

@@ -49,6 +49,27 @@ function expectStored(it: Disaster, keys: readonly string[]): void {
   );
 }
 
+/** A clone's history is played first. Its objects reach the store after `meanwhile`, while the original runs. */
+async function besideClone(it: Disaster, meanwhile: () => Promise<void>): Promise<void> {
+  await it.copyDisks();
+  const before = new Map(it.bucket.objects);
+  it.kill(1);
+  await it.start(1);
+  for (let left = 3; left > 0; left--) await it.tier(TOPIC);
+  await it.rollBack(WHOLE_DISK);
+  const cloned = new Map(it.bucket.objects);
+  it.bucket.objects.clear();
+  for (const [key, object] of before) it.bucket.objects.set(key, object);
+  await it.start(1);
+  it.forget(TOPIC, (offset) => offset >= 4);
+  await meanwhile();
+  await it.world.runFor(1_000);
+  for (const [key, { bytes }] of cloned) {
+    if (!before.has(key)) it.bucket.change(key, bytes, "clone", WALL_EPOCH_MS + it.world.nowMs);
+  }
+  await it.sweep();
+}
+
 export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
   disaster(
     "recover-lagging-survivor",
@@ -59,11 +80,15 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.write(TOPIC, 2);
       await it.tier(TOPIC);
       await deleteBefore(it, 1);
+      await it.admin((admin) =>
+        admin.createTopics([{ name: "new", assignment: [[2, 3]], configs: TIERED }]),
+      );
       await it.sweep();
       it.lose(2, 3);
-      const { tiered } = await it.recover();
+      const { tiered, partitions } = await it.recover();
+      it.expect("the replicas of the unknown topic", partitions.at(-1)?.replicas, [2, 3]);
       const found = { knownEndOffset: 4, startOffset: 1, endOffset: 10, hasMissingObjects: false };
-      it.expect("the plan", tiered.partitions, [{ topic: TOPIC, partition: 0, ...found }]);
+      it.expect("the plan", tiered.partitions[0], { topic: TOPIC, partition: 0, ...found });
       await it.expectLedger(TOPIC);
       await it.start(2, 3);
       await it.sweep();
@@ -162,24 +187,58 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     "a clone has tiered records of its own while the original ran: the original never serves them",
     1,
     async (it) => {
-      await it.copyDisks();
-      const before = new Map(it.bucket.objects);
-      await it.tier(TOPIC);
-      await it.rollBack(WHOLE_DISK);
-      const cloned = new Map(it.bucket.objects);
-      it.bucket.objects.clear();
-      for (const [key, object] of before) it.bucket.objects.set(key, object);
-      await it.start(1);
-      it.forget(TOPIC, (offset) => offset >= 4);
-      await it.expectLedger(TOPIC);
-      await it.world.runFor(1_000);
-      for (const [key, { bytes }] of cloned) {
-        if (!before.has(key)) it.bucket.change(key, bytes, "clone", WALL_EPOCH_MS + it.world.nowMs);
-      }
-      await it.sweep();
+      await besideClone(it, () => it.expectLedger(TOPIC));
       it.kill(1);
       await it.start(1);
       await goesOn(it);
+    },
+  ),
+  disaster(
+    "recover-beside-a-clone",
+    "a clone has tiered more records than the original, at the same offsets: a recovery keeps the original's",
+    1,
+    async (it) => {
+      await besideClone(it, () => it.tier(TOPIC));
+      it.kill(1);
+      await it.recover();
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "recover-after-a-rollback",
+    "old disks have run with a shorter retention: a later recovery brings the records back, and ends the note",
+    1,
+    async (it) => {
+      await it.configure(TOPIC, { "retention.ms": "10000" });
+      await it.copyDisks();
+      await it.configure(TOPIC, { "retention.ms": "-1" });
+      await it.sweep();
+      await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
+      await it.start(1);
+      await it.tier(TOPIC);
+      it.remove(it.keys("/tokens/"));
+      it.kill(1);
+      await it.recover();
+      await goesOn(it);
+      it.expect("the notes", it.keys("/kept/"), []);
+    },
+  ),
+  disaster(
+    "recover-without-a-catalog",
+    "the tokens are gone: the manifests name the topics that were created or tiered after the copy",
+    1,
+    async (it) => {
+      await it.create("later-tiered", {});
+      await it.copyDisks();
+      await it.configure("later-tiered", TIERED);
+      await it.create("new");
+      for (const topic of it.ledger.keys()) await it.tier(topic);
+      await it.rollBack(METADATA);
+      it.remove(it.keys("/tokens/"));
+      await it.recover();
+      await it.sweep();
+      for (const topic of it.ledger.keys()) await it.expectLedger(topic);
     },
   ),
   disaster(
@@ -199,6 +258,8 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     "the store lacks the tiered records: the plan says so, and tiering goes on once they are deleted",
     1,
     async (it) => {
+      await it.configure(TOPIC, { "local.retention.ms": "20000" });
+      await it.tier(TOPIC, 3);
       it.kill(1);
       it.remove(it.keys("/data/"));
       const [partition] = (await it.recover()).tiered.partitions;

@@ -79,11 +79,12 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       it.kill(1);
       await it.write(TOPIC, 2);
       await it.tier(TOPIC);
-      await deleteBefore(it, 1);
       await it.admin((admin) =>
         admin.createTopics([{ name: "new", assignment: [[2, 3]], configs: TIERED }]),
       );
       await it.sweep();
+      await deleteBefore(it, 1);
+      await it.world.runFor(300);
       it.lose(2, 3);
       const { tiered, partitions } = await it.recover();
       it.expect("the replicas of the unknown topic", partitions.at(-1)?.replicas, [2, 3]);

@@ -16,6 +16,7 @@ import { recover, unrecovered } from "./recovery.ts";
 import { scheduleOf } from "./schedule.ts";
 import type { Site } from "./site.ts";
 import { Stage } from "./stage.ts";
+import { TIERED_LOAD, TIERED_TOPIC, TIERING_SETTINGS, untilTiered } from "./tiered-topic.ts";
 import { sleep, until } from "./waiting.ts";
 
 export interface RunOptions {
@@ -76,7 +77,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     brokers: BROKERS,
     site: options.site,
     small: prng.between(1, BROKERS),
-    properties: {},
+    properties: TIERING_SETTINGS,
   });
   options.onCluster(cluster);
   mkdirSync(options.directory, { recursive: true });
@@ -158,8 +159,15 @@ async function play(
     prng: prng.fork("load"),
     full: () => sink.full,
   });
+  const tiered = new Load({
+    ...shared,
+    ...TIERED_LOAD,
+    prng: new Prng(on.seed).fork("tiered"),
+    full: () => sink.full,
+  });
   const crew = new Crew({ ...shared, kafkaServers, prng: prng.fork("crew"), say });
   load.start();
+  tiered.start();
   crew.start();
   const faults: FaultResult[] = [];
   const violations: string[] = [];
@@ -195,20 +203,23 @@ async function play(
     const { complaints, polled: reads } = crew;
     return { faults, load, reads, complaints, violations, isAbandoned };
   }
+  // The load still runs, so that even a short run fills enough segments.
+  violations.push(...(await untilTiered(cluster)));
   const complaints: string[] = [];
   let settled = false;
-  const stopped = load.stop().then(() => {
+  const stopped = Promise.all([load.stop(), tiered.stop()]).then(() => {
     settled = true;
   });
   stopped.catch(() => undefined);
   if (!(await until(() => settled, { timeoutMs: OUTCOMES_MS }))) {
-    say(`!!! ${load.open} sends have no outcome after ${OUTCOMES_MS / 1000} s`);
+    say(`!!! ${load.open + tiered.open} sends have no outcome after ${OUTCOMES_MS / 1000} s`);
   }
   const behind = await crew.groupComplaint();
   if (behind !== undefined) complaints.push(`the group was not given everything: ${behind}`);
   if (!(await crew.stop())) say("!!! some clients do not end");
+  say(`tiered topic: ${tiered.acknowledged} acknowledged, ${tiered.failed} failed`);
   say(await crew.auditFinally());
-  if (!(await crew.readFinally())) say("!!! the final read is not complete");
+  if (!(await crew.readFinally())) violations.push("the final read is not complete");
   sink.close();
   complaints.push(...crew.complaints);
   return { faults, load, reads: crew.polled, complaints, violations, isAbandoned };
@@ -219,6 +230,7 @@ async function createTopics(bootstrapServers: readonly string[]): Promise<void> 
   await admin.createTopics([
     { name: TOPIC, partitions: PARTITIONS, replicationFactor: BROKERS },
     { name: ACCOUNTS_TOPIC, partitions: ACCOUNTS, replicationFactor: BROKERS },
+    { ...TIERED_TOPIC, replicationFactor: BROKERS },
   ]);
 }
 

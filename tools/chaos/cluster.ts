@@ -83,6 +83,9 @@ export class ChaosCluster {
       copyFileSync(join(tmpdir(), "ottla-chaos-shim", SHIM_FILE), this.#shimFile);
       chmodSync(this.#shimFile, 0o755);
     }
+    const store = join(this.directory, "store");
+    mkdirSync(store);
+    giveToBroker(store);
     for (const id of this.ids) await this.#prepare(id);
     // Two clusters on one machine must not take one subnet: the next one is tried.
     const first = [...this.#options.project].reduce((sum, each) => sum + each.charCodeAt(0), 0);
@@ -274,8 +277,7 @@ export class ChaosCluster {
       const options = `size=${SMALL_DISK_BYTES},uid=${BROKER_UID},gid=${BROKER_UID},mode=0755`;
       await run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", data]);
       this.#mounts.push(data);
-    } else if (process.getuid?.() === 0) chownSync(data, BROKER_UID, BROKER_UID);
-    else chmodSync(data, 0o777);
+    } else giveToBroker(data);
     this.#shims.set(id, new ShimControl(join(brokerDirectory(this.directory, id), "chaos")));
   }
 
@@ -312,6 +314,7 @@ export class ChaosCluster {
       // Published on any free port: clients of the test reach brokers within the network.
       env: Object.fromEntries(
         this.ids.flatMap((id) => [
+          [`OTTLA_KAFKA_PORT_${id}`, "0"],
           [`OTTLA_GRPC_PORT_${id}`, "0"],
           [`OTTLA_HTTP_PORT_${id}`, "0"],
           [`OTTLA_API_PORT_${id}`, "0"],
@@ -319,4 +322,9 @@ export class ChaosCluster {
       ) as Record<string, string>,
     });
   }
+}
+
+function giveToBroker(directory: string): void {
+  if (process.getuid?.() === 0) chownSync(directory, BROKER_UID, BROKER_UID);
+  else chmodSync(directory, 0o777);
 }

@@ -14,6 +14,8 @@ export const NETWORK = "ottla";
 /** Within the container. */
 const DATA = "/var/lib/ottla";
 const CHAOS = "/chaos";
+/** A directory that all brokers share. */
+export const STORE = `${CHAOS}/store`;
 /** The network's first host is its gateway: this machine. */
 const FIRST_HOST = 10;
 
@@ -22,7 +24,7 @@ export interface OverlayOptions {
   readonly brokers: readonly number[];
   /** `a.b.c`: of a network of 256 addresses. */
   readonly subnet: string;
-  /** Holds `broker-N/data`, `broker-N/chaos` and the compiled shim. */
+  /** Holds `broker-N/data`, `broker-N/chaos`, `store` and the compiled shim. */
   readonly directory: string;
   readonly shim: boolean;
   /** Broker configuration by Kafka's names. */
@@ -76,6 +78,7 @@ export function composeOverlay(options: OverlayOptions): string {
           `${join(own, "data")}:${DATA}`,
           `${join(own, "chaos")}:${CHAOS}/broker`,
           `${join(directory, "shim")}:${CHAOS}/shim:ro`,
+          `${join(directory, "store")}:${STORE}`,
         ],
         networks: { [NETWORK]: { ipv4_address: address } },
       },

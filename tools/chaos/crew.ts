@@ -18,6 +18,7 @@ import { consumeInGroup } from "../sim/clients/programs/group-member.ts";
 import type { ConsumerPlan, GroupPlan } from "../sim/clients/workload-plan.ts";
 import { ACCOUNTS, ACCOUNTS_TOPIC, Bank, TELLERS } from "./bank.ts";
 import { connectStream } from "./tcp-connect.ts";
+import { TIERED_TOPIC } from "./tiered-topic.ts";
 import { sleep, until } from "./waiting.ts";
 
 export interface CrewOptions {
@@ -53,6 +54,11 @@ export const GROUP: GroupPlan = {
   slowOneIn: 50,
   slowMs: 200,
   freezeMs: 0,
+};
+const TIERED = {
+  name: TIERED_TOPIC.name,
+  partitionsCount: TIERED_TOPIC.partitions,
+  keysCount: undefined,
 };
 const ADMIN_INTERVAL_MS = [300, 3_000] as const;
 const FINAL_READ_TRIES = 20;
@@ -106,6 +112,7 @@ export class Crew {
     this.#begin("r1", (life) => consume(shared, TAIL, life));
     this.#begin("k1", (life) => consume(shared, { ...TAIL, protocol: "kafka" }, life));
     this.#begin("w1", (life) => consume(shared, WANDERER, life));
+    this.#begin("w2", (life) => consume({ ...shared, topics: [TIERED] }, WANDERER, life));
     for (let index = 0; index < GROUP.membersCount; index++) {
       const membership = { plan: GROUP, index, ledger: this.#ledger };
       this.#begin(`g${index + 1}`, (life) => consumeInGroup(shared, membership, life));
@@ -165,7 +172,7 @@ export class Crew {
   /** Reads everything from its beginning to its end; true once that was done. */
   async readFinally(): Promise<boolean> {
     const accounts = { name: ACCOUNTS_TOPIC, partitionsCount: ACCOUNTS, keysCount: undefined };
-    const shared = { ...this.#shared, topics: [...this.#shared.topics, accounts] };
+    const shared = { ...this.#shared, topics: [...this.#shared.topics, accounts, TIERED] };
     for (let tries = 1; tries <= FINAL_READ_TRIES; tries++) {
       const life = this.#life(`f1.${tries}`, () => false);
       if (await readAll(shared, life)) return true;

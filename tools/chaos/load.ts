@@ -16,6 +16,8 @@ import { connectStream } from "./tcp-connect.ts";
 import { sleep } from "./waiting.ts";
 
 export interface LoadOptions {
+  /** The producers' names in the history begin with this. Default "p". */
+  readonly name?: string;
   readonly bootstrapServers: readonly string[];
   /** Every third producer speaks Kafka's protocol to these; none does without them. */
   readonly kafkaServers?: readonly string[];
@@ -116,8 +118,9 @@ export class Load {
   }
 
   async #lives(index: number, prng: Prng): Promise<void> {
+    const { name = "p" } = this.#options;
     for (let life = 1; !this.#stopped; life++) {
-      await this.#live(index, `p${index + 1}.${life}`, prng.between(...LIFE_MS));
+      await this.#live(index, `${name}${index + 1}.${life}`, prng.between(...LIFE_MS));
     }
   }
 

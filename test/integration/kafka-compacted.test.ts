@@ -27,7 +27,7 @@ it("kafkajs comes through segments that nothing is left of", { timeout: 240_000 
   const segments = { name: "internal.segment.bytes", value: String(SEGMENT_BYTES) };
   const configEntries = [segments];
   await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 1, configEntries }] });
-  const producer = kafka.producer();
+  const producer = kafka.producer({ idempotent: true });
   await producer.connect();
   for (let batch = 0; batch < SEGMENTS_COUNT; batch++) {
     const messages = Array.from({ length: BATCH_RECORDS_COUNT }, (_, index) => ({

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { Admin } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
+import { sendOnce } from "../../tools/support/send-once.ts";
 import { Seen, textConsumer, Worker } from "../support/consume.ts";
 
 let cluster: Cluster;
@@ -44,14 +45,11 @@ async function withAdmin<Value>(use: (admin: ReturnType<Kafka["admin"]>) => Prom
 }
 
 async function fill(topic: string, partitions: number, count: number): Promise<void> {
-  const producer = kafka.producer();
-  await producer.connect();
   const messages = Array.from({ length: count }, (_, index) => ({
     partition: index % partitions,
     value: String(index),
   }));
-  await producer.send({ topic, messages, acks: -1 });
-  await producer.disconnect();
+  await sendOnce(kafka, topic, messages);
 }
 
 /** kafkajs's own, by the name that everybody else has for it. */

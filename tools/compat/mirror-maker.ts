@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type Admin, type Kafka } from "kafkajs";
+import { sendOnce } from "../support/send-once.ts";
 import { examplePath, installJars, JAVA } from "./jars.ts";
 import { toolCommand } from "./java-tools.ts";
 import { LongRun } from "./programs.ts";
@@ -57,10 +58,8 @@ async function settled(look: () => Promise<readonly string[]>, deadlineMs: numbe
 }
 
 async function write({ kafka }: Side, topic: string, from: number, to: number): Promise<void> {
-  const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
-  await producer.connect();
   const messages = PARTITIONS.flatMap((each) => range(from, to).map((at) => recordOf(each, at)));
-  await producer.send({ topic, messages }).finally(() => producer.disconnect());
+  await sendOnce(kafka, topic, messages);
 }
 
 function commit({ admin }: Side, groupId: string, topic: string, offset: number): Promise<void> {

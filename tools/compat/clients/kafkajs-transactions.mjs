@@ -28,10 +28,10 @@ async function newConsumer(source, options) {
 }
 
 async function send(transaction, value) {
-  await transaction.send({
-    topic,
-    messages: PARTITIONS.map((partition) => ({ partition, value })),
-  });
+  // If one partition of a send fails, kafkajs may repeat the others with new sequence numbers.
+  for (const partition of PARTITIONS) {
+    await transaction.send({ topic, messages: [{ partition, value }] });
+  }
 }
 
 const end = (transaction, outcome) =>

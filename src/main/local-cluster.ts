@@ -88,6 +88,8 @@ export function formatProperties(properties: ReadonlyMap<string, string>): strin
 const FREE_PORT_FIRST = 10_000;
 const BLOCK_PORTS = 1_000;
 const BLOCKS_COUNT = 22;
+/** Browsers and `fetch` refuse to connect to this port. */
+const BLOCKED_PORT = 10_080;
 
 /** First port of the block that this process allocates from. */
 let ownBlock: Promise<number> | undefined;
@@ -126,7 +128,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
     const first = await ownBlock;
     for (let tries = 1; tries < BLOCK_PORTS && ports.size < count; tries++) {
       const port = first + 1 + (cursor++ % (BLOCK_PORTS - 1));
-      if (await isPortFree(port)) ports.add(port);
+      if (port !== BLOCKED_PORT && (await isPortFree(port))) ports.add(port);
     }
     if (ports.size === count) return [...ports];
     // The block is full: continue in another one.

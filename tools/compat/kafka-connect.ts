@@ -1,8 +1,8 @@
 /** Runs examples/kafka-connect. The topic must hold each line of the file once, in order. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free-port.ts";
 import { runWithKills } from "./exactly-once.ts";
 import { examplePath, installJars, JAVA } from "./jars.ts";
 import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
@@ -11,14 +11,6 @@ const EXAMPLE = "kafka-connect";
 const WORKER = "org.apache.kafka.connect.cli.ConnectDistributed";
 
 const lineOf = (index: number): string => `line ${index}`;
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 /** Retries, because a worker refuses requests until it has started and joined its group. */
 async function createConnector(url: string, name: string, body: string): Promise<void> {

@@ -3,7 +3,7 @@ import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "../support/eventually.ts";
-import { freePort } from "./kafka-connect.ts";
+import { freePort } from "../support/free-port.ts";
 import { LongRun, run } from "./programs.ts";
 
 export interface Postgres extends AsyncDisposable {

@@ -1,7 +1,7 @@
 /** One Apache Kafka broker on free ports, from the jars that Kafka's Java tools use. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "./kafka-connect.ts";
+import { freePort } from "../support/free-port.ts";
 import { LongRun, run } from "./programs.ts";
 
 const CLUSTER_ID = "b3R0bGEtY29tcGF0LW1tMg";

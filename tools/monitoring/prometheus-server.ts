@@ -1,10 +1,10 @@
 /** A Prometheus of this test's own, with the project's configuration for other targets. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free-port.ts";
 import { PROMETHEUS_DIRECTORY } from "../support/monitoring-files.ts";
 import { PrometheusApi } from "./prometheus-api.ts";
 
@@ -106,16 +106,4 @@ function writeConfiguration(directory: string, targets: PrometheusServerOptions[
     }
     writeFileSync(join(directory, "rules", name), stringify(rules));
   }
-}
-
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once("error", reject);
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      const port = address === null || typeof address === "string" ? 0 : address.port;
-      server.close(() => resolve(port));
-    });
-  });
 }

@@ -17,6 +17,7 @@ import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { LongRun } from "../compat/programs.ts";
 import { Checks } from "../proof/checks.ts";
 import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free-port.ts";
 import {
   dashboardExpressions,
   PROMETHEUS_DIRECTORY,
@@ -27,7 +28,7 @@ import { scriptCommand } from "../support/script-command.ts";
 import { LightLoad, TOPICS } from "./light-load.ts";
 import type { PrometheusApi } from "./prometheus-api.ts";
 import { findPrometheus, type PrometheusBinaries } from "./prometheus-binaries.ts";
-import { freePort, PrometheusServer } from "./prometheus-server.ts";
+import { PrometheusServer } from "./prometheus-server.ts";
 
 const WITHIN_MS = 120_000;
 const COMMAND = join(PACKAGE_ROOT, "dist", "cli", "main.js");

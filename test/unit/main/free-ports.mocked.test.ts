@@ -25,3 +25,10 @@ test("a request for more ports than one block holds is served", async () => {
   const ports = await (await allocator())(1_200);
   expect(new Set(ports).size).toBe(1_200);
 });
+
+test("the port that `fetch` refuses is never returned", async () => {
+  const random = vi.spyOn(Math, "random").mockReturnValue(0);
+  const ports = await (await allocator())(100);
+  random.mockRestore();
+  expect(ports).not.toContain(10_080);
+});

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const MESSAGE_CHARACTERS = 1_000;
+const MESSAGE_CHARACTERS = 8_000;
 
 const directory = process.argv[2];
 const read = (suffix) =>

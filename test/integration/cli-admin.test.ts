@@ -1,6 +1,4 @@
 /** `ottla config`, `dev --set`, and the figures of `ottla topic`, against one `ottla dev` cluster. */
-import type { ChildProcess } from "node:child_process";
-import { once } from "node:events";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,10 +7,10 @@ import { FIRST_GRPC_PORT } from "../../src/main/local-cluster.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 import { freeOffset } from "../support/free-offset.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 let directory: string;
-let dev: ChildProcess;
-let printed = "";
+let dev: WatchedProcess;
 let server: string;
 
 const attempt = (line: string, input = "") => ottla([...line.split(" "), "-b", server], { input });
@@ -30,24 +28,19 @@ beforeAll(async () => {
   const offset = await freeOffset();
   server = `127.0.0.1:${FIRST_GRPC_PORT + offset}`;
   const words = `dev --no-restart --port-offset ${offset} --set num.partitions=4`.split(" ");
-  dev = spawnCommand([...words, "--data", directory]);
-  dev.stdout?.on("data", (chunk: Buffer) => {
-    printed += chunk;
-  });
-  await eventually("the cluster is ready", () => printed.includes("Ctrl-C"));
+  dev = new WatchedProcess(spawnCommand([...words, "--data", directory]));
+  await dev.untilPrinted("Ctrl-C");
 });
 
 afterAll(async () => {
-  const closed = once(dev, "close");
-  dev.kill("SIGTERM");
-  await closed;
+  await dev.stop();
   await rm(directory, { recursive: true, force: true });
 });
 
 it("dev prints an HTTP address that answers, and hints with the cluster's address", async () => {
-  const health = await fetch(`${/http:[^,]+/.exec(printed)?.[0]}/health/ready`);
+  const health = await fetch(`${/http:[^,]+/.exec(dev.stdout)?.[0]}/health/ready`);
   expect(health.status).toBe(200);
-  expect(printed).toContain(`produce greetings -b ${server}`);
+  expect(dev.stdout).toContain(`produce greetings -b ${server}`);
 });
 
 it.each([
@@ -102,7 +95,7 @@ it("topics show offsets, counts and sizes, and the known ones while a broker is 
     recordsCount: 2,
     sizeBytes: listed?.["sizeBytes"],
   };
-  const pid = Number(/broker 2 started, pid (\d+)/.exec(printed)?.[1]);
+  const pid = Number(/broker 2 started, pid (\d+)/.exec(dev.stdout)?.[1]);
   for (const signal of ["SIGSTOP", "SIGKILL"]) {
     process.kill(pid, signal);
     expect(await json("topic describe sized")).toMatchObject([

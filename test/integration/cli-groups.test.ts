@@ -9,6 +9,7 @@ import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { type CommandResult, jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 import { LoneMember } from "../support/group-member.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 const RECORDS_COUNT = 20;
 /** Of the first record of each partition, an hour ago; they are a second apart. */
@@ -140,16 +141,11 @@ describe("a group with a member", () => {
   });
 
   it("is watched until Ctrl-C", async () => {
-    const child = spawnCommand(["group", "describe", "live", "--watch", "--output", "json"], {
-      environment,
-    });
-    const chunks: Buffer[] = [];
-    child.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
-    const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
-    const lines = () => jsonLines(Buffer.concat(chunks).toString());
-    await eventually("it has shown both partitions twice", () => lines().length >= 4);
-    child.kill("SIGINT");
-    expect(await ended).toBe(0);
+    const words = ["group", "describe", "live", "--watch", "--output", "json"];
+    const watch = new WatchedProcess(spawnCommand(words, { environment }));
+    const lines = () => jsonLines(watch.stdout);
+    await watch.until("it has shown both partitions twice", () => lines().length >= 4);
+    expect(await watch.stop("SIGINT")).toBe(0);
     expect(lines()[1]).toMatchObject({ topic: "orders", partition: 1, lag: 5 });
   });
 });
@@ -331,19 +327,12 @@ describe("consume --group", () => {
 
   it("commits and leaves at Ctrl-C", async () => {
     const words = ["consume", "orders", "--group", "stopped", "--from", "beginning"];
-    const child = spawnCommand(words, { environment });
-    const chunks: Buffer[] = [];
-    child.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
-    const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
-    await eventually(
-      "it has printed all",
-      () => lines(Buffer.concat(chunks).toString()).length === 40,
-    );
-    child.kill("SIGINT");
+    const member = new WatchedProcess(spawnCommand(words, { environment }));
+    await member.until("it has printed all", () => lines(member.stdout).length === 40);
+    member.child.kill("SIGINT");
     // As npm does, which hands on what the terminal has told its child already; two of a kind could
     // arrive as one.
-    child.kill("SIGTERM");
-    expect(await ended).toBe(0);
+    expect(await member.stop("SIGTERM")).toBe(0);
     expect(await committed("stopped")).toEqual({ "orders-0": 20, "orders-1": 20 });
     expect(await admin.describeGroups(["stopped"])).toMatchObject([{ state: "Empty" }]);
   });
@@ -470,11 +459,8 @@ it("all groups without members are deleted, and no others", async () => {
 it("a member that is stopped does not wait for brokers that stand still", async () => {
   const words = ["consume", "orders", "--group", "stopped", "--from", "beginning"];
   const child = spawnCommand(words, { environment });
-  let printed = 0;
-  child.stdout?.on("data", (chunk: Buffer) => {
-    printed += chunk.length;
-  });
-  await eventually("it reads", () => printed > 0);
+  const reader = new WatchedProcess(child);
+  await reader.until("it reads", () => reader.stdout !== "");
   for (const id of cluster.brokerIds) cluster.freezeBroker(id);
   child.kill("SIGTERM");
   // Less than the half minute that closing may take.

@@ -5,6 +5,7 @@ import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { ottla, spawnCommand } from "../support/cli.ts";
 import { metadataApplied } from "../support/metadata-applied.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -18,11 +19,9 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
   const child = spawnCommand(words("--metrics-port", "0"));
   const exited = once(child, "exit");
-  let log = "";
-  child.stderr?.on("data", (text) => {
-    log += text;
-  });
-  const metrics = async () => await (await fetch(/http:\S+/.exec(log)?.[0] as string)).text();
+  const monitor = new WatchedProcess(child);
+  const metrics = async () =>
+    await (await fetch(/http:\S+/.exec(monitor.stderr)?.[0] as string)).text();
   const available = (value: number) => async () =>
     (await metrics()).includes(`ottla_monitor_broker_available{broker="4"} ${value}`);
   try {
@@ -33,7 +32,7 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
       ok: true,
       brokers: [1, 2, 3, 4].map((id) => ({ id, status: "ok", latencyMs: expect.any(Number) })),
     });
-    await eventually("the monitor listens", () => log.includes("http://127.0.0.1:"));
+    await monitor.until("the monitor listens", () => monitor.stderr.includes("http://127.0.0.1:"));
     await eventually("broker 4 is available", available(1));
 
     await cluster.killBroker(4);
@@ -66,5 +65,5 @@ it("follows a broker that is killed, removed and added, beside other monitors", 
   } finally {
     child.kill("SIGTERM");
   }
-  expect(await exited, log).toEqual([0, null]);
+  expect(await exited, monitor.stderr).toEqual([0, null]);
 });

@@ -1,6 +1,6 @@
 /** The command as a user types it, against a cluster that `ottla dev` runs. */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { mkdir, mkdtemp, readFile, rm, rmdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { type DevEvent, DevSupervisor } from "../../src/cli/dev/dev-supervisor.t
 import { eventually } from "../../tools/support/eventually.ts";
 import { type CommandResult, jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 import { freeOffset } from "../support/free-offset.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 interface Event {
   readonly event: string;
@@ -22,28 +23,24 @@ interface Event {
 }
 
 let directory: string;
-let dev: ChildProcess;
+let dev: WatchedProcess;
 const events: Event[] = [];
 let environment: Readonly<Record<string, string>>;
 
 async function start(...words: readonly string[]): Promise<void> {
   const offset = await freeOffset();
   const all = ["dev", "--output", "json", "--data", directory, "--port-offset", String(offset)];
-  dev = spawnCommand([...all, ...words]);
+  dev = new WatchedProcess(spawnCommand([...all, ...words]));
   events.length = 0;
-  createInterface({ input: dev.stdout as NodeJS.ReadableStream }).on("line", (line) =>
+  createInterface({ input: dev.child.stdout as NodeJS.ReadableStream }).on("line", (line) =>
     events.push(JSON.parse(line) as Event),
   );
-  await eventually("the cluster is ready", () => events.some(({ event }) => event === "ready"));
+  await dev.until("the cluster is ready", () => events.some(({ event }) => event === "ready"));
   const ready = events.find(({ event }) => event === "ready");
   environment = { OTTLA_BOOTSTRAP_SERVERS: ready?.bootstrapServers?.join(",") ?? "" };
 }
 
-async function stop(): Promise<number | null> {
-  const ended = new Promise<number | null>((resolve) => dev.once("close", resolve));
-  dev.kill("SIGINT");
-  return await ended;
-}
+const stop = () => dev.stop("SIGINT");
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ottla-cli-"));
@@ -53,7 +50,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  if (dev.exitCode === null) await stop();
+  await stop();
   await rm(directory, { recursive: true, force: true });
 });
 
@@ -205,18 +202,12 @@ describe("records", () => {
   it("are waited for, until the reader has enough, goes away or is interrupted", async () => {
     await run("topic create live --partitions 1".split(" "));
     const words = "consume live --from beginning --format %v\\n".split(" ");
-    const reader = spawnCommand(words, { environment });
-    let out = "";
-    reader.stdout?.on("data", (chunk: Buffer) => {
-      out += chunk.toString();
-    });
-    const ended = new Promise((resolve) => reader.once("close", resolve));
+    const reader = new WatchedProcess(spawnCommand(words, { environment }));
     await run(["produce", "live"], "one\n");
-    await eventually("the record is printed", () => out === "one\n");
+    await reader.until("the record is printed", () => reader.stdout === "one\n");
     await run(["produce", "live"], "two\n");
-    await eventually("the next record is printed", () => out === "one\ntwo\n");
-    reader.kill("SIGINT");
-    expect(await ended).toBe(0);
+    await reader.until("the next record is printed", () => reader.stdout === "one\ntwo\n");
+    expect(await reader.stop("SIGINT")).toBe(0);
 
     const gone = spawnCommand(words, { environment });
     const goneEnded = new Promise((resolve) => gone.once("close", resolve));
@@ -251,18 +242,15 @@ describe("the cluster", () => {
   });
 
   it("tells of a broker that died, of the leaders that moved, and starts it again", async () => {
-    const watch = spawnCommand("cluster describe --watch --output json".split(" "), {
-      environment,
-    });
-    const chunks: Buffer[] = [];
-    watch.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
-    const watched = () => jsonLines(Buffer.concat(chunks).toString());
+    const words = "cluster describe --watch --output json".split(" ");
+    const watch = new WatchedProcess(spawnCommand(words, { environment }));
+    const watched = () => jsonLines(watch.stdout);
     const news = () => watched().flatMap(({ events: told }) => (told ?? []) as string[]);
-    await eventually("the watch has begun", () => watched().length > 0);
+    await watch.until("the watch has begun", () => watched().length > 0);
     const seen = events.length;
     const victim = events.find(({ event, broker }) => event === "broker-started" && broker === 2);
     process.kill(victim?.pid as number, "SIGKILL");
-    await eventually("it is told and mended", () => {
+    await dev.until("it is told and mended", () => {
       const told = events.slice(seen);
       return (
         told.some(({ event, broker }) => event === "broker-exited" && broker === 2) &&
@@ -277,13 +265,11 @@ describe("the cluster", () => {
       restartInMs: 3_000,
     });
     await run(["produce", "moving"], "still written\n");
-    await eventually("the watch has told it too", () =>
+    await watch.until("the watch has told it too", () =>
       ["broker 2 is fenced", "broker 2 is alive"].every((one) => news().includes(one)),
     );
     expect(news().join("\n")).toMatch(/^moving-\d is led by broker [13] \(before: broker 2;/m);
-    const ended = new Promise<number | null>((resolve) => watch.once("close", resolve));
-    watch.kill("SIGINT");
-    expect(await ended).toBe(0);
+    expect(await watch.stop("SIGINT")).toBe(0);
   });
 
   it("is refused where its data cannot lie, or is that of more brokers", async () => {
@@ -321,7 +307,7 @@ describe("the cluster", () => {
   it("goes on while a broker cannot be started again", async () => {
     const config = join(directory, "broker-3", "broker.properties");
     let said = "";
-    dev.stderr?.on("data", (chunk: Buffer) => {
+    dev.child.stderr?.on("data", (chunk: Buffer) => {
       said += chunk.toString();
     });
     await rm(config);
@@ -341,7 +327,7 @@ describe("the cluster", () => {
     await run(["produce", "kept"], "kept\n");
     const stopped = stop();
     // npm hands on what the terminal has told its child already; two of a kind could arrive as one.
-    dev.kill("SIGTERM");
+    dev.child.kill("SIGTERM");
     expect(await stopped).toBe(0);
     expect(events.at(-1)).toEqual({ event: "stopped" });
     for (const id of [1, 2, 3]) {
@@ -360,16 +346,14 @@ describe("the cluster", () => {
 
     // One alone: it knows the topic, and nobody leads it.
     const config = join(directory, "broker-1", "broker.properties");
-    const lone = spawnCommand(["broker", "--config", config]);
-    const ended = new Promise((resolve) => lone.once("close", resolve));
-    await eventually("it serves", async () => {
+    const lone = new WatchedProcess(spawnCommand(["broker", "--config", config]));
+    await lone.until("it serves", async () => {
       const { stdout } = await ottla(["topic", "list"], { environment });
       return stdout.includes("kept");
     });
     const words = "consume kept --exit-at-end --timeout-ms 5000".split(" ");
     const late = await ottla(words, { environment });
-    lone.kill("SIGTERM");
-    await ended;
+    await lone.stop();
     expect(late.code).toBe(4);
     expect(late.stderr).toContain("did not return start offsets");
 

@@ -1,6 +1,5 @@
 /** `startCluster({ secure: true })` and `ottla dev --secure`. */
 import { execFile } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -11,10 +10,10 @@ import { Admin, Producer } from "../../src/client/index.ts";
 import { isPortFree } from "../../src/main/local-cluster.ts";
 import { readClusterSecurity } from "../../src/main/security/local-security.ts";
 import type * as Testing from "../../src/testing/index.ts";
-import { eventually } from "../../tools/support/eventually.ts";
 import { ottla, spawnCommand } from "../support/cli.ts";
 import { freeOffset } from "../support/free-offset.ts";
 import { httpsStatus } from "../support/https.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 const root = mkdtempSync(join(tmpdir(), "ottla-secure-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -46,21 +45,11 @@ describe("startCluster({ secure: true })", () => {
 describe("ottla dev --secure", () => {
   async function startDev(portOffset: number) {
     const words = ["dev", "--secure", "--brokers", "1", "--port-offset", String(portOffset)];
-    const child = spawnCommand(words, { cwd: root });
-    onTestFinished(() => void child.kill("SIGKILL"));
-    let output = "";
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.on("data", (chunk) => {
-        output += chunk;
-      });
-    }
-    await eventually("ottla dev is ready", () => child.exitCode !== null || /Ctrl-C/.test(output));
-    expect(output).toContain("Ready");
-    const stop = async (): Promise<void> => {
-      child.kill("SIGTERM");
-      await once(child, "exit");
-    };
-    return { output, stop };
+    const dev = new WatchedProcess(spawnCommand(words, { cwd: root }));
+    onTestFinished(() => void dev.stop("SIGKILL"));
+    await dev.untilPrinted("Ctrl-C");
+    expect(dev.stdout).toContain("Ready");
+    return { output: dev.stdout + dev.stderr, stop: () => dev.stop() };
   }
 
   it("prints commands that work, serves no open console, and starts again", async () => {

@@ -1,7 +1,6 @@
 /** Raising `metadata.version`, with this build as the old release and a patched copy as the new one. */
 
 import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +13,7 @@ import { startCluster } from "../../src/testing/index.ts";
 import { ottla } from "../support/cli.ts";
 import { freeOffset } from "../support/free-offset.ts";
 import { buildNextRelease, NEXT_LEVEL } from "../support/next-release.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 const root = mkdtempSync(join(tmpdir(), "ottla-upgrade-"));
 const next = join(root, "next");
@@ -107,17 +107,9 @@ test("ottla dev raises the level of its own cluster", async () => {
   await (await startCluster({ brokers: 1, directory })).stop();
   const offset = `${await freeOffset()}`;
   const words = ["dev", "--brokers", "1", "--data", directory, "--port-offset", offset];
-  const dev = spawn(process.execPath, [join(next, "dist/cli/main.js"), ...words]);
-  const closed = once(dev, "close");
-  onTestFinished(async () => {
-    dev.kill();
-    await closed;
-  });
-  let printed = "";
-  dev.stdout.on("data", (text) => {
-    printed += text;
-  });
-  await expect
-    .poll(() => printed)
-    .toContain(`metadata.version was raised from ${LEVEL} to ${NEXT_LEVEL}`);
+  const dev = new WatchedProcess(
+    spawn(process.execPath, [join(next, "dist/cli/main.js"), ...words]),
+  );
+  onTestFinished(async () => void (await dev.stop()));
+  await dev.untilPrinted(`metadata.version was raised from ${LEVEL} to ${NEXT_LEVEL}`);
 });

@@ -82,6 +82,7 @@ const RESTART_MS = 3_000;
 /** Restarts back off exponentially for a broker that cannot start. */
 const RESTART_MAX_MS = 30_000;
 const READY_TIMEOUT_MS = 60_000;
+const LOG_TAIL_LINES = 10;
 const UPGRADE_TIMEOUT_MS = 5_000;
 const STOP_TIMEOUT_MS = 15_000;
 
@@ -187,7 +188,8 @@ export class DevSupervisor {
     if (this.#options.secure) await this.#prepareSecurity();
     if (this.#stopping) return;
     try {
-      await withDeadline(Promise.all(this.#members.map((member) => this.#launch(member).ready)));
+      const started = Promise.all(this.#members.map((member) => this.#launch(member).ready));
+      await withDeadline(started, this.#members);
     } catch (thrown) {
       await this.stop();
       throw thrown;
@@ -429,13 +431,16 @@ function delayMs({ failures }: Member): number {
   return Math.min(RESTART_MS * 2 ** failures, RESTART_MAX_MS);
 }
 
-async function withDeadline(started: Promise<unknown>): Promise<void> {
+async function withDeadline(started: Promise<unknown>, members: readonly Member[]): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      const message = `the brokers were not ready after ${READY_TIMEOUT_MS} ms; see broker-N/broker.log in the data directory`;
-      reject(new OttlaError("BROKER_NOT_AVAILABLE", message));
-    }, READY_TIMEOUT_MS);
+  const late = new Promise((resolve) => {
+    timer = setTimeout(resolve, READY_TIMEOUT_MS);
+  }).then(() => {
+    const logs = members.flatMap(({ isReady, process }) =>
+      isReady || !process ? [] : `${process.logFile} ends:\n${process.logTail(LOG_TAIL_LINES)}`,
+    );
+    const message = `the brokers were not ready after ${READY_TIMEOUT_MS} ms; ${logs.join("\n")}`;
+    throw new OttlaError("BROKER_NOT_AVAILABLE", message);
   });
   try {
     await Promise.race([started, late]);

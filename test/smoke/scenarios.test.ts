@@ -1,4 +1,4 @@
-/** One simulated scenario for each main feature. `test/sim/scenarios.test.ts` plays all of them. */
+/** One simulated scenario for each main feature. `npm run mutants` plays all of them. */
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../tools/sim/scenarios/all.ts";
 
@@ -15,4 +15,8 @@ test.each([
 ])("%s", async (name) => {
   const { failure } = await SCENARIOS.find((scenario) => scenario.name === name)!.run();
   expect(failure?.message).toBeUndefined();
+});
+
+test("each scenario has its own name", () => {
+  expect(new Set(SCENARIOS.map(({ name }) => name)).size).toBe(SCENARIOS.length);
 });

@@ -3,11 +3,13 @@
  * thousand modules. Each mutated file becomes a switch between its versions, on the variable MUTANT.
  */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { isAbsolute, join } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { parseSync } from "oxc-parser";
 import type { Mutant } from "./mutant.ts";
 
+/** Every process loads these packages, and they have no native code. */
+const BUNDLED = /^(@grpc\/grpc-js|protobufjs|zod)(\/|$)/;
 const UNCHANGED = "?unchanged";
 
 /** Throws unless the mutant's text occurs exactly once, so a mutant never silently changes nothing. */
@@ -22,23 +24,33 @@ export function applyMutant(source: string, { name, file, find, replace }: Mutan
   return source.replace(find, () => replace);
 }
 
-/** Returns the path of the player. */
-export async function buildPlayer(root: string, mutants: readonly Mutant[]): Promise<string> {
-  const outfile = join(root, "dist-tools/mutants/play.js");
+export async function buildPlayer(root: string, mutants: readonly Mutant[]): Promise<void> {
   await build({
     entryPoints: [join(root, "tools/sim/mutants/play.ts")],
-    outfile,
+    outfile: join(root, "dist-tools/mutants/play.cjs"),
     bundle: true,
-    packages: "external",
     platform: "node",
-    format: "esm",
+    // `start.ts` can cache the compiled code only of a script, which cannot call `import()`.
+    format: "cjs",
+    banner: { js: '"use strict";' },
+    supported: { "dynamic-import": false },
+    minifyWhitespace: true,
     target: "node20",
     // Mutants are suspicious code on purpose.
     logLevel: "error",
-    plugins: [mutantSwitches(root, mutants)],
+    plugins: [mutantSwitches(root, mutants), externalPackages],
   });
-  return outfile;
 }
+
+const externalPackages: Plugin = {
+  name: "external-packages",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^[@a-z]/ }, ({ path, importer }) =>
+      isAbsolute(path) || BUNDLED.test(path) || importer.includes("node_modules")
+        ? undefined
+        : { external: true },
+    ),
+};
 
 function mutantSwitches(root: string, mutants: readonly Mutant[]): Plugin {
   return {

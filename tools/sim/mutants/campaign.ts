@@ -1,5 +1,6 @@
 /** Runs each mutant in its own process, a few at a time, and records what caught it. */
 import { spawn } from "node:child_process";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { playFlags } from "../runner/node-flags.ts";
 import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "../runner/run-limit.ts";
@@ -38,7 +39,8 @@ const SILENT_MS = 60_000;
 
 export async function runCampaign(options: CampaignOptions): Promise<readonly MutantRow[]> {
   const { root, mutants, atOnce } = options;
-  const player = await buildPlayer(root, mutants);
+  await buildPlayer(root, mutants);
+  const player = join(root, "dist-tools/tools/sim/mutants/start.js");
   const scenarios = [...new Set(mutants.map(({ scenario }) => scenario))];
   const rows: MutantRow[] = [];
   let next = 0;

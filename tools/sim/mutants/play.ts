@@ -1,5 +1,5 @@
 /**
- * The child process of one mutant: `play.js SCENARIOS KIND FROM SEEDS`. It plays the scenarios (a list
+ * The child process of one mutant: `start.js SCENARIOS KIND FROM SEEDS`. It plays the scenarios (a list
  * with commas, or "-"), then seeds until one fails, and prints a line of JSON for each.
  */
 import { startProductionBroker as startBroker } from "../../../src/simulation/cluster/production-broker.ts";
@@ -36,16 +36,23 @@ async function runSeed(seed: number): Promise<SimulationResult> {
   }
 }
 
+async function play(): Promise<void> {
+  const scenarios = SCENARIOS.filter(({ name }) => scenarioName.split(",").includes(name));
+  if (scenarios.length === 0 && scenarioName !== "-")
+    throw new Error(`there is no scenario ${scenarioName}`);
+  for (const scenario of scenarios) {
+    print({ type: "scenario", name: scenario.name, failure: summary(await scenario.run()) });
+  }
+  for (let seed = Number(from); seed < Number(from) + Number(seeds); seed++) {
+    const failure = summary(await runSeed(seed));
+    print({ type: "seed", seed, failure });
+    if (failure !== undefined) break;
+  }
+  process.exitCode = 0;
+}
+
 // Faults create thousands of errors, and their stacks are never read.
 Error.stackTraceLimit = 0;
-const scenarios = SCENARIOS.filter(({ name }) => scenarioName.split(",").includes(name));
-if (scenarios.length === 0 && scenarioName !== "-")
-  throw new Error(`there is no scenario ${scenarioName}`);
-for (const scenario of scenarios) {
-  print({ type: "scenario", name: scenario.name, failure: summary(await scenario.run()) });
-}
-for (let seed = Number(from); seed < Number(from) + Number(seeds); seed++) {
-  const failure = summary(await runSeed(seed));
-  print({ type: "seed", seed, failure });
-  if (failure !== undefined) break;
-}
+// A scenario that never settles must not pass.
+process.exitCode = 1;
+void play();

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { isBrokerVariable } from "../../src/main/environment.ts";
 import {
@@ -17,6 +18,7 @@ import {
 import { eventually } from "../../tools/support/eventually.ts";
 import type { Build } from "./builds.ts";
 
+const HEALTH_PAUSE_MS = 100;
 const LOG_TAIL_CHARACTERS = 4_000;
 
 export class MixedCluster implements AsyncDisposable {
@@ -108,6 +110,8 @@ export class MixedCluster implements AsyncDisposable {
       if (hasExited(child)) throw this.#unexpectedExit(id, child);
       const response = await fetch(url).catch(() => undefined);
       await response?.body?.cancel();
+      // Frequent requests would take CPU from the start that they wait for.
+      if (!response?.ok) await sleep(HEALTH_PAUSE_MS);
       return response?.ok === true;
     });
   }

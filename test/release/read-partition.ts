@@ -9,29 +9,42 @@ const POSITION_CHECK_MS = 10;
 export async function readPartition(
   build: Build,
   bootstrapServers: readonly string[],
-  { topic, partition }: TopicPartition,
+  partition: TopicPartition,
   options: Pick<ConsumerOptions, "isolationLevel"> = {},
 ): Promise<readonly StoredMessage[]> {
+  return (await readPartitions(build, bootstrapServers, [partition], options))[0]!;
+}
+
+export function isIn({ topic, partition }: TopicPartition): (other: TopicPartition) => boolean {
+  return (other) => other.topic === topic && other.partition === partition;
+}
+
+/** The records of each partition, read by one consumer. */
+export async function readPartitions(
+  build: Build,
+  bootstrapServers: readonly string[],
+  partitions: readonly TopicPartition[],
+  options: Pick<ConsumerOptions, "isolationLevel"> = {},
+): Promise<readonly (readonly StoredMessage[])[]> {
   await using consumer = new build.sdk.Consumer({ bootstrapServers, checkCrcs: true, ...options });
-  const [start] = await consumer.beginningOffsets([{ topic, partition }]);
-  const [end] = await consumer.endOffsets([{ topic, partition }]);
+  const starts = await consumer.beginningOffsets(partitions);
+  const ends = await consumer.endOffsets(partitions);
   const messages: StoredMessage[] = [];
-  if (start!.offset === end!.offset) return messages;
-  await consumer.assign([start!]);
+  await consumer.assign(starts);
   // A log may end with markers or aborted records, which only the position shows.
   const atEnd = new AbortController();
   const timer = setInterval(() => {
-    if ((consumer.position({ topic, partition }) ?? 0) >= end!.offset) atEnd.abort();
+    const isRead = ends.every(
+      ({ topic, partition, offset }) => (consumer.position({ topic, partition }) ?? 0) >= offset,
+    );
+    if (isRead) atEnd.abort();
   }, POSITION_CHECK_MS);
   try {
-    for await (const message of consumer.messages({ signal: atEnd.signal })) {
-      messages.push(message);
-      if (message.offset + 1 >= end!.offset) break;
-    }
+    for await (const message of consumer.messages({ signal: atEnd.signal })) messages.push(message);
   } catch (thrown) {
     if (!atEnd.signal.aborted) throw thrown;
   } finally {
     clearInterval(timer);
   }
-  return messages;
+  return partitions.map((each) => messages.filter(isIn(each)));
 }

@@ -8,7 +8,7 @@ import {
 } from "../../../src/core/model/metadata-version.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
-import { readPartition } from "../read-partition.ts";
+import { isIn, readPartitions, type StoredMessage } from "../read-partition.ts";
 import { REMINDERS_TOPIC } from "./schedules.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
 import { OPEN_TOPIC } from "./transactions.ts";
@@ -101,11 +101,24 @@ export async function readContents(
 ): Promise<Contents> {
   await using admin = new build.sdk.Admin({ bootstrapServers });
   const topics: Record<string, TopicContents> = {};
-  for (const { name, id, partitions } of await admin.listTopics()) {
-    if (name.startsWith("__") || name === OPEN_TOPIC || name === REMINDERS_TOPIC) continue;
-    const read = partitions.map(({ partition }) =>
-      readPartitionContents(build, bootstrapServers, admin, { topic: name, partition }),
-    );
+  const listed = (await admin.listTopics()).filter(
+    ({ name }) => !name.startsWith("__") && name !== OPEN_TOPIC && name !== REMINDERS_TOPIC,
+  );
+  const all = listed.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partition }) => ({ topic, partition })),
+  );
+  const messages = await readPartitions(build, bootstrapServers, all);
+  const starts = await admin.listOffsets(all.map((each) => ({ ...each, offset: "beginning" })));
+  const ends = await admin.listOffsets(all.map((each) => ({ ...each, offset: "end" })));
+  for (const { name, id, partitions } of listed) {
+    const read = partitions.map(async ({ partition }) => {
+      const isOwn = isIn({ topic: name, partition });
+      return {
+        startOffset: starts.find(isOwn)!.offset,
+        endOffset: ends.find(isOwn)!.offset,
+        ...(await summarize(admin, messages[all.findIndex(isOwn)]!)),
+      };
+    });
     topics[name] = {
       id,
       partitions: await Promise.all(read),
@@ -127,15 +140,12 @@ export async function readContents(
   return { clusterId, metadataVersion, brokerSettings, topics, groups };
 }
 
-async function readPartitionContents(
-  build: Build,
-  bootstrapServers: readonly string[],
+async function summarize(
   admin: Admin,
-  partition: { readonly topic: string; readonly partition: number },
-): Promise<PartitionContents> {
-  const offsetAt = async (offset: "beginning" | "end" | { timestampMs: number }) =>
-    (await admin.listOffsets([{ ...partition, offset }]))[0]!.offset;
-  const messages = await readPartition(build, bootstrapServers, partition);
+  messages: readonly StoredMessage[],
+): Promise<Omit<PartitionContents, "startOffset" | "endOffset">> {
+  const lookUp = async ({ topic, partition, timestamp: timestampMs }: StoredMessage) =>
+    (await admin.listOffsets([{ topic, partition, offset: { timestampMs } }]))[0]!.offset;
   const hash = createHash("sha256");
   const hex = (bytes: Buffer | null) => bytes?.toString("hex") ?? null;
   for (const { offset, timestamp, key, value, headers } of messages) {
@@ -144,11 +154,9 @@ async function readPartitionContents(
   }
   const middle = messages[messages.length >> 1];
   return {
-    startOffset: await offsetAt("beginning"),
-    endOffset: await offsetAt("end"),
     records: messages.length,
     sha256: hash.digest("hex"),
-    offsetByTime: middle === undefined ? null : await offsetAt({ timestampMs: middle.timestamp }),
+    offsetByTime: middle === undefined ? null : await lookUp(middle),
   };
 }
 

@@ -15,7 +15,7 @@ import {
 } from "../../../src/core/model/metadata-version.ts";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
-import { readPartition } from "../read-partition.ts";
+import { readPartition, readPartitions } from "../read-partition.ts";
 import { extract } from "./archive.ts";
 import {
   acquireJobs,
@@ -200,17 +200,21 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
   it("appends at the end of every partition", async () => {
     const { bootstrapServers } = cluster;
     await using writer = new build.sdk.Producer({ bootstrapServers });
-    for (const [topic, { partitions }] of Object.entries(contents.topics)) {
-      for (const [partition, { endOffset }] of partitions.entries()) {
-        const before = await readPartition(build, bootstrapServers, { topic, partition });
-        const value = "new ".repeat(topic === "large" ? 50_000 : 1);
-        const { offset } = await writer.send({ topic, partition, key: "new", value });
-        const after = await readPartition(build, bootstrapServers, { topic, partition });
-        const lines = (messages: typeof before) => messages.map((m) => `${m.offset} ${m.value}`);
-        expect(offset).toBe(Math.max(endOffset, (before.at(-1)?.offset ?? -1) + 1));
-        expect(lines(after)).toEqual([...lines(before), `${offset} ${value}`]);
-      }
-    }
+    const all = Object.entries(contents.topics).flatMap(([topic, { partitions }]) =>
+      partitions.map((_, partition) => ({ topic, partition })),
+    );
+    const before = await readPartitions(build, bootstrapServers, all);
+    const lineOf = ({ offset, value }: { offset: number; value: unknown }) => `${offset} ${value}`;
+    const appended = all.map(async ({ topic, partition }, index) => {
+      const { endOffset } = contents.topics[topic]!.partitions[partition]!;
+      const value = "new ".repeat(topic === "large" ? 50_000 : 1);
+      const { offset } = await writer.send({ topic, partition, key: "new", value });
+      expect(offset).toBe(Math.max(endOffset, (before[index]!.at(-1)?.offset ?? -1) + 1));
+      return [...before[index]!, { offset, value }].map(lineOf);
+    });
+    const expected = await Promise.all(appended);
+    const after = await readPartitions(build, bootstrapServers, all);
+    expect(after.map((messages) => messages.map(lineOf))).toEqual(expected);
   });
 
   it("compacts the old segments with new records", async () => {

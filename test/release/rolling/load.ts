@@ -10,7 +10,8 @@ export const PARTITIONS = 3;
 export const GROUP = "load-readers";
 
 const BATCH_RECORDS = 10;
-const PAUSE_MS = 20;
+/** Between two batches of a writer. At the full rate, the load takes a whole core. */
+const PAUSE_MS = { full: 20, background: 250 } as const;
 /** Every tenth batch has a record that is large enough for the `values` file. */
 const LARGE_VALUE_BYTES = 70_000;
 
@@ -32,6 +33,7 @@ export class Load {
   readonly #loops: Promise<void>[] = [];
   readonly #closers: (() => Promise<void>)[] = [];
   #isWriting = true;
+  #pauseMs: number = PAUSE_MS.background;
 
   /** Each build adds an SDK producer and a group member; kafkajs adds a producer. */
   async start(cluster: MixedCluster, builds: Readonly<Record<string, Build>>): Promise<void> {
@@ -74,6 +76,15 @@ export class Load {
         messages: records.map((record) => ({ ...record, partition })),
       }),
     );
+  }
+
+  /** Runs `change` at the full rate, so that it meets requests in flight. Progress must follow. */
+  async during(change: () => Promise<void>): Promise<void> {
+    this.#pauseMs = PAUSE_MS.full;
+    await this.progress();
+    await change();
+    await this.progress();
+    this.#pauseMs = PAUSE_MS.background;
   }
 
   /** Resolves when every writer has had more batches acknowledged and the group has read on. */
@@ -129,7 +140,7 @@ export class Load {
       }));
       await send(writer.partition, records);
       writer.acknowledged += BATCH_RECORDS;
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+      await new Promise((resolve) => setTimeout(resolve, this.#pauseMs));
     }
   }
 }

@@ -55,8 +55,8 @@ export function testRollingUpgrade(release: Release): void {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  /** Restarts a broker, and waits until it has led a partition under load. */
-  async function replace(id: number, build: Build): Promise<void> {
+  /** Restarts a broker, and waits until it leads a partition. */
+  async function restart(id: number, build: Build): Promise<void> {
     await cluster.stop(id);
     await load.progress();
     await cluster.start(id, build);
@@ -68,7 +68,10 @@ export function testRollingUpgrade(release: Release): void {
     await expect
       .poll(async () => (await partitions()).map(({ leader }) => leader))
       .toEqual(BROKERS);
-    await load.progress();
+  }
+
+  async function replace(id: number, build: Build): Promise<void> {
+    await load.during(() => restart(id, build));
     // Controllers and leaders of both builds make backups together, and continue each other's objects.
     if (objectStore) expect(await admin.createBackup()).toMatchObject({ incomplete: null });
   }
@@ -80,7 +83,6 @@ export function testRollingUpgrade(release: Release): void {
 
   it("is upgraded one broker at a time without a failed send", async () => {
     await load.start(cluster, { released, current });
-    await load.progress();
     for (const id of BROKERS) {
       await replace(id, current);
       await expectSdkWorks(released, cluster.bootstrapServers, `upgraded-${id}`);

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClientFacts, CompatClient, Found, ReadRecord, Workshop } from "./client.ts";
 import { longMember } from "./program-client.ts";
-import { run } from "./programs.ts";
+import { CACHE_DIRECTORY, run } from "./programs.ts";
 
 const TOPICS = "org.apache.kafka.tools.TopicCommand";
 const CONFIGS = "kafka.admin.ConfigCommand";
@@ -25,8 +25,11 @@ const READ_MS = "60000";
 const PERFORMANCE_RECORDS = 2_000;
 const VERIFICATIONS = 30;
 /** A tool runs for a second: what a long run would gain by compiling well is lost on it. */
+const JVM_FLAGS = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m -Xlog:disable";
+/** The classes that a first tool has loaded. A JVM ignores the file if it is missing or does not fit. */
+const CLASS_ARCHIVE = join(CACHE_DIRECTORY, "kafka-tools.jsa");
 export const QUICK_START = {
-  JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m",
+  JAVA_TOOL_OPTIONS: `${JVM_FLAGS} "-XX:SharedArchiveFile=${CLASS_ARCHIVE}"`,
 };
 
 export const javaTools: ClientFacts = { name: "Java tools", find };
@@ -47,6 +50,12 @@ async function find(workshop: Workshop): Promise<Found> {
   if (command === undefined) return { notRun: "neither KAFKA_HOME nor KAFKA_PEER names a Kafka" };
   try {
     const { stdout } = await run([...command, TOPICS, "--version"], { timeoutMs: INSTALL_MS });
+    const environment = {
+      JAVA_TOOL_OPTIONS: `${JVM_FLAGS} "-XX:ArchiveClassesAtExit=${CLASS_ARCHIVE}"`,
+    };
+    const list = [TOPICS, "--bootstrap-server", workshop.bootstrapServers, "--list"];
+    // The archive only saves time, and not every JVM can write one.
+    await run([...command, ...list], { environment }).catch(() => undefined);
     return { client: client(command, workshop, stdout.trim().split("\n").at(-1) ?? "?") };
   } catch (thrown) {
     return { notRun: String(thrown).slice(0, 300) };

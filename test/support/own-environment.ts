@@ -6,6 +6,13 @@ for (const name of Object.keys(process.env)) {
   if (name.startsWith("KAFKA_")) delete process.env[name];
 }
 
+// Test servers are on loopback, while npm may need the developer's proxy.
+const direct = process.env["no_proxy"] || process.env["NO_PROXY"];
+if (direct !== "*" && Object.keys(process.env).some((name) => /^https?_proxy$/i.test(name))) {
+  const hosts = new Set([...(direct?.split(",") ?? []), "127.0.0.1", "localhost"]);
+  process.env["no_proxy"] = [...hosts].join();
+}
+
 // The next file may run in the same worker.
 afterAll(() => void vi.unstubAllEnvs().useRealTimers());
 

@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
 import { compiledSource } from "./test/support/compiled-source.ts";
+import { playFlags } from "./tools/sim/runner/node-flags.ts";
 
 const OWN_ENVIRONMENT = "test/support/own-environment.ts";
 
@@ -11,10 +12,24 @@ const timeouts = (testMs: number, pollMs: number) => ({
   expect: { poll: { timeout: pollMs } },
 });
 
+/** Node loads the source and the built packages itself, which is much faster than Vitest's loader. */
+const compiled = {
+  plugins: [compiledSource],
+  globalSetup: "test/support/compiled-source.ts",
+  server: { deps: { external: [/\/dist(-tools)?\/.*\.c?js$/] } },
+};
+
+/** With this variable, each Node process that a test starts would first parse all root certificates. */
+const offline = { env: { NODE_EXTRA_CA_CERTS: "" } };
+
+/** For tests that only compute, mostly in the simulator. */
+const computing = { execArgv: [...playFlags()] };
+
 /** Each has a script, `npm run test:NAME`, because it is slow or needs more than Node. */
 const separate = [
   {
     name: "seeds",
+    ...computing,
     include: ["test/seeds/**/*.test.ts"],
     // The simulator never waits, so every core gets one worker.
     maxWorkers: availableParallelism(),
@@ -23,8 +38,10 @@ const separate = [
   {
     // Needs git and a registry, to build the releases.
     name: "release",
+    ...compiled,
+    ...offline,
     include: ["test/release/rolling/**/*.test.ts"],
-    globalSetup: "test/release/rolling/build-releases.ts",
+    globalSetup: [compiled.globalSetup, "test/release/rolling/build-releases.ts"],
     // The scenarios spend much of their time waiting.
     maxWorkers: 2,
     // The steps of a scenario depend on each other.
@@ -34,6 +51,7 @@ const separate = [
   {
     // Needs git and a registry, to install the packages into empty projects.
     name: "package",
+    ...compiled,
     include: ["test/package/**/*.test.ts"],
     maxWorkers: 2,
     setupFiles: [OWN_ENVIRONMENT],
@@ -42,6 +60,8 @@ const separate = [
   {
     // Needs Chromium. One cluster and one browser keep two cores busy.
     name: "console",
+    ...compiled,
+    ...offline,
     include: ["test/console/**/*.test.ts"],
     fileParallelism: false,
     setupFiles: [OWN_ENVIRONMENT],
@@ -50,6 +70,7 @@ const separate = [
   {
     // Needs micromamba and curl, to run an S3 server. The files share its ports.
     name: "s3",
+    ...compiled,
     include: ["test/s3/**/*.test.ts"],
     fileParallelism: false,
     setupFiles: [OWN_ENVIRONMENT],
@@ -68,21 +89,13 @@ const separate = [
 const common = {
   // One more than the cores, because tests also wait. The cap limits the memory of their clusters.
   maxWorkers: Math.min(availableParallelism() + 1, 8),
-  // With this variable, each Node process that a test starts would first parse all root certificates.
-  env: { NODE_EXTRA_CA_CERTS: "" },
+  ...offline,
   setupFiles: ["test/support/fixed-seed.ts", OWN_ENVIRONMENT],
   ...timeouts(600_000, 120_000),
 };
 
-const compiled = {
-  ...common,
-  plugins: [compiledSource],
-  globalSetup: "test/support/compiled-source.ts",
-  server: { deps: { external: [/\/dist-tools\//] } },
-};
-
 /** These files share their workers, and so load the source once. They must not leave a global changed. */
-const shared = { ...compiled, isolate: false };
+const shared = { ...common, ...compiled, isolate: false };
 
 /**
  * A file belongs to the first project that includes it. `npm test` runs the projects `quick-*`, and
@@ -92,13 +105,15 @@ const standard = [
   // Only Vitest's own loader can mock a module.
   { ...common, name: "quick-mocked", include: ["test/**/*.mocked.test.ts"] },
   // `simulate` replaces globals, and tells Ottla's stack frames from the test's by their folder.
-  { ...common, name: "slow-sandbox", include: ["test/simulation/**/*.test.ts"] },
+  { ...common, ...computing, name: "slow-sandbox", include: ["test/simulation/**/*.test.ts"] },
   {
     ...shared,
+    ...computing,
     name: "slow-shared",
     include: ["test/{chaos,differential,property,sim}/**/*.test.ts", "test/**/*.slow.test.ts"],
   },
   {
+    ...common,
     ...compiled,
     // These measure the heap, or register OpenTelemetry's global providers.
     name: "quick-isolated",
@@ -112,7 +127,7 @@ const standard = [
     name: "quick-shared",
     include: ["test/{golden,history,smoke,tidy,unit}/**/*.test.ts"],
   },
-  { ...compiled, name: "slow-isolated", include: ["{test,examples}/**/*.test.ts"] },
+  { ...common, ...compiled, name: "slow-isolated", include: ["{test,examples}/**/*.test.ts"] },
 ].map((project, index, all) => ({
   ...project,
   exclude: [

@@ -20,7 +20,9 @@ export async function launchBrowser(): Promise<Browser> {
   if (executablePath === undefined) {
     throw new Error(`none of ${PROGRAMS.join(", ")} is on PATH; install one or set CHROMIUM`);
   }
-  return await chromium.launch({ executablePath, args: ["--disable-background-networking"] });
+  // Without a GPU, Chromium would emulate one, which costs more than drawing in software.
+  const args = ["--disable-background-networking", "--disable-gpu"];
+  return await chromium.launch({ executablePath, args });
 }
 
 export interface Tab {

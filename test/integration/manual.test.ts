@@ -117,7 +117,9 @@ it.each(["README.md", "docs/getting-started.md", "docs/concepts.md"])(
     const builtAt = () => statSync(join(ROOT, manifest.bin.ottla)).mtimeMs;
     const before = builtAt();
     for (const step of steps) {
-      const output = await runStep(step);
+      // Each `npx` takes seconds to find the command, and one page shows that it does.
+      const direct = step.source.replaceAll("npx ottla", `./${manifest.bin.ottla}`);
+      const output = await runStep(page === "README.md" ? step : { ...step, source: direct });
       expect(builtAt(), `${step.source} must not rebuild the running cluster's files`).toBe(before);
       if (step.output === undefined) continue;
       expect(comparable(step, output), step.source).toEqual(comparable(step, step.output));

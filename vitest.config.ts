@@ -87,8 +87,6 @@ const separate = [
 ];
 
 const common = {
-  // One more than the cores, because tests also wait. The cap limits the memory of their clusters.
-  maxWorkers: Math.min(availableParallelism() + 1, 8),
   ...offline,
   setupFiles: ["test/support/fixed-seed.ts", OWN_ENVIRONMENT],
   ...timeouts(600_000, 120_000),
@@ -143,6 +141,8 @@ const groups = process.argv.some((word) => word.startsWith("--project"))
 
 export default defineConfig({
   test: {
+    // One more than the cores, because tests also wait. The cap limits the memory of their clusters.
+    maxWorkers: Math.min(availableParallelism() + 1, 8),
     reporters: ["default"],
     // The source is compiled once, at the start of a run.
     watch: false,

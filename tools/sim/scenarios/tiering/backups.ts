@@ -345,6 +345,8 @@ const purging = scenario(
     for (const tiered of ["false", "true"]) {
       const configs = { ...ONE_BATCH_SEGMENTS, "remote.storage.enable": tiered };
       const topic = await BackedUpTopic.create(script, `tiered-${tiered}`, configs);
+      // A tiered deletion needs the controller, which the broker that delays the cut cannot reach.
+      await moveLeader(script, `tiered-${tiered}`, [3, 2, 4]);
       await topic.send({ a: "a" });
       await backUp(script);
       simBucket(script).faults = { delayMs: 1_000 };
@@ -357,15 +359,14 @@ const purging = scenario(
         script.expectEqual("clients see the deletion", await topic.start(), end);
       };
       const id = await startBackup(script);
-      // A tiered deletion needs the controller, which a delayed cut cannot reach.
-      if (tiered === "false") await delayCut(script, purge);
+      await delayCut(script, purge);
       while (backupsOf(script.image).running !== null && end < 300) await purge();
       script.expectEqual("the backup ends meanwhile", backupsOf(script.image).running, null);
       simBucket(script).heal();
       await topic.expectValues(await pointOf(script, id), ["a", "b"]);
       await script.wait(2_000);
       script.expectEqual("the records stay deleted", await topic.start(), end);
-      script.expectEqual("they leave the disk", topic.storedBatchesCount(2), 0);
+      script.expectEqual("they leave the disk", topic.storedBatchesCount(3), 0);
     }
   },
 );

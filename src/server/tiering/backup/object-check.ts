@@ -1,15 +1,13 @@
 /** Checks one log object, and tells later backups of damage that a listing does not show. */
 import { readInt32 } from "../../../core/base/bytes.ts";
-import { toOttlaError } from "../../../core/model/errors.ts";
 import type { TopicPartition } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import { damagedObject, missingObject } from "../../../core/tier/document.ts";
+import { DAMAGE_MARK } from "../../../core/tier/keys.ts";
 import { type Block, FOOTER_LENGTH_BYTES } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { Bucket } from "../bucket.ts";
 
-/** The suffix of an empty object that makes backups read the log object of the same name. */
-export const DAMAGE_MARK = ".damaged";
 const READ_BYTES = 4 * 1024 * 1024;
 
 /** Reads all of the object. Rejects with REMOTE_OBJECT_DAMAGED if its size, a checksum or an offset is wrong. */
@@ -49,16 +47,6 @@ export async function checkObject(
 export async function markDamaged({ store }: Bucket, key: string): Promise<void> {
   if ((await store.get(key, { start: 0, end: 1 })) === undefined) return;
   if ((await store.get(key + DAMAGE_MARK)) === undefined) await store.put(key + DAMAGE_MARK, []);
-}
-
-/** Undefined if an object is missing or damaged. */
-export async function unlessDamaged<Value>(read: Promise<Value>): Promise<Value | undefined> {
-  try {
-    return await read;
-  } catch (thrown) {
-    if (toOttlaError(thrown).code !== "REMOTE_OBJECT_DAMAGED") throw thrown;
-    return undefined;
-  }
 }
 
 export function* inReads(blocks: readonly Block[]): Generator<readonly Block[]> {

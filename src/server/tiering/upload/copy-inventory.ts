@@ -1,11 +1,12 @@
 /** Compares a partition's manifest with a listing of the store. It downloads only suspect log objects. */
 import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import type { TopicPartition } from "../../../core/model/ids.ts";
-import { partitionFolder } from "../../../core/tier/keys.ts";
+import { DAMAGE_MARK, partitionFolder } from "../../../core/tier/keys.ts";
 import type { Manifest, ObjectEntry, Span } from "../../../core/tier/manifest.ts";
 import type { CountedEntry } from "../../../core/tier/upload-rules.ts";
-import { checkObject, DAMAGE_MARK, unlessDamaged } from "../backup/object-check.ts";
+import { checkObject } from "../backup/object-check.ts";
 import type { Bucket } from "../bucket.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 
 export type NamedRange = Pick<Span, "name" | "baseOffset" | "endOffset">;
 

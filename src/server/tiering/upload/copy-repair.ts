@@ -14,7 +14,7 @@ import {
 } from "../../../core/tier/manifest.ts";
 import { holdsRecordsBelow } from "../../../core/tier/upload-rules.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import { unlessDamaged } from "../backup/object-check.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import { type Inventory, type NamedRange, takeInventory } from "./copy-inventory.ts";
 import { hasErasedRecords, trimObject } from "./erased-records.ts";
 import { type CopyResources, LogCopy } from "./log-copy.ts";

@@ -27,8 +27,9 @@ import {
 } from "../../../core/tier/upload-rules.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { Serial } from "../../storage/serial.ts";
-import { markDamaged, unlessDamaged } from "../backup/object-check.ts";
+import { markDamaged } from "../backup/object-check.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import type { CommitBatcher } from "./commit-batcher.ts";
 import { CompactionGuard } from "./compaction-guard.ts";
 import { CopyRepair } from "./copy-repair.ts";

@@ -15,7 +15,7 @@ import { CopyOnWrite } from "./copy-on-write.ts";
 
 /** The offsets `[startOffset, endOffset)` of a partition are in the store. */
 export interface RemoteLog {
-  /** Rises by one with each commit, from 1. */
+  /** Rises with each commit, from 1. DeleteRecords raises only the start. */
   readonly revision: number;
   /** The name in the partition's folder. Null once the remote log is given up. */
   readonly manifest: string | null;
@@ -142,9 +142,14 @@ export class RemoteDelta {
   compare(next: RemoteImage): void {
     for (const [topicId, logs] of next.remoteLogs) {
       const old = this.#logs.current.get(topicId);
-      for (const [partition, { revision, manifest }] of logs) {
+      for (const [partition, { revision, manifest, startOffset }] of logs) {
         const before = old?.get(partition);
-        if (before?.revision === revision && before.manifest === manifest) continue;
+        if (
+          before?.revision === revision &&
+          before.manifest === manifest &&
+          before.startOffset === startOffset
+        )
+          continue;
         this.#touch(topicId, partition);
       }
     }

@@ -3,7 +3,7 @@
  * next revision. A deposed leader can therefore write nothing but orphans.
  */
 import { OttlaError } from "../../model/errors.ts";
-import { type BrokerId, partitionKey } from "../../model/ids.ts";
+import { type BrokerId, type Offset, partitionKey } from "../../model/ids.ts";
 import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
@@ -38,8 +38,11 @@ export function decideCommitRemoteLogs(
       }
       seen.add(key);
       checkLeader(image, request.brokerId, item);
-      if (isRepeated(image, item)) return;
-      checkRevision(image, item);
+      const startOffset = startIfCurrent(image, item);
+      // A request whose response was lost is sent again.
+      if (item.startOffset === startOffset) return;
+      // A higher start needs no new revision, which would spoil a running upload.
+      if (startOffset === undefined || item.startOffset < startOffset) checkRevision(image, item);
       records.push({ type: "remote-log", ...log });
     }),
   );
@@ -81,15 +84,11 @@ function checkLeader(
   }
 }
 
-/** A request whose response was lost is sent again. */
-function isRepeated(image: MetadataImage, item: RemoteLogCommit): boolean {
+/** The committed start, if the item differs from the committed log in nothing else. */
+function startIfCurrent(image: MetadataImage, item: RemoteLogCommit): Offset | undefined {
   const current = image.remoteLogs.get(item.topicId)?.get(item.partition);
-  return (
-    current?.revision === item.revision &&
-    current.manifest === item.manifest &&
-    current.tiered === item.tiered &&
-    current.startOffset === item.startOffset
-  );
+  const isSame = current?.revision === item.revision && current.manifest === item.manifest;
+  return isSame && current.tiered === item.tiered ? current.startOffset : undefined;
 }
 
 function checkRevision(image: MetadataImage, item: RemoteLogCommit): void {

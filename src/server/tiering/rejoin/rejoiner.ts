@@ -4,7 +4,7 @@
  */
 
 import { awaitsStore } from "../../../core/metadata/recoveries.ts";
-import { remoteRevisionOf } from "../../../core/metadata/remote-logs.ts";
+import { type RemoteLog, remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
@@ -27,8 +27,8 @@ interface Check {
   /** The log end when the replica was first elected. */
   readonly firstEnd: Offset;
   checkedEpoch?: LeaderEpoch;
-  /** The revision at which an upload last met a damaged object. */
-  damagedRevision?: number;
+  /** The remote log in which an upload last met a damaged object. */
+  damagedLog?: RemoteLog | undefined;
   running?: Promise<void> | undefined;
   isHeld: boolean;
   /** The wait for the store before the replica first leads. */
@@ -90,9 +90,9 @@ export class Rejoiner {
   /** Repeats the comparison, which replaces a lost manifest if the log objects are there. */
   onDamage({ log, name }: LeaderReplica): void {
     const check = this.#checks.get(log);
-    const revision = remoteRevisionOf(this.#options.watch.image(), name);
-    if (check === undefined || check.damagedRevision === revision) return;
-    check.damagedRevision = revision;
+    const remote = remoteLogOf(this.#options.watch.image(), name.topicId, name.partition);
+    if (check === undefined || check.damagedLog === remote) return;
+    check.damagedLog = remote;
     check.checkedEpoch = NONE;
   }
 

@@ -2,6 +2,7 @@
  * One leader's commits of its remote log. A commit whose outcome is unknown is repeated before anything
  * else happens, so the leader never builds on a manifest that the controller has already replaced.
  */
+import type { MetadataImage } from "../../../core/metadata/image.ts";
 import {
   type RemoteLog,
   type RemoteLogCommit,
@@ -66,7 +67,8 @@ export class PartitionCommits {
       if (this.#pending?.tiered !== true && this.remote?.tiered !== true) return;
       const base = await this.#settled();
       const { remote } = base;
-      if (remote?.tiered === true && remote.startOffset < offset) await this.#commit(base, remote);
+      if (remote?.tiered !== true || remote.startOffset >= offset) return;
+      await this.#commit({ remote, origin: { ...base.origin, revision: remote.revision } }, remote);
     });
   }
 
@@ -85,18 +87,30 @@ export class PartitionCommits {
     const { name, leaderEpoch } = this.#leader;
     const pending = this.#pending;
     assertLeads(this.#leader);
-    if (pending !== undefined && remoteRevisionOf(this.#watch.image(), name) < pending.revision) {
+    if (pending !== undefined && !isCommitted(this.#watch.image(), pending)) {
       const refusal = await this.#batcher.send(pending);
+      const isStartOnly = pending.revision === this.remote?.revision;
+      if (refusal?.code === "INVALID_UPDATE_VERSION" && isStartOnly) {
+        // A controller of release 0.3.0 takes a new start only with a new revision.
+        this.#pending = { ...pending, revision: pending.revision + 1 };
+        return await this.#settled();
+      }
       if (refusal !== null) throw new OttlaError(refusal.code, refusal.message);
-      await this.#watch.until(
-        (image) => this.#leader.closed || remoteRevisionOf(image, name) >= pending.revision,
-      );
+      await this.#watch.until((image) => this.#leader.closed || isCommitted(image, pending));
       assertLeads(this.#leader);
     }
     this.#pending = undefined;
     const revision = remoteRevisionOf(this.#watch.image(), name) + 1;
     return { remote: this.remote, origin: { leaderEpoch, revision } };
   }
+}
+
+function isCommitted({ remoteLogs }: MetadataImage, commit: RemoteLogCommit): boolean {
+  const { revision = 0, startOffset = 0 } =
+    remoteLogs.get(commit.topicId)?.get(commit.partition) ?? {};
+  return revision === commit.revision
+    ? startOffset >= commit.startOffset
+    : revision > commit.revision;
 }
 
 export function assertLeads({ closed, name }: LeaderReplica): void {

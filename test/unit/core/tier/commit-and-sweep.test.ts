@@ -68,6 +68,17 @@ describe("the commit of an upload", () => {
     expect(remoteLogOf(cluster.image, at.topicId, 0)).toBeUndefined();
   });
 
+  test("raises the start within a revision, and never lowers it", () => {
+    const { cluster, at, commit } = clusterWithTopic();
+    commit(1, {});
+    expect(commit(1, { startOffset: 3 })).toEqual(["ok"]);
+    expect(commit(1, { startOffset: 2 })).toEqual(["INVALID_UPDATE_VERSION"]);
+    expect(remoteLogOf(cluster.image, at.topicId, 0)).toMatchObject({
+      revision: 1,
+      startOffset: 3,
+    });
+  });
+
   test("is only for the leader, in its epoch", () => {
     const { commit, failOver } = clusterWithTopic();
     expect(commit(2, {})).toEqual(["FENCED_LEADER_EPOCH"]);

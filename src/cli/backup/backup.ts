@@ -116,9 +116,16 @@ async function verify(point: string | undefined, options: ReadOptions): Promise<
   const amount = ({ objectsCount, sizeBytes }: BackupVerification): string =>
     `${count(objectsCount, "object")}, ${formatSize(sizeBytes)}`;
   const onProgress = (soFar: BackupVerification): void => note(`Read ${amount(soFar)} so far.`);
-  const result = await withBackups(options, (backups) =>
-    backups.verifyBackup({ point, onProgress }),
+  const [result, { points }] = await withBackups(
+    options,
+    async (backups) =>
+      [
+        await backups.verifyBackup({ point, onProgress }),
+        await backups.listRestorePoints(),
+      ] as const,
   );
+  const incomplete = points.find(({ id }) => id === result.point)?.incomplete;
+  if (incomplete) note(`warning: the point is incomplete: ${incomplete}`);
   const { damaged } = result;
   if (damaged.length > 0) process.exitCode = EXIT.RECORDS_FAILED;
   if (options.output === "json") return await writeJson(result);

@@ -114,7 +114,7 @@ export class LogObjectBuilder {
         dataBytes: this.#dataBytes,
         sizeBytes: this.#dataBytes + footer.length + length.length,
         maxTimestamp: last.maxTimestamp,
-        ...{ recordsCount: this.#recordsCount },
+        recordsCount: this.#recordsCount,
       },
     };
   }

@@ -25,7 +25,11 @@ export interface ObjectEntry extends Span {
   readonly sizeBytes: number;
   /** Only if no batch has a timestamp. Retention then counts from this time. */
   readonly uploadedMs?: number | undefined;
-  /** The cluster may give the producer ids in its footer to other producers, so they are ignored. */
+  /** Release 0.3.0 did not count them. */
+  readonly recordsCount?: number | undefined;
+  /** The records below this offset were removed from the first batch. */
+  readonly trimmedOffset?: Offset | undefined;
+  /** The cluster may hand out the producer ids and epochs in its footer again, so they are ignored. */
   readonly hasForeignProducers?: boolean;
 }
 

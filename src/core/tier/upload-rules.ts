@@ -36,13 +36,6 @@ export interface UploadPlan {
   readonly kept: StoredRemoteLog | undefined;
 }
 
-/** What an entry says of its object's records. Release 0.3.0 stored neither field. */
-export interface CountedEntry extends ObjectEntry {
-  readonly recordsCount?: number | undefined;
-  /** The records below this offset were removed from the first batch. */
-  readonly trimmedOffset?: Offset | undefined;
-}
-
 /** A copy of a compacted log is replaced once it has this multiple of the local size. */
 const COPY_GROWTH_FACTOR = 2;
 
@@ -78,7 +71,7 @@ export function isPrefixOf({ endOffset, lastEpoch }: StoredRemoteLog, local: Loc
 }
 
 /** Whether the log starts inside the object, and the object still has records from before. */
-export function holdsRecordsBelow(object: CountedEntry, startOffset: Offset): boolean {
+export function holdsRecordsBelow(object: ObjectEntry, startOffset: Offset): boolean {
   return (
     (object.trimmedOffset ?? object.baseOffset) < startOffset && startOffset < object.endOffset
   );

@@ -88,7 +88,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   await keepTheRest(context, { ...search, committed: known }, { next, hasManifest });
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
-  const saved = next && (await save(context, next, { leaderEpoch, revision }, isRecovered));
+  const saved = next && (await save(context, next, { leaderEpoch, revision }));
   const remote = { ...(saved ?? committed ?? NO_REMOTE_LOG), revision };
   await context.send({ ...at, leaderEpoch, nextEpoch: leaderEpoch, log: remote });
   await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);
@@ -207,15 +207,16 @@ async function keepTheRest(
 }
 
 async function save(
-  { bucket, name, ports, watch }: RejoinContext,
+  { bucket, log, name, ports, watch }: RejoinContext,
   next: StoredLog,
   origin: Origin,
-  isRecovered: boolean,
 ): Promise<Omit<RemoteLog, "revision">> {
   const { startOffset, endOffset, epochs } = next;
-  // Only a recovery keeps the cluster from handing out the footers' producer ids again.
+  // The cluster may hand out the ids and epochs again that producers got in the time it has missed.
   const objects = next.objects.map((one) =>
-    isRecovered || one.endOffset < endOffset ? one : { ...one, hasForeignProducers: true },
+    endOffset <= log.logEndOffset || one.endOffset < endOffset
+      ? one
+      : { ...one, hasForeignProducers: true },
   );
   const draft = new ManifestDraft(bucket, name, { pages: [], objects, epochs });
   draft.tieredTopic = tieredTopicOf(watch.image(), name.topicId, ports.clock.wallMs());

@@ -136,7 +136,7 @@ export async function prepareRestore(
       ...configured.notes,
       ...retentionNotes(found.expiring),
       ...listed(
-        "the records of lost manifests are found by the names of their objects",
+        "the records of lost manifests are found by the names of their objects; if one of those is lost too, an older copy may take its place, and deleted keys may be back",
         found.rebuilt,
       ),
       ...missingNotes(found.missing, isCompacted),

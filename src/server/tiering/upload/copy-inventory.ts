@@ -3,7 +3,6 @@ import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import type { TopicPartition } from "../../../core/model/ids.ts";
 import { DAMAGE_MARK, partitionFolder } from "../../../core/tier/keys.ts";
 import type { Manifest, ObjectEntry, Span } from "../../../core/tier/manifest.ts";
-import type { CountedEntry } from "../../../core/tier/upload-rules.ts";
 import { checkObject } from "../backup/object-check.ts";
 import type { Bucket } from "../bucket.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
@@ -16,7 +15,7 @@ export interface Inventory {
   /** The readable pages, by name. */
   readonly pages: ReadonlyMap<string, readonly ObjectEntry[]>;
   /** In offset order, including the lost ones. */
-  readonly objects: readonly CountedEntry[];
+  readonly objects: readonly ObjectEntry[];
   /** The manifest, pages and log objects that are missing or damaged, in offset order. */
   readonly lost: readonly NamedRange[];
 }

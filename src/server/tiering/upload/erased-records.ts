@@ -10,7 +10,6 @@ import {
 import { batchOf } from "../../../core/record/batch-compaction.ts";
 import { type Block, LogObjectBuilder } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
-import type { CountedEntry } from "../../../core/tier/upload-rules.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
@@ -25,7 +24,7 @@ export function trimObject(
   at: TopicPartition,
   object: ObjectEntry,
   { nameOf, start }: { readonly start: Offset; readonly nameOf: (offset: Offset) => string },
-): Promise<CountedEntry> {
+): Promise<ObjectEntry> {
   return largeObjects.run(async () => {
     const { blocks, ...state } = await bucket().readFooter(at, object);
     const builder = new LogObjectBuilder(ports.codecs.crc32c);
@@ -61,7 +60,7 @@ export function trimObject(
 export async function hasErasedRecords(
   { ports }: Pick<CopyResources, "ports">,
   log: Pick<PartitionLog, "logEndOffset" | "read">,
-  objects: readonly CountedEntry[],
+  objects: readonly ObjectEntry[],
   start: Offset,
 ): Promise<boolean> {
   const slices = new TimeSlices(ports);

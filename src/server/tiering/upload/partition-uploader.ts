@@ -94,6 +94,8 @@ export class PartitionUploader {
   #writtenRevision = 0;
   #dueSinceMs: number | undefined;
   #reported: string | undefined;
+  /** The backup whose latest attempt has all that it needs of this partition. */
+  #capturedFor: string | undefined;
   #intervalsCount = 0;
   readonly #retentionHold = new RetentionHold();
 
@@ -143,6 +145,7 @@ export class PartitionUploader {
     const { policyOf } = this.#shared;
     const { startOffset } = planUpload(this.commits.remote, this.leader.log, policyOf(this.leader));
     this.#local.pin(startOffset);
+    this.#capturedFor = undefined;
     return startOffset;
   }
 
@@ -157,6 +160,7 @@ export class PartitionUploader {
       const message = `offset ${cut} of ${this.#name} is above the high watermark ${highWatermark}`;
       throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
     }
+    const backupId = runningBackupOf(this.#shared.watch.image(), name.topic);
     const round = await this.#repairedRounds(cut, cut);
     const startOffset = Math.min(round.startOffset, cut);
     const kept = startOffset < cut ? round.kept : undefined;
@@ -164,6 +168,7 @@ export class PartitionUploader {
     const tail = needsTail ? await this.#shared.withStore(() => this.#storeTail(round, cut)) : [];
     const tailBytes = tail.reduce((sum, { dataBytes }) => sum + dataBytes, 0);
     const missing = joinRanges(round.missing, startOffset, cut);
+    this.#capturedFor = backupId;
     return {
       topicId: name.topicId,
       partition: name.partition,
@@ -204,7 +209,14 @@ export class PartitionUploader {
       const { missing, next, startOffset } = await this.#shared.withStore(() => repair.run());
       if (next === undefined && missing[0]?.name === kept.manifest) this.#reportOnce(kept);
       if (next === undefined) this.#guard.comparedAt = swapsCount;
-      if (next === undefined || count === REPAIRS_COUNT) return { ...round, startOffset, missing };
+      const isLast = count === REPAIRS_COUNT;
+      if (next === undefined || (isLast && (cut === undefined || missing.length > 0)))
+        return { ...round, startOffset, missing };
+      if (isLast)
+        throw new OttlaError(
+          "OFFSET_OUT_OF_RANGE",
+          `the objects of ${this.#name} still hold deleted records`,
+        );
       if (next === "new-copy") this.#spoiled = kept.manifest;
       else {
         await this.#rewrite(round, false, next).catch((error: unknown) => {
@@ -492,7 +504,9 @@ export class PartitionUploader {
 
   /** The cleaner stays below a backup's cut, and below the end of a copy that uploads will continue. */
   #cleanerLimit(): Offset {
-    if ((this.#shared.backupAgeMs() ?? CLEANER_WAIT_MS) < CLEANER_WAIT_MS) return 0;
+    const backupId = runningBackupOf(this.#shared.watch.image(), this.leader.name.topic);
+    const isAwaited = backupId !== undefined && backupId !== this.#capturedFor;
+    if (isAwaited && (this.#shared.backupAgeMs() ?? CLEANER_WAIT_MS) < CLEANER_WAIT_MS) return 0;
     const policy = this.#shared.policyOf(this.leader);
     const { kept } = planUpload(this.commits.remote, this.leader.log, policy);
     const waits = policy.backup === "scheduled" && this.lag().ageMs < CLEANER_WAIT_MS;
@@ -500,7 +514,7 @@ export class PartitionUploader {
   }
 }
 
-/** A tiered log cannot begin again without its manifest, and each DeleteRecords takes its next revision. */
+/** A tiered log cannot begin again without its manifest, and under a controller of 0.3.0 each DeleteRecords takes its next revision. */
 function isUncommittable({ remote }: Round, error: unknown): boolean {
   if (remote?.tiered !== true || !(error instanceof OttlaError)) return false;
   return error.code === "REMOTE_OBJECT_DAMAGED" || error.code === "INVALID_UPDATE_VERSION";

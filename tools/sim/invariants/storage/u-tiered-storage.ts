@@ -11,8 +11,7 @@ import { type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import { splitBatches } from "../../../../src/core/record/batch.ts";
 import { type DocumentKind, decodeDocument } from "../../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../../src/core/tier/keys.ts";
-import type { Manifest, Page } from "../../../../src/core/tier/manifest.ts";
-import type { CountedEntry } from "../../../../src/core/tier/upload-rules.ts";
+import type { Manifest, ObjectEntry, Page } from "../../../../src/core/tier/manifest.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
 import { parsePartitionKey } from "../../observers/partition-keys.ts";
@@ -57,7 +56,7 @@ export function tieredStorage(context: RunContext): Invariant {
   function checkObject(
     key: string,
     objectKey: string,
-    { dataBytes, trimmedOffset = 0 }: CountedEntry,
+    { dataBytes, trimmedOffset = 0 }: ObjectEntry,
   ): void {
     const bytes = objects.get(objectKey)?.bytes;
     if (bytes === undefined) context.fail(KEPT, `${objectKey} is committed and missing`);
@@ -90,7 +89,7 @@ export function tieredStorage(context: RunContext): Invariant {
     const paged = manifest.pages.flatMap(
       ({ name }) => read<Page>("page", folder + name)?.objects ?? [],
     );
-    const entries: CountedEntry[] = [...paged, ...manifest.objects];
+    const entries: ObjectEntry[] = [...paged, ...manifest.objects];
     let end = Math.min(remote.startOffset, entries[0]?.baseOffset ?? remote.startOffset);
     for (const entry of entries) {
       if (entry.baseOffset !== end)

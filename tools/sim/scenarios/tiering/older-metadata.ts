@@ -128,11 +128,14 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     "a recovered partition takes no write until the store has said where its log ends",
     1,
     async (it) => {
+      await it.write(TOPIC, 1, "commit");
       await it.copyDisks();
+      for (let left = 3; left > 0; left--) await it.write(TOPIC, 1, "commit");
       await it.tier(TOPIC);
       await it.rollBack(WHOLE_DISK);
       outage(it, 15_000);
       it.expect("the plan has an error", (await it.recover()).tiered.error !== null, true);
+      await it.write(TOPIC, 1, "commit");
       await goesOn(it);
     },
   ),

@@ -117,9 +117,7 @@ export function lacksOf(points: readonly Inventory[], isSingle: boolean): Lack[]
 export function lacksOfOther(chosen: Inventory, other: Inventory): Lack[] {
   return [...other.topics].flatMap(([name, topic]): Lack[] => {
     const own = chosen.topics.get(name);
-    const isRestored =
-      own && own.leaderEpoch - topic.leaderEpoch > LEADER_EPOCH_STEP / 2 && !isShorter(own, topic);
-    if (isRestored || topic.isInternal || !hasRecords(topic)) return [];
+    if (isRestoredFrom(own, topic) || topic.isInternal || !hasRecords(topic)) return [];
     return [{ kind: own === undefined ? "topic" : "replaced", name, point: other.id }];
   });
 }
@@ -131,9 +129,18 @@ export function beforeWipe(points: readonly Inventory[]): Inventory | undefined 
   );
   const hasContents = ({ topics, users }: Inventory): boolean => topics.size + users.size > 0;
   const earlier = wipe < 0 ? [] : points.slice(wipe);
+  const sources = [...(earlier.find(hasContents)?.topics ?? [])];
+  // The operator has dealt with the wipe. Warnings still name what was not restored.
+  if (sources.some(([name, topic]) => isRestoredFrom(points[0]!.topics.get(name), topic)))
+    return undefined;
   return (
     earlier.find(({ topics }) => [...topics.values()].some(hasRecords)) ?? earlier.find(hasContents)
   );
+}
+
+function isRestoredFrom(own: HeldTopic | undefined, source: HeldTopic): boolean {
+  if (own === undefined || isShorter(own, source)) return false;
+  return own.leaderEpoch - source.leaderEpoch > LEADER_EPOCH_STEP / 2;
 }
 
 function lackOf(

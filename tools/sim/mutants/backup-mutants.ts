@@ -198,4 +198,28 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     scenario: "backup-stores-inherited-settings",
     seeds,
   },
+  {
+    name: "trimmed-object-stays-large",
+    file: "src/server/tiering/upload/copy-repair.ts",
+    find: "halves: true",
+    replace: "halves: false",
+    scenario: "backup-of-a-moving-log-start",
+    seeds: "cluster",
+  },
+  {
+    name: "deletion-takes-a-revision",
+    file: "src/core/metadata/decide/remote-logs.ts",
+    find: "item.startOffset < startOffset",
+    replace: "true",
+    scenario: "slow-uploads-hold-nothing-up",
+    seeds: "cluster",
+  },
+  {
+    name: "cleaner-waits-for-the-whole-backup",
+    file: "src/server/tiering/upload/partition-uploader.ts",
+    find: "this.#capturedFor = backupId;",
+    replace: "",
+    scenario: "slow-uploads-hold-nothing-up",
+    seeds: "cluster",
+  },
 ];

@@ -87,10 +87,10 @@ export class CopyRepair {
   async #trimFirst({ lost, objects: [first] }: Inventory): Promise<NamedRange[]> {
     const { leader, nameOf, startOffset: start } = this.#options;
     if (first === undefined || lost.includes(first) || !holdsRecordsBelow(first, start)) return [];
-    const options = { start, nameOf: (offset: Offset) => nameOf("log", offset) };
+    const options = { start, halves: true, nameOf: (offset: Offset) => nameOf("log", offset) };
     const trimmed = await unlessDamaged(trimObject(this.#shared, leader.name, first, options));
     if (trimmed === undefined) return [first];
-    this.#replacements.set(first.name, [trimmed]);
+    this.#replacements.set(first.name, trimmed);
     return [];
   }
 

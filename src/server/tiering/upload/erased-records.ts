@@ -8,7 +8,7 @@ import {
   lastOffset,
 } from "../../../core/record/batch.ts";
 import { batchOf } from "../../../core/record/batch-compaction.ts";
-import { type Block, LogObjectBuilder } from "../../../core/tier/log-object.ts";
+import { type Block, type Footer, LogObjectBuilder } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
@@ -18,28 +18,58 @@ import type { CopyResources } from "./log-copy.ts";
 
 const SCAN_BYTES = 128 * 1024;
 
-/** Stores a copy of the object without the records below `start`, which must be one of its offsets. */
-export function trimObject(
+export interface TrimOptions {
+  /** One of the object's offsets. */
+  readonly start: Offset;
+  readonly nameOf: (offset: Offset) => string;
+  /**
+   * Stores a large rest as two objects. Each point keeps its own trimmed object, so a log start that
+   * moves slowly would otherwise store the same records hundreds of times.
+   */
+  readonly halves?: boolean;
+}
+
+/** Stores a copy of the object without the records below `start`. */
+export async function trimObject(
+  shared: CopyResources,
+  at: TopicPartition,
+  object: ObjectEntry,
+  options: TrimOptions,
+): Promise<ObjectEntry[]> {
+  const { start, halves = false } = options;
+  const footer = await shared.bucket().readFooter(at, object);
+  const blocks = footer.blocks.slice(footer.blocks.findLastIndex((one) => one.baseOffset <= start));
+  const middle = halves ? Math.floor(blocks.length / 2) : 0;
+  // The producer state is known only at the object's end.
+  const parts = [
+    { ...footer, blocks: blocks.slice(0, middle), producers: [] },
+    { ...footer, blocks: blocks.slice(middle) },
+  ];
+  const entries: ObjectEntry[] = [];
+  for (const part of parts.slice(middle > 0 ? 0 : 1))
+    entries.push(await copyBlocks(shared, at, object, { ...options, part }));
+  return entries.with(0, { ...entries[0]!, trimmedOffset: start });
+}
+
+function copyBlocks(
   { bucket, largeObjects, ports, sendPace }: CopyResources,
   at: TopicPartition,
   object: ObjectEntry,
-  { nameOf, start }: { readonly start: Offset; readonly nameOf: (offset: Offset) => string },
+  { nameOf, start, part: { blocks, ...state } }: TrimOptions & { readonly part: Footer },
 ): Promise<ObjectEntry> {
   return largeObjects.run(async () => {
-    const { blocks, ...state } = await bucket().readFooter(at, object);
     const builder = new LogObjectBuilder(ports.codecs.crc32c);
-    const first = blocks.findLastIndex(({ baseOffset }) => baseOffset <= start);
     const add = async (some: readonly Block[]): Promise<void> => {
       for (const batch of await bucket().readBlocks(at, object, some)) {
         if (lastOffset(batch.header) < start) continue;
         builder.add(batch.header.baseOffset < start ? await trimBatch(ports, batch, start) : batch);
       }
     };
-    await add(blocks.slice(first, first + 1));
+    await add(blocks.slice(0, 1));
     const name = nameOf(builder.baseOffset);
     let entry = object;
     async function* pieces(): AsyncGenerator<readonly Uint8Array[]> {
-      for (const some of inReads(blocks.slice(first + 1))) {
+      for (const some of inReads(blocks.slice(1))) {
         yield builder.take();
         await add(some);
       }
@@ -52,7 +82,7 @@ export function trimObject(
     // Without a timestamp, retention counts from the time that it did before.
     const uploadedMs =
       entry.maxTimestamp < 0 ? (object.uploadedMs ?? object.maxTimestamp) : undefined;
-    return { ...entry, uploadedMs, trimmedOffset: start };
+    return { ...entry, uploadedMs };
   });
 }
 

@@ -458,7 +458,10 @@ export class PartitionUploader {
     const tail = await copy.run(cut, () => true);
     this.#checkCut(round.policy.isCompacted, cut);
     if (tail[0] === undefined || !holdsRecordsBelow(tail[0], start)) return tail;
-    return tail.with(0, await trimObject(this.#shared, leader.name, tail[0], { start, nameOf }));
+    return [
+      ...(await trimObject(this.#shared, leader.name, tail[0], { start, nameOf })),
+      ...tail.slice(1),
+    ];
   }
 
   async #producersAfter(

@@ -74,6 +74,12 @@ export class BackedUpTopic {
     return cluster.logs.log(cluster.nodeOf(broker), partitionKey(this.#id, 0))?.batches.length;
   }
 
+  storedRecordsCount(broker: BrokerId): number | undefined {
+    const { cluster } = this.#script;
+    const log = cluster.logs.log(cluster.nodeOf(broker), partitionKey(this.#id, 0));
+    return log?.batches.flatMap((batch) => recordsOfBatch((batch.compacted ?? batch).bytes)).length;
+  }
+
   /** Those of the committed manifest. */
   async objectKeys(): Promise<string[]> {
     const bucket = storedIn(this.#script);

@@ -1,5 +1,5 @@
 /** A new point neither trusts the objects of earlier ones, nor keeps the records that were erased since. */
-import type { PointSummary } from "../../../../src/core/metadata/backups.ts";
+import { isBackupRunning, type PointSummary } from "../../../../src/core/metadata/backups.ts";
 import type { Scenario } from "../scenario.ts";
 import { BackedUpTopic } from "../script/backed-up-topic.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
@@ -173,9 +173,66 @@ const trimmed = scenario(
   },
 );
 
+const LARGE = "x".repeat(150_000);
+
+const slowStart = scenario(
+  "backup-of-a-moving-log-start",
+  "one record is deleted before each backup: the points do not each store the rest of the log",
+  SHAPE,
+  async (script) => {
+    const topic = await BackedUpTopic.create(script, "plain");
+    const values = Array.from({ length: 16 }, (_, at) => at + LARGE);
+    for (const key of values) await topic.send({ key });
+    let point = await backUp(script);
+    for (let start = 1; start <= 5; start++) {
+      await topic.deleteBefore(start);
+      point = await backUp(script);
+    }
+    const objects = [...simBucket(script).objects.values()];
+    const storedBytes = objects.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    script.expect("the store has at most four copies", storedBytes < 4 * values.join().length);
+    await topic.expectValues(point, values.slice(5));
+  },
+);
+
+const slowUploads = scenario(
+  "slow-uploads-hold-nothing-up",
+  "frequent deletions do not keep an upload from its commit, and a backup holds no uploaded partition's cleaner",
+  {
+    ...SHAPE,
+    properties: {
+      ...SHAPE.properties,
+      "remote.log.object.bytes": "1000",
+      "remote.log.manager.copy.max.bytes.per.second": "50000",
+    },
+  },
+  async (script) => {
+    const tiered = await BackedUpTopic.create(script, "tiered", TIERED);
+    await tiered.send(Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at, "small"])));
+    await backUp(script);
+    await tiered.send({ key: LARGE });
+    for (let start = 1; start <= 10; start++) {
+      await tiered.deleteBefore(start);
+      await script.wait(500);
+    }
+    script.expectEqual("the upload is committed", (await tiered.objectKeys()).length, 2);
+    const users = await BackedUpTopic.create(script, "users", COMPACTED);
+    await tiered.send({ key: LARGE.repeat(4) });
+    const id = await startBackup(script);
+    await users.send({ a: "secret" });
+    await users.send({ a: null });
+    await script.wait(3 * CLEANED_MS);
+    const found = [isBackupRunning(script.image), users.storedRecordsCount(script.leader)];
+    script.expectEqual("the value is erased during the backup", found, [true, 1]);
+    await lastPoint(script, id);
+  },
+);
+
 export const BACKUP_REPAIR_SCENARIOS: readonly Scenario[] = [
   lostObjects,
   lostForGood,
   erased,
   trimmed,
+  slowStart,
+  slowUploads,
 ];

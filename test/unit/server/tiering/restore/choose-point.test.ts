@@ -84,6 +84,13 @@ test("a wiped cluster's point must be asked for", async () => {
   expect((await choose({ point: idOf(49) })).lacks).toMatchObject([{ point: idOf(6) }]);
 });
 
+test("a wiped cluster whose topic was restored has its newest point chosen", async () => {
+  const { choose } = await history(2, (index) => [
+    { name, id: `id${index}`, epoch: index * 100_000 },
+  ]);
+  expect((await choose()).summary.id).toBe(idOf(1));
+});
+
 test("a cluster that came back with a new id has the old one's point named", async () => {
   const { choose } = await history(
     2,

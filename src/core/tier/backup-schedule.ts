@@ -25,7 +25,7 @@ export function isBackupLate(backups: Backups, intervalMs: number, nowMs: number
 
 /**
  * `points` are ordered oldest first. The newest point and the newest complete one never expire. Nor does the
- * last complete one from before the cluster's first backup: a wiped cluster with this id made it.
+ * last complete one from before the cluster's first backup: a wiped or lost cluster with this id made it.
  */
 export function expiredPoints(
   points: readonly PointSummary[],

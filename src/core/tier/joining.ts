@@ -1,8 +1,11 @@
 /** How a replica's local log joins the tiered part of its partition. */
+
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
+import type { Marker } from "../record/markers.ts";
 import { type EpochStart, LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ProducerState } from "../replica/producer-states.ts";
+import type { Footer } from "./log-object.ts";
 
 type TieredRange = Pick<RemoteLog, "startOffset" | "endOffset" | "lastEpoch">;
 
@@ -45,4 +48,27 @@ export function joinedEpochs(
  */
 export function withoutOpenTransactions(producers: readonly ProducerState[]): ProducerState[] {
   return producers.map(({ transactionStart: _start, ...state }) => state);
+}
+
+/** The markers that a log loses if it restarts at the object's end. A restore needs them. */
+export function lostMarkers({ aborted, producers }: Footer): Marker[] {
+  return producers.flatMap(({ producerId, epoch, transactionStart: start, lastMarker }) => {
+    if (start === undefined) return [];
+    const committed = !aborted.some(
+      (one) => one.producerId === producerId && one.markerOffset > start,
+    );
+    return {
+      producerId,
+      producerEpoch: epoch,
+      committed,
+      coordinatorEpoch: lastMarker?.coordinatorEpoch ?? 0,
+    };
+  });
+}
+
+/** Only the open transactions, without the epochs and sequences that would fence another producer. */
+export function withoutHistory(producers: readonly ProducerState[]): ProducerState[] {
+  return producers.flatMap(({ producerId, transactionStart }) =>
+    transactionStart === undefined ? [] : { producerId, epoch: 0, batches: [], transactionStart },
+  );
 }

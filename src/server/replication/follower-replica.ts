@@ -26,6 +26,8 @@ export interface FollowerReplicaOptions {
   readonly leaderId: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly highWatermark: Offset;
+  /** See `ReplicaTier.divergesAt`. */
+  readonly divergesAt: () => Offset | undefined;
   /** Whether an unclean election may have dropped records below the high watermark. */
   readonly mayLoseCommitted: () => boolean;
   /** Whether a reassignment is adding this replica. */
@@ -262,8 +264,10 @@ export class FollowerReplica implements ReadableReplica {
     return isOld && batches.some(({ header }) => isCompacted(header));
   }
 
-  #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange {
-    return this.#mayRemoveFrom(offset)
+  #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange | undefined {
+    const divergesAt = this.#options.divergesAt();
+    if (divergesAt === undefined) return undefined;
+    return this.#mayRemoveFrom(Math.min(offset, divergesAt))
       ? { action: "reset", offset, producers }
       : { action: "wait" };
   }

@@ -3,6 +3,7 @@
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import type { RemoteSettings } from "../../core/metadata/remote-settings.ts";
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
+import type { Marker } from "../../core/record/markers.ts";
 import type { ProducerState } from "../../core/replica/producer-states.ts";
 import type { Outline } from "../../core/tier/outline.ts";
 import type { PartitionLog, ReplicaName, TimestampedOffset } from "../storage/log-api.ts";
@@ -11,6 +12,7 @@ import type { PartitionLog, ReplicaName, TimestampedOffset } from "../storage/lo
 export type LogPart = Pick<PartitionLog, "aborted" | "read" | "locate">;
 
 export interface RemoteTier {
+  readonly hasStore: boolean;
   /** False until this broker knows that the other brokers see the same store. */
   readonly isVerified: boolean;
   settings(): RemoteSettings;
@@ -47,6 +49,8 @@ export interface ElectedReplica {
 export interface RestartPoint {
   readonly offset: Offset;
   readonly producers: readonly ProducerState[];
+  /** A leader that restarts here writes these first. */
+  readonly markers: readonly Marker[];
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   type Offset,
   type ProducerId,
 } from "../../core/model/ids.ts";
+import { buildMarker } from "../../core/record/markers.ts";
 import { RetentionHold } from "../../core/tier/retention-hold.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
@@ -107,6 +108,7 @@ export class ReplicaHost {
   #work: Promise<void>;
   #working = true;
   #raisingStart: Promise<void> | undefined;
+  #restartedAt: RestartPoint | undefined;
   #hasFollowed = false;
   #offline = false;
   #diskFullReportedMs = Number.NEGATIVE_INFINITY;
@@ -474,7 +476,22 @@ export class ReplicaHost {
       onIsrDue: (replica) => this.#owner.onIsrDue(replica),
       onDiskFull: () => this.#onDiskFull(),
     });
-    this.#owner.onLeaderStarted(this.#leader);
+    const leader = this.#leader;
+    this.#owner.onLeaderStarted(leader);
+    this.#writeLostMarkers(leader);
+  }
+
+  #writeLostMarkers(leader: LeaderReplica): void {
+    if (this.#restartedAt?.offset !== leader.log.logEndOffset) return;
+    const { clock, codecs, logger } = this.#ports;
+    try {
+      for (const marker of this.#restartedAt.markers) {
+        leader.append(buildMarker(marker, Math.floor(clock.wallMs()), codecs.crc32c));
+      }
+    } catch (thrown) {
+      const fields = { ...this.name, code: toOttlaError(thrown).code };
+      logger.warn("could not write the markers of tiered transactions", fields);
+    }
   }
 
   #followLeader(log: PartitionLog): void {
@@ -491,6 +508,7 @@ export class ReplicaHost {
       leaderEpoch: state.leaderEpoch,
       highWatermark: this.#highWatermark,
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
+      divergesAt: () => this.#tier.divergesAt(log),
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
       deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
       onChangeNeeded: (change) => this.#changeLog(follower, change),
@@ -562,6 +580,7 @@ export class ReplicaHost {
         this.#ports.logger[level]("restarting the local log at the tiered end", fields);
         await log.resetTo(point.offset, point.producers);
         if (this.#log !== log) return;
+        this.#restartedAt = point;
         this.#highWatermark = point.offset;
         log.saveHighWatermark(point.offset);
       } catch (thrown) {

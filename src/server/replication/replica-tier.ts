@@ -1,5 +1,7 @@
 /** The rules of tiered storage for one replica: what it may delete, and where its log may restart. */
+
 import type { TopicConfig } from "../../config/topic-config.ts";
+import { isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
@@ -66,14 +68,32 @@ export class ReplicaTier implements TieredRecords {
   /** The bucket wins: a log that does not continue it must restart at its end before it leads. */
   mustRestart(log: PartitionLog): boolean {
     const committed = this.committed();
+    // A diverged replica's records are saved from a copy of its broker that has no store.
+    if (!this.#owner.tier.hasStore && this.#predatesRecovery(log)) return false;
     return committed !== undefined && !continuesRemote(log, committed);
+  }
+
+  /**
+   * Where a log from before a recovery leaves the tiered one, which its leader's local log may no longer
+   * show. Infinity for other logs, and undefined until the store has answered.
+   */
+  divergesAt(log: PartitionLog): Offset | undefined {
+    if (!this.#predatesRecovery(log)) return Number.POSITIVE_INFINITY;
+    const next = this.remote().outline?.epochs.find(({ epoch }) => epoch > log.epochs.latest);
+    if (next === undefined) this.remote().refreshOutline();
+    return next?.startOffset;
+  }
+
+  #predatesRecovery({ epochs, logStartOffset, logEndOffset }: PartitionLog): boolean {
+    const { lastEpoch = epochs.latest } = this.committed() ?? {};
+    return logStartOffset < logEndOffset && isRecoveryBetweenEpochs(epochs.latest, lastEpoch);
   }
 
   /** The restart for `mustRestart`. It does not depend on the store. */
   async leaderRestart(): Promise<RestartPoint> {
     const { startOffset = 0, endOffset = 0 } = this.committed() ?? {};
     const point = await this.followerRestart(endOffset);
-    return { offset: Math.max(startOffset, endOffset), producers: point?.producers ?? [] };
+    return { producers: [], markers: [], ...point, offset: Math.max(startOffset, endOffset) };
   }
 
   /** Whether an empty follower should try to skip all tiered records (KIP-1023). True once per epoch. */

@@ -13,6 +13,7 @@ import {
   encodeDocument,
   missingObject,
 } from "../../core/tier/document.ts";
+import { withoutHistory } from "../../core/tier/joining.ts";
 import { isPointId, partitionFolder, pointsFolder } from "../../core/tier/keys.ts";
 import {
   type Block,
@@ -62,7 +63,9 @@ export class Bucket {
   async readFooter(at: TopicPartition, object: ObjectEntry): Promise<Footer> {
     const range = { start: object.dataBytes, end: object.sizeBytes - FOOTER_LENGTH_BYTES };
     const footer = await this.#read<Footer>("footer", this.keyOf(at, object.name), range);
-    return object.hasForeignProducers === true ? { ...footer, producers: [] } : footer;
+    return object.hasForeignProducers === true
+      ? { ...footer, producers: withoutHistory(footer.producers) }
+      : footer;
   }
 
   /** Reads consecutive blocks of an object's footer, at least one, with one request. */

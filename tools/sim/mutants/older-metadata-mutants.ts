@@ -114,4 +114,28 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     scenario: "recover-without-a-catalog",
     seeds: "cluster",
   },
+  {
+    name: "lost-markers-stay-lost",
+    file: "src/server/replication/replica-host.ts",
+    find: "this.#writeLostMarkers(leader);",
+    replace: "",
+    scenario: "backup-after-a-recovery",
+    seeds: "cluster",
+  },
+  {
+    name: "lost-cluster-point-expires",
+    file: "src/server/broker/recovery/recovered-image.ts",
+    find: ", firstStartedMs: wallMs",
+    replace: "",
+    scenario: "backup-after-a-recovery",
+    seeds: "cluster",
+  },
+  {
+    name: "tiering-hides-a-diverged-replica",
+    file: "src/server/replication/follower-replica.ts",
+    find: "Math.min(offset, divergesAt)",
+    replace: "offset",
+    scenario: "lost-broker-returns-late",
+    seeds: "cluster",
+  },
 ];

@@ -99,6 +99,8 @@ export function recoverImage(
     // The clock also passes the ids of an earlier recovery that this metadata does not know.
     nextProducerId: Math.max(before.nextProducerId + PRODUCER_IDS_STEP, wallMs),
     uncleanElectionsCount: before.uncleanElectionsCount + uncleanCount,
+    // The lost cluster's last point may have the only copy of something, so it must not expire.
+    ...(before.backups && { backups: { ...before.backups, firstStartedMs: wallMs } }),
     ...(job !== undefined &&
       isActive(job) && {
         reassignmentJob: { ...job, state: "cancelled", endedMs: wallMs, waiting: [], moving: [] },

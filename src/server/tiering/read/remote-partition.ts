@@ -2,7 +2,7 @@
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { damagedObject } from "../../../core/tier/document.ts";
-import { withoutOpenTransactions } from "../../../core/tier/joining.ts";
+import { lostMarkers, withoutOpenTransactions } from "../../../core/tier/joining.ts";
 import type { Manifest, ObjectEntry } from "../../../core/tier/manifest.ts";
 import { type Outline, outlineOf } from "../../../core/tier/outline.ts";
 import type { Timer } from "../../../ports/clock.ts";
@@ -130,8 +130,9 @@ export class RemotePartition implements RemotePart {
     const store = this.#store;
     const find = async (manifest: Manifest, name: string): Promise<RestartPoint> => {
       const object = await this.#objectAt(manifest, name, offset - 1);
-      const { producers } = await store.call((bucket) => bucket.readFooter(this.#name, object));
-      return { offset: object.endOffset, producers: withoutOpenTransactions(producers) };
+      const footer = await store.call((bucket) => bucket.readFooter(this.#name, object));
+      const [{ producers }, markers] = [footer, lostMarkers(footer)];
+      return { offset: object.endOffset, markers, producers: withoutOpenTransactions(producers) };
     };
     return store.within(RESTART_TIMEOUT_MS, () => this.#withManifest(find)).catch(() => undefined);
   }

@@ -36,6 +36,10 @@ export class RemoteReader implements RemoteTier {
     if (objects !== undefined) meter.count("ottla_remote_damaged_reads_total", {}, 0);
   }
 
+  get hasStore(): boolean {
+    return this.#store.ports.objects !== undefined;
+  }
+
   get isVerified(): boolean {
     const { objects } = this.#store.ports;
     return objects !== undefined && objects.isVerified !== false;

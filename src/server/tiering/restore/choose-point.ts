@@ -8,7 +8,14 @@ import { timeOfPointId } from "../../../core/tier/keys.ts";
 import type { PointSummary } from "../../../core/tier/restore-point.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../bucket.ts";
-import { beforeWipe, type Inventory, type Lack, lacksOf, lacksOfOther } from "./core/inventory.ts";
+import {
+  beforeSetbacks,
+  beforeWipe,
+  type Inventory,
+  type Lack,
+  lacksOf,
+  lacksOfOther,
+} from "./core/inventory.ts";
 import { lackNotes, listed } from "./core/notes.ts";
 import { type Point, pointOf } from "./core/plan.ts";
 import { needsAllowMissing, orDamage } from "./damage.ts";
@@ -181,6 +188,12 @@ async function compare(
   );
   const lacks = lacksOf(points, isSingle);
   const notes = lackNotes(lacks);
+  notes.push(
+    ...listed(
+      "points from before a recovery or an unclean election may have records that this point lacks",
+      beforeSetbacks(points),
+    ),
+  );
   const unwiped = beforeWipe(points);
   if (unwiped !== undefined && !isSingle && choice.point === undefined) {
     const advice = `the cluster was wiped after point ${unwiped.id}, and its newest point has nothing from before; pass --point ${unwiped.id} for the earlier data, or --point ${chosen.id} for the newest`;

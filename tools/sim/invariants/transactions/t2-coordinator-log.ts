@@ -122,7 +122,13 @@ export function coordinatorLog(context: RunContext): Invariant {
     const marker = markerOf(batch);
     const decision = marker?.committed === true ? "PrepareCommit" : "PrepareAbort";
     const statement = `${marker === undefined ? "Ongoing" : decision} ${batch.producerId}/${batch.producerEpoch}`;
-    const said = statements.get(`${statement} ${log.key}`) ?? [];
+    // A log that restarts at the tiered end repeats lost markers, in the epoch of their records.
+    const isRepeated =
+      log.startOffset > 0 && log.batches.every((one) => markerOf(one) !== undefined);
+    const bumped = `${decision} ${batch.producerId}/${batch.producerEpoch + 1}`;
+    const said = (isRepeated ? [statement, bumped] : [statement]).flatMap(
+      (one) => statements.get(`${one} ${log.key}`) ?? [],
+    );
     if (said.some(({ holders, minIsr }) => holders.size >= minIsr)) return;
     context.fail(
       marker === undefined

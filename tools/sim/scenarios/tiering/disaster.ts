@@ -3,6 +3,8 @@
  * judge is a list of the acknowledged records.
  */
 
+import { grpcTarget } from "../../../../src/cli/cluster/restore/grpc-target.ts";
+import { ClusterClient } from "../../../../src/client/cluster/cluster-client.ts";
 import type { ClientOptions } from "../../../../src/client/index.ts";
 import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
 import { text } from "../../../../src/core/base/bytes.ts";
@@ -14,6 +16,7 @@ import {
   planRecovery,
   type RecoveryPlan,
 } from "../../../../src/server/broker/recovery/recovery.ts";
+import { prepareRestore } from "../../../../src/server/tiering/restore/restore.ts";
 import { bootstrapServers, LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { SimCluster } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import { simEnvironment } from "../../../../src/simulation/transport/sim-environment.ts";
@@ -211,6 +214,21 @@ export class Disaster {
     this.expect(`the records of ${topic}`, read, wanted);
   }
 
+  /** Makes a backup, from which the topic must come back as the ledger has it. Returns the warnings. */
+  async expectRestorable(topic: string): Promise<readonly string[]> {
+    await this.admin((admin) => admin.createBackup());
+    const as = `${topic}-restored`;
+    const notes = await this.#asClient(async (options, ports) => {
+      const target = grpcTarget(new ClusterClient(options), WAIT_MS);
+      const restore = await prepareRestore({ ports, store: ports.objects!, target }, { topic, as });
+      await restore.run();
+      return restore.plan.notes;
+    });
+    this.ledger.set(as, this.ledger.get(topic)!);
+    await this.expectLedger(as);
+    return notes;
+  }
+
   keys(part: string): string[] {
     return [...this.bucket.objects.keys()].filter((key) => key.includes(part));
   }
@@ -232,12 +250,17 @@ export class Disaster {
     }
   }
 
-  #asClient<Result>(work: (options: ClientOptions) => Promise<Result>): Promise<Result> {
+  #asClient<Result>(
+    work: (options: ClientOptions, ports: Ports) => Promise<Result>,
+  ): Promise<Result> {
     const name = `client-${this.#clientsCount++}`;
     const node = new SimNode({ world: this.world, name, prng: this.world.prng.fork(name) });
     this.#cluster.network.attach(node);
     return this.#onMachine(node, (ports) =>
-      work({ bootstrapServers: bootstrapServers(this.#shape), environment: simEnvironment(ports) }),
+      work(
+        { bootstrapServers: bootstrapServers(this.#shape), environment: simEnvironment(ports) },
+        ports,
+      ),
     );
   }
 

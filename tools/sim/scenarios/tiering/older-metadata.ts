@@ -246,6 +246,54 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     },
   ),
   disaster(
+    "backup-after-a-recovery",
+    "the tiered end lacks a commit marker: a later point has the transaction, and the lost cluster's point stays",
+    1,
+    async (it) => {
+      await it.configure(TOPIC, { "local.retention.ms": "600000" });
+      const changes = [{ key: "backup.retention.ms", operation: "set", value: "60000" }] as const;
+      await it.admin((admin) => admin.alterConfigs([{ type: "broker", name: "", changes }]));
+      const { id } = await it.admin((admin) => admin.createBackup());
+      await it.copyDisks();
+      await it.write(TOPIC, 3, "commit");
+      await it.until("only the marker is not uploaded", () => it.tieredEnd(TOPIC) === 7);
+      await it.rollBack(WHOLE_DISK);
+      await it.world.runFor(61_000);
+      await it.recover();
+      await it.write(TOPIC, 1);
+      const notes = await it.expectRestorable(TOPIC);
+      it.expect("a warning names the earlier point", notes.join().includes(id), true);
+      await it.world.runFor(2_000);
+      it.expect("it does not expire", it.keys(id).length, 2);
+    },
+  ),
+  disaster(
+    "lost-broker-returns-late",
+    "the offsets that only a lost broker had are tiered with other records by now: it keeps its own",
+    3,
+    async (it) => {
+      it.kill(1);
+      await it.tier(TOPIC);
+      it.bucket.faults = { failPercent: 100 };
+      await it.write(TOPIC, 2);
+      await it.world.runFor(6_000);
+      it.kill(2, 3);
+      it.bucket.heal();
+      await it.recover();
+      it.forget(TOPIC, (offset) => offset >= 8);
+      await it.tier(TOPIC);
+      it.lose(2);
+      await it.start(2, 3);
+      await it.world.runFor(8_000);
+      const [topic] = await it.admin((admin) => admin.describeTopics([TOPIC]));
+      it.expect(
+        "the ISR",
+        topic?.partitions[0]?.isr.toSorted((a, b) => a - b),
+        [1, 2],
+      );
+    },
+  ),
+  disaster(
     "lost-manifest",
     "all manifests of a running partition are lost: its leader makes one from the log objects",
     1,
@@ -325,5 +373,6 @@ export function randomDisaster(seed: number): Promise<SimulationResult> {
     );
     it.forget(TOPIC, (offset) => offset >= Math.max(tieredEnd, end!.offset));
     await goesOn(it);
+    await it.expectRestorable(TOPIC);
   });
 }

@@ -137,6 +137,12 @@ const deletedTopic = scenario(
     await settle(script, "the old producer goes on", producer.send({ topic, value: "e4" }));
     const wanted = [2, 3, 4].map((offset) => [offset, `e${offset}`]);
     script.expectEqual("the records are back", await readAll(script, cluster, topic), wanted);
+    const start = admin.listOffsets([{ topic, partition: 0, offset: "beginning" }]);
+    script.expectEqual(
+      "the log start",
+      (await settle(script, "it is listed", start))[0]?.offset,
+      2,
+    );
   },
 );
 

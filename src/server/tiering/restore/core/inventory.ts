@@ -1,5 +1,7 @@
 /** What a point has, in a form that is small enough to compare many points. */
+
 import { utf8 } from "../../../../core/base/bytes.ts";
+import { isRecoveryBetweenEpochs, recoveriesOf } from "../../../../core/metadata/recoveries.ts";
 import type { LeaderEpoch, Offset, TopicId } from "../../../../core/model/ids.ts";
 import {
   isInternalTopic,
@@ -34,6 +36,8 @@ export interface Inventory {
   readonly ids: ReadonlySet<string>;
   /** Changes with the topics, users and ACLs, and with each election or restart, in which a log may go back. */
   readonly shape: number;
+  /** Changes with each recovery and unclean election. */
+  readonly setbacks: string;
 }
 
 export type LackKind =
@@ -89,6 +93,7 @@ export function inventoryOf(
     users: new Set(users),
     acls: new Set(acls),
     ids,
+    setbacks: [recoveriesOf(image), image.uncleanElectionsCount].join(),
     shape: crc32c(utf8(shape.join())),
   };
 }
@@ -111,6 +116,13 @@ export function lacksOf(points: readonly Inventory[], isSingle: boolean): Lack[]
     for (const acl of older.acls) if (!chosen.acls.has(acl)) add("acl", acl);
   }
   return [...found.values()];
+}
+
+/** The last point before each recovery or unclean election. A log may have grown past its loss since. */
+export function beforeSetbacks(points: readonly Inventory[]): string[] {
+  return points
+    .filter((one, at) => at > 0 && one.setbacks !== points[at - 1]!.setbacks)
+    .map(({ id }) => id);
 }
 
 /** The topics of another cluster's point, except those that `chosen` has from a restore. */
@@ -140,6 +152,7 @@ export function beforeWipe(points: readonly Inventory[]): Inventory | undefined 
 
 function isRestoredFrom(own: HeldTopic | undefined, source: HeldTopic): boolean {
   if (own === undefined || isShorter(own, source)) return false;
+  if (isRecoveryBetweenEpochs(source.leaderEpoch, own.leaderEpoch)) return false;
   return own.leaderEpoch - source.leaderEpoch > LEADER_EPOCH_STEP / 2;
 }
 

@@ -56,8 +56,12 @@ export class OpenTransactions {
     const marker = readMarker(batch);
     if (marker === undefined) return undefined;
     this.#open.delete(producerId);
-    if (old?.unmarked === undefined || (old.unmarked === "committed" && marker.committed))
-      return undefined;
+    if (old === undefined) return undefined;
+    // A log that restarted at its tiered end may lack an abort marker, and this one is a later transaction's.
+    const isAborted = marker.committed && abortOf(old, old.witness.footer) !== undefined;
+    const isRight =
+      old.unmarked === undefined || (old.unmarked === "committed" && marker.committed);
+    if (isRight && !isAborted) return undefined;
     this.#hidden.push({ from: old.from, to: old.to });
     return { ...marker, committed: false };
   }
@@ -88,16 +92,20 @@ function outcomeIn(
   open: Open,
   next: Footer | undefined,
 ): (typeof OUTCOMES)[number] | undefined {
-  const { from, producerId, unmarked, witness } = open;
+  const { producerId, unmarked, witness } = open;
   if (unmarked !== undefined) return "unknown";
-  const abortIn = (footer: Footer | undefined) =>
-    footer?.aborted.find(
-      (one) =>
-        one.producerId === producerId && one.firstOffset < open.to && one.markerOffset > from,
-    );
-  const abort = abortIn(witness.footer) ?? abortIn(next);
+  const abort = abortOf(open, witness.footer) ?? abortOf(open, next);
   if (abort !== undefined) return abort.markerOffset < gap.to ? "aborted" : undefined;
   const start = next?.producers.find((one) => one.producerId === producerId)?.transactionStart;
   if (start !== undefined && start < gap.from) return undefined;
   return witness.isDecided && witness.footer ? "committed" : "unknown";
+}
+
+function abortOf(
+  { from, to, producerId }: Open,
+  footer: Footer | undefined,
+): Footer["aborted"][number] | undefined {
+  return footer?.aborted.find(
+    (one) => one.producerId === producerId && one.firstOffset < to && one.markerOffset > from,
+  );
 }

@@ -11,7 +11,7 @@ import {
   withTransactional,
   writeBatchHeader,
 } from "../../../../../src/core/record/batch.ts";
-import { buildMarker } from "../../../../../src/core/record/markers.ts";
+import { buildMarker, readMarker } from "../../../../../src/core/record/markers.ts";
 import { BatchBuilder } from "../../../../../src/core/record/records.ts";
 import { highestIdRecord } from "../../../../../src/core/registry/records.ts";
 import { ProducerStates } from "../../../../../src/core/replica/producer-states.ts";
@@ -230,4 +230,23 @@ test.each([
   }));
   await readAhead(reads, 1_000).next();
   expect(startedCount).toBe(count);
+});
+
+test("a later commit does not show aborted records whose marker the source has lost", () => {
+  const commit = { producerId: 7, producerEpoch: 0, committed: true, coordinatorEpoch: 0 };
+  const sent = [
+    record(utf8("aborted"), 7),
+    record(utf8("later"), 7),
+    buildMarker(commit, 1, crc32c),
+  ];
+  const [first, ...later] = logOf(3, () => sent.shift());
+  const mender = new LogMender({ from: 0, to: 3, crc32c });
+  const footer = {
+    blocks: [],
+    producers: [],
+    aborted: [{ producerId: 7, firstOffset: 0, markerOffset: 1 }],
+  };
+  mender.add({ batches: [first], footer, isDecided: true });
+  expect(readMarker(mender.add({ batches: later }).at(-1))?.committed).toBe(false);
+  expect(mender.hidden).toEqual([{ from: 0, to: 2 }]);
 });

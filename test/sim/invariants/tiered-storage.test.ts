@@ -4,6 +4,7 @@ import { splitBatches } from "../../../src/core/record/batch.ts";
 import { encodeDocument } from "../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../src/core/tier/log-object.ts";
+import { trimBatch } from "../../../src/server/tiering/upload/erased-records.ts";
 import { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { STORE_URL } from "../../../tools/sim/clients/tiered-plan.ts";
@@ -15,8 +16,10 @@ import {
   TOPIC_ID,
 } from "../../../tools/sim/invariants/fixture.ts";
 import { tieredStorage } from "../../../tools/sim/invariants/storage/u-tiered-storage.ts";
+import { TrimmedBatches } from "../../../tools/sim/observers/logs/trimmed-batches.ts";
 import { wholeLogs } from "../../../tools/sim/observers/logs/whole-logs.ts";
 import type { RunContext } from "../../../tools/sim/observers/run-context.ts";
+import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 
 const AT = { topicId: TOPIC_ID, partition: 0 };
 const FOLDER = partitionFolder("cluster", AT);
@@ -85,4 +88,25 @@ test("a whole log has each batch once, from the store or from the leader's disk"
     await fixture.dropBatch(1, 0);
     expect(offsets()).toEqual([0, 1]);
   });
+});
+
+test("S5, P2: a served batch may lack only the records below a committed start", async () => {
+  const memory = createMemoryPorts();
+  const made = { base: 0, epoch: 0, count: 3 };
+  const trimmed = new TrimmedBatches();
+  trimmed.onMetadata([{ type: "remote-log", ...AT, startOffset: 1 }]);
+  const accepts = async (start, value) => {
+    const [batch] = splitBatches(bytesOf({ ...made, value }));
+    return trimmed.isTrimOf(
+      `${TOPIC_ID}-0`,
+      bytesOf(made),
+      await trimBatch(memory.ports, batch, start),
+    );
+  };
+  expect([await accepts(1), await accepts(2), await accepts(1, "other")]).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  memory.dispose();
 });

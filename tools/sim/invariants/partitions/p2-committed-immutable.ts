@@ -6,10 +6,12 @@
  * P7: a fetch returns nothing at or above it.
  * Sources: KIP-101, KIP-207, KIP-966; Vanlightly's TLA+ model of Kafka replication.
  */
+
 import type { Offset } from "../../../../src/core/model/ids.ts";
 import { type BatchHeader, lastOffset } from "../../../../src/core/record/batch.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
+import { TrimmedBatches } from "../../observers/logs/trimmed-batches.ts";
 import {
   describeBatch,
   type HighWatermarkExposed,
@@ -39,6 +41,7 @@ function isLeft(context: RunContext, node: string, key: string, header: BatchHea
 
 export function committedImmutable(context: RunContext): Invariant {
   const shadows = new Map<string, Shadow>();
+  const trimmed = new TrimmedBatches();
   const exposedBy = new WatermarksByProcess();
 
   function shadowOf(key: string): Shadow {
@@ -144,11 +147,12 @@ export function committedImmutable(context: RunContext): Invariant {
         );
       }
     },
+    onMetadata: ({ records }) => trimmed.onMetadata(records),
     onServed({ node, key, fetched }) {
       const shadow = shadowOf(key);
       // Who serves shows as well: a reader that outlived a leader is not told of as showing one.
       extend(shadow, context.logs.log(node, key), fetched.highWatermark);
-      for (const { header } of fetched.batches) {
+      for (const { header, bytes } of fetched.batches) {
         if (lastOffset(header) >= fetched.highWatermark) {
           context.fail(
             "P7 read bound",
@@ -162,8 +166,9 @@ export function committedImmutable(context: RunContext): Invariant {
         const { baseOffset } = header;
         if (shadow.gaps.some(({ from, to }) => from <= baseOffset && baseOffset < to)) continue;
         // What a cleaner left of committed batches is for P20 to judge.
-        if (committed?.leaderEpoch === header.leaderEpoch && isLeft(context, node, key, header))
-          continue;
+        const isOfEpoch = committed?.leaderEpoch === header.leaderEpoch;
+        if (isOfEpoch && isLeft(context, node, key, header)) continue;
+        if (isOfEpoch && trimmed.isTrimOf(key, committed.bytes, { header, bytes })) continue;
         context.fail(
           "P2 committed is immutable",
           `${node} served ${key}:${header.baseOffset} epoch ${header.leaderEpoch}, committed is ${committed === undefined ? "nothing" : describeBatch(committed)}`,

@@ -12,6 +12,7 @@ import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { kindOf } from "../../observers/logs/observed-outcomes.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
+import { TrimmedBatches } from "../../observers/logs/trimmed-batches.ts";
 import { PositionMap } from "../../observers/position-map.ts";
 import {
   describeBatch,
@@ -29,6 +30,7 @@ export function storedBytes(context: RunContext): Invariant {
   const first = new PositionMap<Uint8Array>();
   /** By partition: checksums of what was sent. */
   const sent = new Map<string, Set<number>>();
+  const trimmed = new TrimmedBatches();
 
   function checkFirst(key: string, batch: ObservedBatch, who: string): void {
     if (!isSound(batch)) {
@@ -79,6 +81,7 @@ export function storedBytes(context: RunContext): Invariant {
         );
       }
     },
+    onMetadata: ({ records }) => trimmed.onMetadata(records),
     onFetched({ where, key }, { batches }) {
       for (const { header, bytes } of batches) {
         const known = first.get(key ?? "", header.leaderEpoch, header.baseOffset);
@@ -87,6 +90,7 @@ export function storedBytes(context: RunContext): Invariant {
         if (context.transactions.isEmptiedAbort(key ?? "", header)) continue;
         const left = context.logs.log(where.node, key ?? "")?.originals?.leftOf(header) ?? [];
         if (left.some((compacted) => Buffer.compare(compacted.bytes, bytes) === 0)) continue;
+        if (known !== undefined && trimmed.isTrimOf(key ?? "", known, { header, bytes })) continue;
         context.fail(
           "S5 what is served was stored",
           `${where.node} serves ${key ?? "?"}:${header.baseOffset} of epoch ${header.leaderEpoch}, ${known === undefined ? "which nobody stored" : "other bytes were stored"}`,

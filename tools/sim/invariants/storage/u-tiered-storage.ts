@@ -13,20 +13,13 @@ import { type DocumentKind, decodeDocument } from "../../../../src/core/tier/doc
 import { partitionFolder } from "../../../../src/core/tier/keys.ts";
 import type { Manifest, ObjectEntry, Page } from "../../../../src/core/tier/manifest.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
-import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
+import { isRestOf } from "../../observers/logs/trimmed-batches.ts";
 import { parsePartitionKey } from "../../observers/partition-keys.ts";
 import { PositionMap } from "../../observers/position-map.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
 
 const KEPT = "U1 a record is local or in a committed object";
 const EQUAL = "U2 objects equal the committed log";
-
-/** Whether `trimmed` has exactly the records of `whole` from `start` on. */
-function isRestOf(whole: Uint8Array, trimmed: Uint8Array, start: Offset): boolean {
-  const textOf = (bytes: Uint8Array, from: Offset): string =>
-    JSON.stringify(recordsOfBatch(Uint8Array.from(bytes)).filter(({ offset }) => offset >= from));
-  return textOf(whole, start) === textOf(trimmed, 0);
-}
 
 export function tieredStorage(context: RunContext): Invariant {
   const { bucket } = context;

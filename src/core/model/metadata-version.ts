@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 10];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 11];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -36,6 +36,9 @@ export const REMOTE_STORAGE_METADATA_VERSION = 9;
 
 /** `__scheduled`, and the due times of retries in the state of share groups. */
 export const SCHEDULES_METADATA_VERSION = 10;
+
+/** Owners and deduplication in `__scheduled`, and locks and lost jobs in the state of share groups. */
+export const JOBS_METADATA_VERSION = 11;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

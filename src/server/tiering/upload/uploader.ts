@@ -43,8 +43,8 @@ export interface UploaderOptions {
 
 /** This bounds the memory of uploads: one object is read while the others are sent. */
 const LARGE_OBJECTS_COUNT = 3;
-/** S3 gets no byte of an object until all are read, so reads may be faster than the upload limit. */
-const READ_RATE_FACTOR = 4;
+/** A partition's turn at the store counts as a read of this size, so that they do not all begin at once. */
+const TURN_BYTES = 256 * 1024;
 /** While the store is down, the pause between attempts doubles up to this many task intervals. */
 const BACKOFF_INTERVALS_MAX = 4;
 const WARN_EVERY_MS = 60_000;
@@ -76,7 +76,7 @@ export class Uploader {
       largeObjects: new Semaphore(LARGE_OBJECTS_COUNT),
       batcher: new CommitBatcher(options.commit),
       largeReads: new Serial(),
-      readPace: new UploadPace(ports, () => READ_RATE_FACTOR * limit(), signal),
+      readPace: new UploadPace(ports, limit, signal),
       sendPace: new UploadPace(ports, limit, signal),
       policyOf: (leader) => this.#policyOf(leader),
       backupAgeMs: () =>
@@ -84,9 +84,9 @@ export class Uploader {
           ? undefined
           : ports.clock.monotonicMs() - this.#backupSinceMs,
       withStore: (work) =>
-        this.#turns.run(() => {
-          this.#assertOpen();
-          return work();
+        this.#turns.run(async () => {
+          await this.#shared.readPace.take(TURN_BYTES);
+          return await work();
         }),
     };
     this.#timer = this.#nextTick();
@@ -210,9 +210,5 @@ export class Uploader {
       this.#settings = { of: image.configs, value: remoteSettingsOf(image, this.#options.config) };
     }
     return this.#settings.value;
-  }
-
-  #assertOpen(): void {
-    if (this.#abort.signal.aborted) throw new OttlaError("CLOSED", "the broker is shutting down");
   }
 }

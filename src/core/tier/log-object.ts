@@ -148,3 +148,18 @@ export function batchesOfBlocks(
     return splitBatches(block);
   });
 }
+
+const READ_BYTES = 4 * 1024 * 1024;
+
+/** Groups consecutive blocks into the ranges of one request each. */
+export function* inReads(blocks: readonly Block[]): Generator<Block[]> {
+  let some: Block[] = [];
+  for (const block of blocks) {
+    if (some.length > 0 && block.position + block.sizeBytes - some[0]!.position > READ_BYTES) {
+      yield some;
+      some = [];
+    }
+    some.push(block);
+  }
+  if (some.length > 0) yield some;
+}

@@ -123,6 +123,14 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "restore-aborts-without-a-marker",
+    file: "src/server/tiering/restore/core/log-mender.ts",
+    find: "[...filled, ...commits]",
+    replace: "filled",
+    scenario: "marker-lost-while-the-store-is-down",
+    seeds: "cluster",
+  },
+  {
     name: "lost-cluster-point-expires",
     file: "src/server/broker/recovery/recovered-image.ts",
     find: ", firstStartedMs: wallMs",

@@ -26,11 +26,15 @@ interface Upload {
   /** When the current run of errors began. */
   failingSinceMs: number | undefined;
   storeFailuresCount: number;
+  /** How often the upload ran again after errors. */
+  resumedCount: number;
 }
 
 /** Longer than a failover. The offsets of the cut are committed, so the next leader has them too. */
 const LEADER_PATIENCE_MS = 10_000;
 const STORE_FAILURES_COUNT = 3;
+/** An upload that always fails after a while must not keep the backup running. */
+const RESUMPTIONS_COUNT = 5;
 const RETRY_MS = 200;
 const NO_LEADER: ItemError = { code: "LEADER_NOT_AVAILABLE", message: "it is offline" };
 
@@ -48,7 +52,14 @@ export async function captureCut(
       continue;
     }
     const end = { topicId, partition, endOffset };
-    open.push({ end, label, leader, failingSinceMs: undefined, storeFailuresCount: 0 });
+    open.push({
+      end,
+      label,
+      leader,
+      failingSinceMs: undefined,
+      storeFailuresCount: 0,
+      resumedCount: 0,
+    });
   }
   while (open.length > 0) {
     const results = await askLeaders(cluster, snapshot.index, open);
@@ -109,7 +120,11 @@ async function askLeaders(
 
 /** Undefined if the leader is to be asked again. */
 function problemOf(upload: Upload, error: ItemError | null, nowMs: number): CutProblem | undefined {
-  if (error === null) return undefined;
+  if (error === null) {
+    const hasResumed = upload.failingSinceMs !== undefined;
+    if (hasResumed && upload.resumedCount++ < RESUMPTIONS_COUNT) upload.failingSinceMs = undefined;
+    return undefined;
+  }
   const { code, message } = error;
   const text = `${upload.label} could not be uploaded: ${message}`;
   // Compaction has passed the cut, so only a later cut is whole.

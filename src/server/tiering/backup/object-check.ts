@@ -4,11 +4,9 @@ import type { TopicPartition } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import { damagedObject, missingObject } from "../../../core/tier/document.ts";
 import { DAMAGE_MARK } from "../../../core/tier/keys.ts";
-import { type Block, FOOTER_LENGTH_BYTES } from "../../../core/tier/log-object.ts";
+import { FOOTER_LENGTH_BYTES, inReads } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { Bucket } from "../bucket.ts";
-
-const READ_BYTES = 4 * 1024 * 1024;
 
 /** Reads all of the object. Rejects with REMOTE_OBJECT_DAMAGED if its size, a checksum or an offset is wrong. */
 export async function checkObject(
@@ -47,15 +45,4 @@ export async function checkObject(
 export async function markDamaged({ store }: Bucket, key: string): Promise<void> {
   if ((await store.get(key, { start: 0, end: 1 })) === undefined) return;
   if ((await store.get(key + DAMAGE_MARK)) === undefined) await store.put(key + DAMAGE_MARK, []);
-}
-
-export function* inReads(blocks: readonly Block[]): Generator<readonly Block[]> {
-  let some: Block[] = [];
-  for (const block of blocks) {
-    some.push(block);
-    if (block.position + block.sizeBytes - some[0]!.position < READ_BYTES) continue;
-    yield some;
-    some = [];
-  }
-  if (some.length > 0) yield some;
 }

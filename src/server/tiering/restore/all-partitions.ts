@@ -15,7 +15,7 @@ import { type CopyContext, copyPartition } from "./partition-copy.ts";
 
 /** Each holds up to about 30 MiB, or one object whose footer is lost. */
 const PARTITIONS_AT_ONCE_COUNT = 8;
-const LOST_MARKER = "a transaction's marker may be among the missing offsets";
+const LOST_MARKER = "a transaction's marker may be lost";
 
 export interface RestoreProgress {
   readonly partitionsDone: number;
@@ -112,6 +112,7 @@ export async function copyTopics(
       {
         topic,
         backup,
+        leaderEpoch: topic.sourceEpochs[partition],
         pieces: options.pieces.get(backup),
         earlierGaps: (topic.gaps ?? [])
           .filter((gap) => gap.partition === partition)

@@ -1,14 +1,15 @@
 /** Reads the pieces of one partition's backup, in order and checked. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { TopicPartition } from "../../../core/model/ids.ts";
+import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
-import type { Block } from "../../../core/tier/log-object.ts";
+import { inReads } from "../../../core/tier/log-object.ts";
 import type { Bucket } from "../bucket.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import type { Chunk, Piece } from "./core/pieces.ts";
 import { type Read, readAhead } from "./read-ahead.ts";
 import { SMALL_OBJECT_BYTES, StoredObject } from "./stored-object.ts";
 
-const READ_BYTES = 4 * 1024 * 1024;
 /** Once for footers and small objects, and once for the blocks of large ones. */
 const AHEAD_BYTES = 8 * 1024 * 1024;
 
@@ -42,6 +43,7 @@ async function readsOf(bucket: Bucket, at: TopicPartition, piece: Piece): Promis
       damage: chunk.damage,
       footer: footer instanceof OttlaError ? undefined : footer,
       isDecided,
+      uploadEpoch: piece.uploadEpoch,
     }));
   if (footer instanceof OttlaError) {
     const start = () => stored.salvage(damage ?? footer.message).then(wanted);
@@ -58,14 +60,15 @@ async function readsOf(bucket: Bucket, at: TopicPartition, piece: Piece): Promis
   }));
 }
 
-function* inReads(blocks: readonly Block[]): Generator<Block[]> {
-  let some: Block[] = [];
-  for (const block of blocks) {
-    if (some.length > 0 && block.position + block.sizeBytes - some[0]!.position > READ_BYTES) {
-      yield some;
-      some = [];
-    }
-    some.push(block);
-  }
-  if (some.length > 0) yield some;
+/** Where a read must begin to see the start of every transaction that is open at `offset`. */
+export async function transactionsStart(
+  bucket: Bucket,
+  at: TopicPartition,
+  pieces: readonly Piece[],
+  offset: Offset,
+): Promise<Offset> {
+  const { object, to = 0 } = pieces.findLast((piece) => piece.to <= offset) ?? {};
+  const footer = object && (await unlessDamaged(bucket.readFooter(at, object)));
+  const producers = footer?.producers ?? [];
+  return producers.reduce((first, one) => Math.min(first, one.transactionStart ?? first), to);
 }

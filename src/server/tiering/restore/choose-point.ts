@@ -8,6 +8,7 @@ import { timeOfPointId } from "../../../core/tier/keys.ts";
 import type { PointSummary } from "../../../core/tier/restore-point.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../bucket.ts";
+import { orDamage } from "../unless-damaged.ts";
 import {
   beforeSetbacks,
   beforeWipe,
@@ -18,7 +19,7 @@ import {
 } from "./core/inventory.ts";
 import { lackNotes, listed } from "./core/notes.ts";
 import { type Point, pointOf } from "./core/plan.ts";
-import { needsAllowMissing, orDamage } from "./damage.ts";
+import { needsAllowMissing } from "./damage.ts";
 import { PointHistory } from "./point-history.ts";
 import { readAhead } from "./read-ahead.ts";
 

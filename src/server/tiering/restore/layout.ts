@@ -1,12 +1,14 @@
 /** Finds the objects of one partition's backup, by its manifest or else by their names. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
 import { damagedObject, missingObject } from "../../../core/tier/document.ts";
 import { compareOrigins, originOf, partitionFolder } from "../../../core/tier/keys.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Bucket } from "../bucket.ts";
+import { orDamage } from "../unless-damaged.ts";
 import { cover, overlap, type Piece, type Range } from "./core/pieces.ts";
-import { needsAllowMissing, orDamage } from "./damage.ts";
+import { needsAllowMissing } from "./damage.ts";
 import { readAhead } from "./read-ahead.ts";
 import { SMALL_OBJECT_BYTES, StoredObject } from "./stored-object.ts";
 
@@ -47,6 +49,7 @@ export async function namedPieces(bucket: Bucket, backup: PartitionBackup): Prom
     // An object that a recovery took over may have been the tail of a point.
     ...cover(listed, objects, damage).map((piece) => ({
       isDecided: piece.object?.hasForeignProducers !== true,
+      uploadEpoch: piece.object && originOf(piece.object.name)?.leaderEpoch,
       ...piece,
     })),
     ...cover({ from: tailOffset, to: endOffset }, tail, damage),

@@ -1,7 +1,7 @@
 /** Fills one partition of the target. The log's end is the only state, so a copy resumes anywhere. */
 import { concatBytes, EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
@@ -20,7 +20,7 @@ import { BatchBuilder, visitRecords } from "../../../core/record/records.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
-import { readPieces } from "./backup-reader.ts";
+import { readPieces, transactionsStart } from "./backup-reader.ts";
 import { emptyBatches, moveRegistryMark, NO_PRODUCER, retireProducer } from "./core/batches.ts";
 import { GroupPositions, type RestoredTopic } from "./core/group-positions.ts";
 import { type Gap, LogMender } from "./core/log-mender.ts";
@@ -46,6 +46,8 @@ export interface CopyContext {
 export interface PartitionCopy {
   readonly topic: RestoredTopic;
   readonly backup: PartitionBackup;
+  /** The partition's leader epoch in the point. */
+  readonly leaderEpoch: LeaderEpoch | undefined;
   /** Set if they differ from those that the manifest names. */
   readonly pieces: readonly Piece[] | undefined;
   /** The gaps that the target has noted. */
@@ -74,8 +76,7 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   do {
     log = { isAppended: true, endOffset: log.endOffset };
     const from = log.endOffset;
-    // What goes into a gap depends on the transactions before it.
-    const first = context.allowsMissing ? 0 : from;
+    const first = isOffsets ? 0 : await firstNeeded(context, backup, from);
     if (!isOffsets) source = readLog(context, { ...copy, earlierGaps: [...earlierGaps] }, first);
     // Positions are written again from their beginning, because the last value of a key counts.
     const batches = positions
@@ -99,6 +100,16 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   return source.losses;
 }
 
+/** What goes into a gap, or stands for a lost marker, depends on the transactions before it. */
+async function firstNeeded(
+  { allowsMissing, bucket }: CopyContext,
+  backup: PartitionBackup,
+  from: Offset,
+): Promise<Offset> {
+  if (allowsMissing || from <= backup.startOffset) return 0;
+  return await transactionsStart(bucket, backup, await namedPieces(bucket, backup), from);
+}
+
 /** The target may have transactions open that only the lost batches would show. */
 function checkResumable(
   { backup, topic }: PartitionCopy,
@@ -118,7 +129,7 @@ type Batches = AsyncIterable<readonly Batch[]>;
 /** The backup's batches from the one that holds `first`. `losses` grows while they are read. */
 function readLog(
   { allowsMissing, bucket, checkRunning }: CopyContext,
-  { backup, earlierGaps, pieces, topic }: PartitionCopy,
+  { backup, earlierGaps, leaderEpoch, pieces, topic }: PartitionCopy,
   first: Offset,
 ): { readonly batches: Batches; readonly losses: Losses } {
   const from = Math.max(first, backup.startOffset);
@@ -129,6 +140,7 @@ function readLog(
     crc32c: bucket.crc32c,
     earlierGaps,
     isRegistry,
+    leaderEpoch,
   });
   const checked = (batches: Batch[], damage?: string): Batch[] => {
     checkRunning();

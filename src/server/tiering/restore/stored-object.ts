@@ -12,8 +12,8 @@ import {
 } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { Bucket } from "../bucket.ts";
+import { orDamage } from "../unless-damaged.ts";
 import { type Chunk, intactBatches } from "./core/pieces.ts";
-import { orDamage } from "./damage.ts";
 
 /** An object up to this size is fetched whole, with one request. */
 export const SMALL_OBJECT_BYTES: number = 1024 * 1024;

@@ -8,12 +8,16 @@ import {
   lastOffset,
 } from "../../../core/record/batch.ts";
 import { batchOf } from "../../../core/record/batch-compaction.ts";
-import { type Block, type Footer, LogObjectBuilder } from "../../../core/tier/log-object.ts";
+import {
+  type Block,
+  type Footer,
+  inReads,
+  LogObjectBuilder,
+} from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
-import { inReads } from "../backup/object-check.ts";
 import type { CopyResources } from "./log-copy.ts";
 
 const SCAN_BYTES = 128 * 1024;

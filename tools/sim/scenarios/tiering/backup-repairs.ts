@@ -211,7 +211,7 @@ const slowUploads = scenario(
     await tiered.send(Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at, "small"])));
     await backUp(script);
     await tiered.send({ key: LARGE });
-    for (let start = 1; start <= 10; start++) {
+    for (let start = 1; start <= 16; start++) {
       await tiered.deleteBefore(start);
       await script.wait(500);
     }

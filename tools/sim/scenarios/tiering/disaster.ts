@@ -35,6 +35,9 @@ export const TIERED = {
   "retention.ms": "-1",
 };
 export const METADATA = ["raft", "snapshots", "raft-mark"].map((name) => `${LOG_DIR}/${name}`);
+export const PARTITION_LOGS = ["logs", "journal", "broker", "marks"].map(
+  (name) => `${LOG_DIR}/${name}`,
+);
 export const WHOLE_DISK = [LOG_DIR];
 
 const WAIT_MS = 60_000;

@@ -4,7 +4,7 @@ import { Prng } from "../../../../src/core/base/prng.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
 import type { Scenario } from "../scenario.ts";
-import { Disaster, METADATA, TIERED, WHOLE_DISK } from "./disaster.ts";
+import { Disaster, METADATA, PARTITION_LOGS, TIERED, WHOLE_DISK } from "./disaster.ts";
 
 const TOPIC = "orders";
 
@@ -261,10 +261,32 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.world.runFor(61_000);
       await it.recover();
       await it.write(TOPIC, 1);
+      it.expect("the marker has offset 7 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 8);
       const notes = await it.expectRestorable(TOPIC);
       it.expect("a warning names the earlier point", notes.join().includes(id), true);
       await it.world.runFor(2_000);
       it.expect("it does not expire", it.keys(id).length, 2);
+    },
+  ),
+  disaster(
+    "marker-lost-while-the-store-is-down",
+    "a replica with an older log is elected and cannot write the lost commit marker: a restore still shows the transaction",
+    1,
+    async (it) => {
+      await it.configure(TOPIC, {
+        "local.retention.ms": "600000",
+        "unclean.leader.election.enable": "true",
+      });
+      await it.copyDisks();
+      await it.write(TOPIC, 3, "commit");
+      await it.until("only the marker is not uploaded", () => it.tieredEnd(TOPIC) === 7);
+      await it.rollBack(PARTITION_LOGS);
+      it.bucket.faults = { failPercent: 100 };
+      await it.start(1);
+      await it.write(TOPIC, 1);
+      it.expect("a record has the marker's offset", it.ledger.get(TOPIC)!.has(7), true);
+      it.bucket.heal();
+      await it.expectRestorable(TOPIC);
     },
   ),
   disaster(

@@ -21,6 +21,8 @@ export interface MenderOptions extends Range {
   /** The gaps of an interrupted run. The target may have them already, even if their objects are back. */
   readonly earlierGaps?: readonly Range[];
   readonly isRegistry?: boolean;
+  /** The partition's leader epoch in the point. */
+  readonly leaderEpoch?: LeaderEpoch | undefined;
 }
 
 export const EARLIER_GAP = "they were missing in an earlier run of this restore";
@@ -75,7 +77,13 @@ export class LogMender {
   }
 
   finish(): Batch[] {
-    return this.#fill(this.#options.to, undefined);
+    const { crc32c, leaderEpoch = 0, to } = this.#options;
+    const filled = this.#fill(to, undefined);
+    const end = Math.max(to, this.#end ?? to);
+    const commits = this.#transactions
+      .lostCommits(leaderEpoch)
+      .map((marker, at) => this.#place(buildMarker(marker, this.#timestamp, crc32c), end + at));
+    return [...filled, ...commits];
   }
 
   #fill(to: Offset, next: Footer | undefined): Batch[] {

@@ -1,8 +1,8 @@
 /**
- * Ends the transactions whose markers may be lost in a gap. Without a marker, the producer's next one
- * would decide them, and could commit aborted records.
+ * Ends the transactions whose markers may be lost, in a gap or when the log restarted at its tiered end.
+ * Without a marker, the producer's next one would decide them, and could commit aborted records.
  */
-import type { ProducerEpoch, ProducerId } from "../../../../core/model/ids.ts";
+import type { LeaderEpoch, ProducerEpoch, ProducerId } from "../../../../core/model/ids.ts";
 import {
   type Batch,
   isControl,
@@ -17,8 +17,8 @@ interface Open extends Range {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
   /** The footer that came with one of its batches. */
-  readonly witness: Pick<Chunk, "footer" | "isDecided">;
-  /** Set if a gap had no offset left for its marker. Later batches may be another transaction's. */
+  readonly witness: Pick<Chunk, "footer" | "isDecided" | "uploadEpoch">;
+  /** Set if no offset was left for its lost marker. Later batches may be another transaction's. */
   readonly unmarked?: "committed" | "unknown" | undefined;
 }
 
@@ -35,20 +35,24 @@ export class OpenTransactions {
   }
 
   /** Returns the marker that must replace the batch, if any. */
-  add(batch: Batch, { footer, isDecided = false }: Chunk): Marker | undefined {
+  add(batch: Batch, { footer, isDecided = false, uploadEpoch }: Chunk): Marker | undefined {
     const { header } = batch;
     if (!isTransactional(header)) return undefined;
     const { baseOffset, producerEpoch, producerId } = header;
     const old = this.#open.get(producerId);
+    const unmarked =
+      old && hasCommittedBefore(header.leaderEpoch, old) ? "committed" : old?.unmarked;
     if (!isControl(header)) {
       const witness =
-        old?.witness.isDecided && old.witness.footer ? old.witness : { footer, isDecided };
+        old?.witness.isDecided && old.witness.footer
+          ? old.witness
+          : { footer, isDecided, uploadEpoch };
       const range = { from: old?.from ?? baseOffset, to: lastOffset(header) + 1 };
       this.#open.set(producerId, {
         producerId,
         producerEpoch,
         witness,
-        unmarked: old?.unmarked,
+        unmarked,
         ...range,
       });
       return undefined;
@@ -59,11 +63,22 @@ export class OpenTransactions {
     if (old === undefined) return undefined;
     // A log that restarted at its tiered end may lack an abort marker, and this one is a later transaction's.
     const isAborted = marker.committed && abortOf(old, old.witness.footer) !== undefined;
-    const isRight =
-      old.unmarked === undefined || (old.unmarked === "committed" && marker.committed);
+    const isRight = unmarked === undefined || (unmarked === "committed" && marker.committed);
     if (isRight && !isAborted) return undefined;
     this.#hidden.push({ from: old.from, to: old.to });
     return { ...marker, committed: false };
+  }
+
+  /** The commit markers that the log lacks at its end. `leaderEpoch` is that of the backup's cut. */
+  lostCommits(leaderEpoch: LeaderEpoch): Marker[] {
+    return [...this.#open.values()]
+      .filter((open) => hasCommittedBefore(leaderEpoch, open))
+      .map(({ producerId, producerEpoch }) => ({
+        producerId,
+        producerEpoch,
+        committed: true,
+        coordinatorEpoch: 0,
+      }));
   }
 
   /** The markers for the gap, at most one per offset. `next` is the footer of the batch after it. */
@@ -84,6 +99,13 @@ export class OpenTransactions {
       return { producerId, producerEpoch, committed: outcome === "committed", coordinatorEpoch: 0 };
     });
   }
+}
+
+/** An earlier leader uploaded it as committed, so its marker belongs before all of `leaderEpoch`. */
+function hasCommittedBefore(leaderEpoch: LeaderEpoch, open: Open): boolean {
+  const { footer, uploadEpoch = leaderEpoch } = open.witness;
+  if (footer === undefined || open.unmarked !== undefined) return false;
+  return uploadEpoch < leaderEpoch && abortOf(open, footer) === undefined;
 }
 
 /** Undefined if the transaction is known to continue after the gap. */

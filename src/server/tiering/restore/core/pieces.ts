@@ -1,5 +1,5 @@
 /** Which object supplies which offsets of a partition, and what is left of a damaged one. */
-import type { Offset } from "../../../../core/model/ids.ts";
+import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import {
   type Batch,
   hasValidCrc,
@@ -21,12 +21,14 @@ export interface Piece extends Range {
   readonly object?: ObjectEntry | undefined;
   /** A manifest lists the object, so all its transactions had ended when its footer was written. */
   readonly isDecided?: boolean;
+  /** If a manifest lists the object, the epoch of the leader that uploaded it. */
+  readonly uploadEpoch?: LeaderEpoch | undefined;
   /** What is known to be wrong before the object is read. */
   readonly damage?: string | undefined;
 }
 
 /** The result of one read. */
-export interface Chunk extends Pick<Piece, "isDecided"> {
+export interface Chunk extends Pick<Piece, "isDecided" | "uploadEpoch"> {
   readonly batches: readonly Batch[];
   readonly footer?: Footer | undefined;
   /** If set, batches may be missing, and no checksum covers the leader epochs of the others. */

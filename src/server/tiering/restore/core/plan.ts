@@ -1,4 +1,5 @@
 /** What a restore creates from a point: its topics, and the settings that follow their records. */
+
 import { utf8 } from "../../../../core/base/bytes.ts";
 import { recordsToImage } from "../../../../core/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../../core/metadata/image.ts";
@@ -10,7 +11,7 @@ import type {
   RestoredSettings,
   RestoreTopic,
 } from "../../../../core/metadata/restores.ts";
-import type { TopicId } from "../../../../core/model/ids.ts";
+import type { LeaderEpoch, TopicId } from "../../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { AclBinding } from "../../../../core/security/acl/binding.ts";
 import type { PartitionBackup, PointContents } from "../../../../core/tier/restore-point.ts";
@@ -39,6 +40,8 @@ export interface Point {
 
 export interface PlannedTopic extends RestoreTopic {
   readonly sourceId: TopicId;
+  /** By partition. */
+  readonly sourceEpochs: readonly LeaderEpoch[];
   readonly backups: readonly (PartitionBackup | undefined)[];
   readonly sizeBytes: number;
 }
@@ -69,6 +72,7 @@ export function planTopic({ image, backups }: Point, topic: TopicImage): Planned
       highest(topic.partitions.map(({ leaderEpoch }) => leaderEpoch)) + LEADER_EPOCH_STEP,
     configs: Object.fromEntries([...(overrides ?? [])].filter(isKept)),
     sourceId: topic.id,
+    sourceEpochs: topic.partitions.map(({ leaderEpoch }) => leaderEpoch),
     backups: own,
     sizeBytes: own.reduce((sum, backup) => sum + (backup?.sizeBytes ?? 0), 0),
   };

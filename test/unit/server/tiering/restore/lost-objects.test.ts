@@ -18,7 +18,10 @@ import { ProducerStates } from "../../../../../src/core/replica/producer-states.
 import { objectName } from "../../../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../../../src/core/tier/log-object.ts";
 import { type ObjectEntry, spanOfPage } from "../../../../../src/core/tier/manifest.ts";
-import { readPieces } from "../../../../../src/server/tiering/restore/backup-reader.ts";
+import {
+  readPieces,
+  transactionsStart,
+} from "../../../../../src/server/tiering/restore/backup-reader.ts";
 import { knownGaps } from "../../../../../src/server/tiering/restore/check-partition.ts";
 import { LogMender } from "../../../../../src/server/tiering/restore/core/log-mender.ts";
 import { checkLayout } from "../../../../../src/server/tiering/restore/layout.ts";
@@ -100,6 +103,8 @@ async function stored(log: readonly Batch[], tailOffset = log.length) {
     return { batches, mender, known: await knownGaps(bucket, backup, pieces) };
   };
   return {
+    backup,
+    bucket,
     keys,
     objects,
     reads,
@@ -249,4 +254,47 @@ test("a later commit does not show aborted records whose marker the source has l
   mender.add({ batches: [first], footer, isDecided: true });
   expect(readMarker(mender.add({ batches: later }).at(-1))?.committed).toBe(false);
   expect(mender.hidden).toEqual([{ from: 0, to: 2 }]);
+});
+
+describe("a commit marker that was lost at the tiered end", () => {
+  const data = (producerId = -1) => record(utf8("v"), producerId);
+  const end = (committed: boolean) =>
+    buildMarker({ producerId: 7, producerEpoch: 0, committed, coordinatorEpoch: 0 }, 1, crc32c);
+
+  async function restored(tail: Batch[], leaderEpoch: number, resumedAt = 0) {
+    const head = [data(), data(), data(), data(7)];
+    const { backup, bucket } = await stored(
+      [...head, data(), data(), data(), data()].map((batch, baseOffset) =>
+        placeBatch(batch, { baseOffset, leaderEpoch: 1 }),
+      ),
+    );
+    const { pieces } = await checkLayout(bucket, backup, false);
+    const from = await transactionsStart(bucket, backup, pieces, resumedAt);
+    const rest = await checkLayout(bucket, { ...backup, startOffset: from }, false);
+    const mender = new LogMender({ from, to: 8 + tail.length, crc32c, leaderEpoch });
+    for await (const chunk of readPieces(bucket, backup, rest.pieces)) mender.add(chunk);
+    mender.add({
+      batches: tail.map((batch, at) => placeBatch(batch, { baseOffset: 8 + at, leaderEpoch })),
+    });
+    const added = mender
+      .finish()
+      .map((batch) => [batch.header.baseOffset, readMarker(batch).committed]);
+    return { added, listed: mender.hidden.map((range) => range.from) };
+  }
+
+  test.each([0, 5, 8])("is appended by a restore that resumes at %i", async (offset) => {
+    expect(await restored([data()], 2, offset)).toEqual({ added: [[9, true]], listed: [] });
+  });
+
+  test("is not invented for a transaction that may have committed after the cut", async () => {
+    expect(await restored([], 1)).toEqual({ added: [], listed: [] });
+  });
+
+  test.each([
+    ["commits", [data(7), end(true)], []],
+    ["aborts", [data(7), end(false)], [3]],
+    ["is open", [data(7)], [3]],
+  ])("hides nothing silently if the producer's next transaction %s", async (_, tail, listed) => {
+    expect(await restored(tail, 2)).toEqual({ added: [], listed });
+  });
 });

@@ -71,8 +71,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "tiered-retention-ignores-a-backup",
-    file: "src/server/tiering/upload/partition-uploader.ts",
-    find: "runningBackupOf(watch.image(), this.leader.name.topic)",
+    file: "src/server/tiering/upload/round-writer.ts",
+    find: "runningBackupOf(watch.image(), this.#leader.name.topic)",
     replace: "undefined",
     scenario: "backup-delays-deletions",
     seeds,
@@ -87,10 +87,10 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retention-resumes-between-attempts",
-    file: "src/server/tiering/upload/partition-uploader.ts",
-    find: "runningBackupOf(watch.image(), this.leader.name.topic)",
+    file: "src/server/tiering/upload/round-writer.ts",
+    find: "runningBackupOf(watch.image(), this.#leader.name.topic)",
     replace:
-      "this.#local.asPinned(kept) === kept ? undefined : runningBackupOf(watch.image(), this.leader.name.topic)",
+      "this.#local.asPinned(kept) === kept ? undefined : runningBackupOf(watch.image(), this.#leader.name.topic)",
     scenario: "backup-holds-retention-to-its-end",
     seeds,
   },

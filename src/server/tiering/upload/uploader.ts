@@ -27,7 +27,8 @@ import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import type { Rejoiner } from "../rejoin/rejoiner.ts";
 import { CommitBatcher } from "./commit-batcher.ts";
-import { PartitionUploader, type UploadResources } from "./partition-uploader.ts";
+import { PartitionUploader } from "./partition-uploader.ts";
+import type { UploadResources } from "./round-writer.ts";
 import { StoreTurns } from "./store-turns.ts";
 import { UploadPace } from "./upload-pace.ts";
 

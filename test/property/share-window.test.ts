@@ -7,11 +7,14 @@ import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
 
 interface Model {
   count: number;
+  isSuspect?: boolean;
+  isStarted?: boolean;
   lock?: { owner: string; deadlineMs: number } | undefined;
   outcome?: "accepted" | "dying" | "dead";
 }
 
-const OWNERS = ["a", "b", "c"];
+const WORKER = "c";
+const OWNERS = ["a", "b", WORKER];
 const END = 160;
 
 function run(seed: number): number {
@@ -42,8 +45,20 @@ function run(seed: number): number {
   const recordAt = (offset: number) => records.get(offset) as Model;
   const release = (record: Model): void => {
     record.lock = undefined;
+    record.isSuspect = false;
     if (record.count >= settings.deliveryCountLimit) record.outcome = "dying";
   };
+  const lose = (record: Model): void => {
+    const isSpared = !record.isSuspect && record.count === settings.deliveryCountLimit;
+    if (!record.isStarted || isSpared) record.count--;
+    const isSuspect = record.isSuspect === true || record.isStarted === true;
+    release(record);
+    record.isSuspect = isSuspect;
+  };
+  const lockOf = (owner: string) => ({
+    owner,
+    deadlineMs: nowMs + (owner === WORKER ? 1_334 : 1_000),
+  });
   let window = windowOver(log(), settings);
   let nowMs = 0;
   let logStart = 0;
@@ -53,7 +68,12 @@ function run(seed: number): number {
     const maxRecords = random.between(1, 20);
     const isRecordLimitStrict = random.chance(1, 2);
     window.removeBelow(logStart);
-    const options = { maxRecords, isRecordLimitStrict, maxBytes: random.between(1, 600) };
+    const options = {
+      isWorker: owner === WORKER,
+      maxRecords,
+      isRecordLimitStrict,
+      maxBytes: random.between(1, 600),
+    };
     const { acquired, batches } = acquireFrom(window, log(), owner, options, nowMs);
     const offsets = acquired.flatMap((one) => offsetsOf(one.firstOffset, one.lastOffset));
     check(!isRecordLimitStrict || offsets.length <= maxRecords, "more than maxRecords");
@@ -69,8 +89,12 @@ function run(seed: number): number {
           "not sent",
         );
         check(++record.count === deliveryCount, `the delivery count of ${offset}`);
-        check(deliveryCount < settings.deliveryCountLimit || offsets.length === 1, "not alone");
-        record.lock = { owner, deadlineMs: nowMs + 1_000 };
+        check(
+          !record.isSuspect || deliveryCount < settings.deliveryCountLimit || offsets.length === 1,
+          "not alone",
+        );
+        record.lock = lockOf(owner);
+        record.isStarted = owner !== WORKER;
         deliveries++;
       }
     }
@@ -83,7 +107,8 @@ function run(seed: number): number {
     if (notHeld !== undefined) return;
     for (const [index, type] of types.entries()) {
       const record = recordAt(first + index);
-      record.lock = type === ACKNOWLEDGE.renew ? { owner, deadlineMs: nowMs + 1_000 } : undefined;
+      if (type === ACKNOWLEDGE.start) record.isStarted = true;
+      else record.lock = type === ACKNOWLEDGE.renew ? lockOf(owner) : undefined;
       if (type === ACKNOWLEDGE.accept) record.outcome = "accepted";
       if (type === ACKNOWLEDGE.reject) record.outcome = "dying";
       if (type === ACKNOWLEDGE.release) release(record);
@@ -106,25 +131,26 @@ function run(seed: number): number {
     if (choice < 35) acquire(owner);
     else if (choice < 70) {
       const [first = 0, record] = locked()[random.below(locked().length + 1)] ?? [];
-      const types = offsetsOf(0, random.below(4)).map(() => random.between(1, 4));
+      const types = offsetsOf(0, random.below(4)).map(() => random.between(1, 5));
       acknowledge(random.chance(1, 8) ? owner : (record?.lock?.owner ?? owner), first, types);
     } else if (choice < 80) {
       nowMs += random.below(700);
       window.expire(nowMs);
-      for (const [, record] of locked())
-        if ((record.lock?.deadlineMs ?? 0) <= nowMs) release(record);
+      for (const [, record] of locked()) if ((record.lock?.deadlineMs ?? 0) <= nowMs) lose(record);
     } else if (choice < 85) {
       window.releaseAll(owner);
-      for (const [, record] of locked()) if (record.lock?.owner === owner) release(record);
+      for (const [, record] of locked()) if (record.lock?.owner === owner) lose(record);
     } else if (choice < 92) writeLetters();
     else if (choice < 95) removed.add(random.below(END));
     else if (choice < 97) {
       logStart += random.below(6);
       for (let offset = 0; offset < logStart; offset++) removed.add(offset);
     } else {
-      window = windowOver(log(), settings, window.stored());
-      for (const [, record] of locked())
-        Object.assign(record, { lock: undefined, count: record.count - 1 });
+      window = windowOver(log(), settings, window.stored(true), { monotonicMs: nowMs, wallMs: 0 });
+      for (const [, record] of locked()) {
+        if (record.lock?.owner === WORKER) record.lock = lockOf(WORKER);
+        else Object.assign(record, { lock: undefined, count: record.count - 1 });
+      }
       continue;
     }
     const stored = window.stored();

@@ -10,6 +10,7 @@ import {
 
 export const WINDOW_SETTINGS: WindowSettings = {
   lockDurationMs: 1_000,
+  isRenewalEnabled: true,
   deliveryCountLimit: 5,
   maxRecordLocks: 100,
   retryBackoffMs: 0,
@@ -53,7 +54,8 @@ export function acquireFrom(
     maxBytes: Infinity,
     isRecordLimitStrict: true,
     deliveryCountLimit: window.settings.deliveryCountLimit,
-    holdsLastDelivery: () => window.holdsLastDelivery(owner),
+    isWorker: false,
+    takesIsolated: () => !window.holdsIsolated(owner),
     ...options,
   });
   const taken: Acquisition<LogBatch> = { batches: [], acquired: [] };

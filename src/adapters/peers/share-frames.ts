@@ -22,7 +22,12 @@ const STATES: readonly StoredDeliveryState[] = [
 export function encodeSharesUp(up: SharesUp): Buffer {
   const calls = up.calls.map(({ call, id }) => {
     if ("batch" in call) return { id, ...call };
-    return { ...call, id, state: "state" in call ? toWire(call.state) : null };
+    return {
+      ...call,
+      id,
+      awaitsHandover: call.awaitsHandover ?? null,
+      state: "state" in call ? toWire(call.state) : null,
+    };
   });
   return encodeMessage(v1.SharesUp, new v1.SharesUp({ calls }));
 }
@@ -77,26 +82,43 @@ function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
     leaderEpoch: call.leaderEpoch ?? 0,
     sequence: call.sequence ?? 0,
   };
-  if (!call.state) return request;
+  if (!call.state) return call.awaitsHandover ? { awaitsHandover: true, ...request } : request;
   return { ...request, stateEpoch: call.stateEpoch ?? 0, state: fromWire(call.state) };
 }
 
-function toWire({ ranges, startOffset }: SharePartitionState): WireState {
+function toWire({
+  lockingBrokerEpoch,
+  ranges,
+  receipts = [],
+  startOffset,
+}: SharePartitionState): WireState {
   return {
     startOffset,
-    ranges: ranges.map(({ delay, deliveryCount, firstOffset, lastOffset, reason, state }) => ({
-      firstOffset,
-      lastOffset,
-      deliveryCount,
-      state: STATES.indexOf(state),
-      reason: reason ?? null,
-      dueAtMs: delay?.dueAtMs ?? null,
-      delayMs: delay?.lengthMs ?? null,
-    })),
+    lockingBrokerEpoch: lockingBrokerEpoch ?? null,
+    receipts: [...receipts],
+    ranges: ranges.map(
+      ({ delay, deliveryCount, firstOffset, lastOffset, lock, reason, state, suspicion }) => ({
+        firstOffset,
+        lastOffset,
+        deliveryCount,
+        state: STATES.indexOf(state),
+        reason: reason ?? null,
+        dueAtMs: delay?.dueAtMs ?? null,
+        delayMs: delay?.lengthMs ?? null,
+        suspicion: suspicion ?? null,
+        owner: lock?.owner ?? null,
+        started: lock?.isStarted ?? null,
+      }),
+    ),
   };
 }
 
-function fromWire({ ranges, startOffset }: WireState): SharePartitionState {
+function fromWire({
+  lockingBrokerEpoch,
+  ranges,
+  receipts,
+  startOffset,
+}: WireState): SharePartitionState {
   return {
     startOffset: startOffset ?? 0,
     ranges: (ranges ?? []).map((range) => {
@@ -113,7 +135,11 @@ function fromWire({ ranges, startOffset }: WireState): SharePartitionState {
         ...(range.dueAtMs
           ? { delay: { dueAtMs: range.dueAtMs, lengthMs: range.delayMs ?? 0 } }
           : {}),
+        ...(range.suspicion ? { suspicion: range.suspicion } : {}),
+        ...(range.owner ? { lock: { owner: range.owner, isStarted: range.started === true } } : {}),
       };
     }),
+    ...(typeof lockingBrokerEpoch === "number" ? { lockingBrokerEpoch } : {}),
+    ...(receipts?.length ? { receipts } : {}),
   };
 }

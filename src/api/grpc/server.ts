@@ -11,6 +11,7 @@ import { type Acceptor, closeServer, listenOn } from "../../adapters/grpc/listen
 import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
 import { RequestMemory, readOneAhead } from "../../adapters/grpc/request-memory.ts";
 import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import { configNumber } from "../../config/values.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -52,6 +53,9 @@ const BACKPRESSURE_CHECK_MS = 2_000;
 /** The reason of an abort. Without one, each would make an exception of its own. */
 const CANCELLED = new OttlaError("ABORTED", "the client's call has ended");
 
+/** How long a client that is not blocked may take to answer a ping. */
+const PING_MS = 10_000;
+
 const SERVER_OPTIONS = {
   "grpc.max_receive_message_length": LIMITS.grpcMessageBytes,
   "grpc.max_send_message_length": ANSWER_BYTES,
@@ -59,7 +63,6 @@ const SERVER_OPTIONS = {
   "grpc.max_connection_idle_ms": LIMITS.connectionIdleMs,
   // A client that vanished without closing leaves its streams behind.
   "grpc.keepalive_time_ms": 30_000,
-  "grpc.keepalive_timeout_ms": 10_000,
   "grpc-node.flow_control_window": 4 * 1024 * 1024,
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
@@ -69,13 +72,24 @@ export interface GrpcServerOptions {
   readonly ports: Ports;
   /** Its clients are sent to the other brokers' listeners of the same name. */
   readonly listener: Omit<Listener, "protocol">;
-  readonly config: Pick<BrokerConfig, "requestTimeoutMs" | "fetchMaxBytes">;
+  readonly config: Pick<BrokerConfig, "requestTimeoutMs" | "fetchMaxBytes"> &
+    Partial<Pick<BrokerConfig, "properties">>;
   /** Set for a listener with TLS. */
   readonly tls?: Acceptor | undefined;
   /** Needed for a listener with TLS or a login. */
   readonly authenticator?: Authenticator | undefined;
   /** Without it, the service Records is not served. */
   readonly gateway?: { load(): Promise<Gateway> };
+}
+
+/** A worker answers no ping while its event loop is blocked, and its locks end with its connection. */
+export function keepaliveTimeoutMs({
+  properties = new Map(),
+}: GrpcServerOptions["config"]): number {
+  const longestLockMs = configNumber("broker", "group.share.max.record.lock.duration.ms", {
+    properties,
+  });
+  return longestLockMs + PING_MS;
 }
 
 export interface GrpcServer {
@@ -135,6 +149,7 @@ class GrpcServices {
     this.#responses = new UnreadResponses(ports, memory);
     this.server = new Server({
       ...SERVER_OPTIONS,
+      "grpc.keepalive_timeout_ms": keepaliveTimeoutMs(config),
       interceptors: [
         this.#requestMemory.interceptor,
         limitCalls(GRPC_LIMITS.callsCount, ports.logger),
@@ -152,7 +167,7 @@ class GrpcServices {
       serveGroups({ broker, ports, stream }),
     );
     this.#bidi("Queues/ShareSession", v1.ShareRequest, (stream, broker) =>
-      serveShare({ broker, ports, stream, memory }),
+      serveShare({ broker, stream, memory }),
     );
     for (const [service, methods] of Object.entries({
       Admin: ADMIN_METHODS,

@@ -9,7 +9,7 @@ export interface SharePartitionId extends TopicPartition {
   readonly groupId: string;
 }
 
-/** Locks are not stored. An `archiving` record waits for its dead letter to be written. */
+/** A locked record is `available`. An `archiving` record waits for its dead letter to be written. */
 export type StoredDeliveryState = "available" | "acknowledged" | "archiving" | "archived";
 
 export interface RetryDelay {
@@ -17,6 +17,14 @@ export interface RetryDelay {
   readonly dueAtMs: number;
   /** A later leader waits at most this long, however far its clock is behind. */
   readonly lengthMs: number;
+}
+
+/** A record's part in the deaths of members, which are lost sessions and expired locks. */
+export const SUSPICION = { none: 0, held: 1, ran: 2, ranTwice: 3 } as const;
+
+export interface StoredLock {
+  readonly owner: string;
+  readonly isStarted: boolean;
 }
 
 export interface StoredRange {
@@ -30,6 +38,10 @@ export interface StoredRange {
   readonly reason?: string | undefined;
   /** Only with `available`: the wait before a retry. From `metadata.version` 10. */
   readonly delay?: RetryDelay | undefined;
+  /** Only with `available`: a value of `SUSPICION`. From `metadata.version` 11. */
+  readonly suspicion?: number | undefined;
+  /** Only with `available`: a worker's lock. From `metadata.version` 11. */
+  readonly lock?: StoredLock | undefined;
 }
 
 export interface SharePartitionState {
@@ -37,6 +49,13 @@ export interface SharePartitionState {
   readonly startOffset: Offset;
   /** Sorted, disjoint, and at or above `startOffset`. Any other offset has not been delivered. */
   readonly ranges: readonly StoredRange[];
+  /**
+   * The epoch of a broker that may have given out locks that are not stored yet. Its last write as
+   * the leader, the handover, leaves this out. From `metadata.version` 11.
+   */
+  readonly lockingBrokerEpoch?: number | undefined;
+  /** Of the latest acknowledgements, oldest first. From `metadata.version` 11. */
+  readonly receipts?: readonly number[] | undefined;
 }
 
 /** The coordinator refuses a request whose (leaderEpoch, sequence) is below the stored pair. */
@@ -44,6 +63,8 @@ export interface ShareStateRequest extends SharePartitionId {
   readonly leaderEpoch: LeaderEpoch;
   /** Rises with each request of a leader, so that a delayed write cannot undo a later one. */
   readonly sequence: number;
+  /** A read that finds a `lockingBrokerEpoch` fences no leader, and must be repeated. */
+  readonly awaitsHandover?: boolean | undefined;
 }
 
 export interface ShareStateWrite extends ShareStateRequest {

@@ -1,52 +1,58 @@
-/** Cuts an uncompressed batch down to a range of offsets. */
-import { Reader } from "../base/varint.ts";
+/** Cuts a batch down to some of its records. */
+import { concatBytes, writeInt32 } from "../base/bytes.ts";
 import type { Offset } from "../model/ids.ts";
-import {
-  BATCH_HEADER_BYTES,
-  type Batch,
-  compressionOf,
-  hasValidCrc,
-  lastOffset,
-  recordsSection,
-  withRecordsSection,
-} from "./batch.ts";
+import { BATCH_HEADER_BYTES, type Batch, withRecordsSection } from "./batch.ts";
 
 const RECORDS_COUNT_AT = BATCH_HEADER_BYTES - 4;
 
+/** Where the records of a batch are in its uncompressed section. */
+export interface RecordIndex {
+  readonly section: Uint8Array;
+  /** Each record's offset minus the batch's base offset. */
+  readonly deltas: Int32Array;
+  /** Each record's position, and then the section's length. */
+  readonly starts: Int32Array;
+}
+
+export interface OffsetRange {
+  readonly firstOffset: Offset;
+  /** Inclusive. */
+  readonly lastOffset: Offset;
+}
+
 /**
- * Returns the records from `first` to `last` under the batch's own header, as compaction would. A
- * compressed or damaged batch is returned whole, so that a new CRC never hides the damage.
+ * Returns the records of the ascending `ranges`, uncompressed and under the batch's own header, as
+ * compaction would. Returns the batch itself if that is no larger.
  */
 export function sliceBatch(
   batch: Batch,
-  { first, last }: { readonly first: Offset; readonly last: Offset },
+  { deltas, section, starts }: RecordIndex,
+  ranges: readonly OffsetRange[],
   crc32c: (bytes: Uint8Array) => number,
 ): Batch {
   const { header } = batch;
-  if (first <= header.baseOffset && last >= lastOffset(header)) return batch;
-  if (compressionOf(header) !== "none" || !hasValidCrc(batch, crc32c)) return batch;
-  const section = recordsSection(batch);
-  const reader = new Reader(section);
-  let [from, to, count] = [0, 0, 0];
-  try {
-    while (reader.remaining > 0) {
-      const size = reader.varint();
-      const end = reader.position + size;
-      reader.byte();
-      reader.varlong();
-      const offset = header.baseOffset + reader.varint();
-      if (offset > last) break;
-      if (end < reader.position || end > section.length) return batch;
-      reader.position = end;
-      to = end;
-      if (offset < first) from = end;
-      else count++;
-    }
-  } catch (error) {
-    if (error instanceof RangeError) return batch;
-    throw error;
+  let count = 0;
+  const parts = ranges.map(({ firstOffset, lastOffset }) => {
+    const from = countBelow(deltas, firstOffset - header.baseOffset);
+    const to = countBelow(deltas, lastOffset + 1 - header.baseOffset);
+    count += to - from;
+    return section.subarray(starts[from], starts[to]);
+  });
+  const sizeBytes = parts.reduce((sum, { length }) => sum + length, BATCH_HEADER_BYTES);
+  if (sizeBytes >= header.sizeBytes) return batch;
+  const bytes = new Uint8Array(batch.bytes.subarray(0, BATCH_HEADER_BYTES));
+  writeInt32(bytes, RECORDS_COUNT_AT, count);
+  const records = parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
+  return withRecordsSection({ header, bytes }, "none", records, crc32c);
+}
+
+function countBelow(sorted: Int32Array, value: number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as number) < value) low = middle + 1;
+    else high = middle;
   }
-  const bytes = Uint8Array.from(batch.bytes.subarray(0, BATCH_HEADER_BYTES));
-  new DataView(bytes.buffer).setInt32(RECORDS_COUNT_AT, count);
-  return withRecordsSection({ header, bytes }, "none", section.subarray(from, to), crc32c);
+  return low;
 }

@@ -1,8 +1,15 @@
 /** What a member says about the records that it holds, and what it is told when it acquires them. */
 import type { Offset } from "../model/ids.ts";
 
-/** Kafka's numbers. `gap` says that the offset holds no record. */
-export const ACKNOWLEDGE = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
+/** Kafka's numbers, and a worker's `start`. `gap` says that the offset holds no record. */
+export const ACKNOWLEDGE = {
+  gap: 0,
+  accept: 1,
+  release: 2,
+  reject: 3,
+  renew: 4,
+  start: 5,
+} as const;
 
 export interface AcknowledgementBatch {
   readonly firstOffset: Offset;
@@ -14,7 +21,7 @@ export interface AcknowledgementBatch {
   readonly reason?: string | undefined;
   /** How long released records are withheld. Default: the group's backoff. */
   readonly delayMs?: number | undefined;
-  /** The delivery of released records does not count, as when their member shuts down. */
+  /** The delivery of released records does not count, as when they are postponed. */
   readonly isUncounted?: boolean | undefined;
 }
 
@@ -24,12 +31,16 @@ export interface AcquiredRange {
   readonly lastOffset: Offset;
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  /** For a worker: a member died while it held the records. */
+  readonly suspect?: boolean;
+  /** For a worker: the record should run apart from others. */
+  readonly isolated?: boolean;
 }
 
-/** Why the batches of one partition are an invalid request, or undefined. */
+/** Why the batches of one partition are an invalid request, or undefined. `highest` is a type. */
 export function acknowledgementsProblem(
   batches: readonly AcknowledgementBatch[],
-  mayRenew: boolean,
+  highest: number,
 ): string | undefined {
   let previous = -1;
   for (const { firstOffset, lastOffset, types } of batches) {
@@ -42,7 +53,6 @@ export function acknowledgementsProblem(
     if (types.length !== 1 && types.length !== count) {
       return `${name} has ${types.length} types; expected 1 or ${count}`;
     }
-    const highest = mayRenew ? ACKNOWLEDGE.renew : ACKNOWLEDGE.reject;
     for (let at = 0; at < types.length; at++) {
       const type = types[at] as number;
       if (type < 0 || type > highest) return `${name} has type ${type}; expected 0 to ${highest}`;

@@ -1,4 +1,5 @@
 /** What one fetch may still acquire, across all of its partitions. */
+import { companyLimit, type History } from "./suspects.ts";
 
 export interface ClaimOptions {
   /** The member that gets the locks. */
@@ -10,25 +11,19 @@ export interface ClaimOptions {
   /** An acquired range of this size ends with its batch. Default: no limit. */
   readonly batchSize?: number | undefined;
   readonly deliveryCountLimit: number;
-  /** Whether the member holds a record on its last delivery, in any partition. */
-  readonly holdsLastDelivery: () => boolean;
+  /** See `ShareAcknowledgeRequest.isWorker`. */
+  readonly isWorker: boolean;
+  /** False while the member holds an isolated record, in any partition. */
+  readonly takesIsolated: () => boolean;
 }
 
-/** Each attempt of a suspect record comes with this many times fewer records than the one before. */
-const NARROWING = 8;
-
-/**
- * A record that has used half of its deliveries is a suspect: it may be what kills its consumers.
- * Suspects are delivered apart from other records, in ever smaller numbers. The last delivery is of
- * one record, so that a poisonous record cannot use up the last delivery of its neighbours.
- */
+/** A claim holds only records with the same `companyLimit`. */
 export class Claim {
   readonly options: ClaimOptions;
   #recordsCount = 0;
   #bytesCount = 0;
-  /** Set if the claim began with suspects: their delivery count, and how many it may take. */
-  #suspects: { readonly deliveryCount: number; readonly limit: number } | undefined;
-  #holdsLastDelivery: boolean | undefined;
+  #companyLimit = Infinity;
+  #takesIsolated: boolean | undefined;
   #isOutOfBytes = false;
 
   constructor(options: ClaimOptions) {
@@ -39,36 +34,26 @@ export class Claim {
     return this.#recordsCount === 0;
   }
 
-  get bytesCount(): number {
-    return this.#bytesCount;
-  }
-
   get isFull(): boolean {
-    const limit = Math.min(this.options.maxRecords, this.#suspects?.limit ?? Infinity);
+    const limit = Math.min(this.options.maxRecords, this.#companyLimit);
     return this.#isOutOfBytes || this.#recordsCount >= limit;
   }
 
-  /** How many more records it may take that have been delivered `deliveryCount` times. */
-  allowance(deliveryCount: number): number {
-    const { deliveryCountLimit, isRecordLimitStrict, maxRecords } = this.options;
-    const left = maxRecords - this.#recordsCount;
-    if (this.#suspects !== undefined) {
-      if (deliveryCount !== this.#suspects.deliveryCount) return 0;
-      return Math.min(left, this.#suspects.limit - this.#recordsCount);
+  /** How many more records with this history it may take. */
+  allowance(history: History): number {
+    const { isRecordLimitStrict, maxRecords } = this.options;
+    const limit = this.#limitOf(history);
+    if (!this.isEmpty && limit !== this.#companyLimit) return 0;
+    if (limit === Infinity && !isRecordLimitStrict) return Infinity;
+    if (limit === 1) {
+      this.#takesIsolated ??= this.options.takesIsolated();
+      if (!this.#takesIsolated) return 0;
     }
-    if (!this.#isSuspect(deliveryCount)) return isRecordLimitStrict ? left : Infinity;
-    if (!this.isEmpty) return 0;
-    if (deliveryCount >= deliveryCountLimit - 1) {
-      this.#holdsLastDelivery ??= this.options.holdsLastDelivery();
-      if (this.#holdsLastDelivery) return 0;
-    }
-    return Math.min(left, this.#suspectsLimit(deliveryCount));
+    return Math.min(maxRecords, limit) - this.#recordsCount;
   }
 
-  addRecords(count: number, deliveryCount: number): void {
-    if (this.isEmpty && this.#isSuspect(deliveryCount)) {
-      this.#suspects = { deliveryCount, limit: this.#suspectsLimit(deliveryCount) };
-    }
+  addRecords(count: number, history: History): void {
+    this.#companyLimit = this.#limitOf(history);
     this.#recordsCount += count;
   }
 
@@ -82,11 +67,7 @@ export class Claim {
     this.#bytesCount += sizeBytes;
   }
 
-  #isSuspect(deliveryCount: number): boolean {
-    return deliveryCount >= Math.ceil(this.options.deliveryCountLimit / 2);
-  }
-
-  #suspectsLimit(deliveryCount: number): number {
-    return NARROWING ** Math.max(0, this.options.deliveryCountLimit - 1 - deliveryCount);
+  #limitOf(history: History): number {
+    return companyLimit(history, this.options.deliveryCountLimit, this.options.isWorker);
   }
 }

@@ -9,8 +9,12 @@ export interface Range {
   state: StoredDeliveryState | "acquired" | "delayed";
   /** Includes the current delivery of an acquired range. */
   deliveryCount: number;
-  /** Of an acquired range. */
+  /** A value of `SUSPICION`. */
+  suspicion: number;
+  /** Of an acquired range. Only a worker's lock can be unstarted. */
   owner: string;
+  isWorker: boolean;
+  isStarted: boolean;
   /** When the lock or the delay ends, on the clock of the locks. */
   deadlineMs: number;
   /** Of a delayed range. */
@@ -26,7 +30,10 @@ export function newRange(first: Offset, last: Offset, state: Range["state"]): Ra
     last,
     state,
     deliveryCount: 0,
+    suspicion: 0,
     owner: "",
+    isWorker: false,
+    isStarted: false,
     deadlineMs: 0,
     delay: undefined,
     reason: "",
@@ -45,7 +52,10 @@ export function isFinished({ state }: Range): boolean {
 function areAlike(a: Range, b: Range): boolean {
   if (isFinished(a) && isFinished(b)) return true;
   if (a.state !== b.state || a.deliveryCount !== b.deliveryCount) return false;
-  if (a.state === "acquired") return a.owner === b.owner && a.deadlineMs === b.deadlineMs;
+  if (a.suspicion !== b.suspicion) return false;
+  if (a.state === "acquired") {
+    return a.owner === b.owner && a.deadlineMs === b.deadlineMs && a.isStarted === b.isStarted;
+  }
   if (a.state === "delayed") {
     return a.deadlineMs === b.deadlineMs && a.delay?.dueAtMs === b.delay?.dueAtMs;
   }

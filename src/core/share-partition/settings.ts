@@ -23,3 +23,13 @@ export interface SharePartitionSettings {
   /** `errors.deadletterqueue.copy.record.enable` */
   readonly copiesDeadRecords: boolean;
 }
+
+/**
+ * How much longer a worker's lock lasts. The worker renews more often than this, so it may be blocked
+ * for the lock's whole duration, even from just before a renewal.
+ */
+export function lockGraceMs(
+  settings: Pick<SharePartitionSettings, "lockDurationMs" | "isRenewalEnabled">,
+): number {
+  return settings.isRenewalEnabled ? Math.ceil(settings.lockDurationMs / 3) : 0;
+}

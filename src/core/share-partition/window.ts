@@ -3,7 +3,7 @@
  * finished. It is ahead of the stored state, and `version` says when it must be stored again.
  */
 import type { Offset } from "../model/ids.ts";
-import type { RetryDelay, SharePartitionState, StoredRange } from "../model/share-state.ts";
+import { type RetryDelay, type SharePartitionState, SUSPICION } from "../model/share-state.ts";
 import {
   ACKNOWLEDGE,
   type AcknowledgementBatch,
@@ -13,11 +13,14 @@ import {
 } from "./acknowledgements.ts";
 import type { Claim } from "./claim.ts";
 import { isFinished, type Range, Ranges, sizeOf } from "./ranges.ts";
-import type { SharePartitionSettings } from "./settings.ts";
+import { lockGraceMs, type SharePartitionSettings } from "./settings.ts";
+import { storedRanges } from "./stored-ranges.ts";
+import { afterDeath, isIsolated, UNDELIVERED } from "./suspects.ts";
 
 export type WindowSettings = Pick<
   SharePartitionSettings,
   | "lockDurationMs"
+  | "isRenewalEnabled"
   | "deliveryCountLimit"
   | "maxRecordLocks"
   | "deadLetterTopic"
@@ -75,6 +78,7 @@ export class ShareWindow {
   readonly #ranges: Ranges;
   readonly #count: (event: WindowEvent, recordsCount: number) => void;
   #version = 0;
+  #locksVersion = 0;
   #unfinishedCount = 0;
   #lockedCount = 0;
   #archivingCount = 0;
@@ -94,12 +98,15 @@ export class ShareWindow {
     this.#count = count;
     const ranges = new Ranges(Math.min(stored.startOffset, logEndOffset));
     this.#ranges = ranges;
-    for (const { firstOffset, lastOffset, state, deliveryCount, reason, delay } of stored.ranges) {
+    for (const one of stored.ranges) {
+      const { firstOffset, lastOffset, state, deliveryCount, reason, delay, lock } = one;
       if (firstOffset >= logEndOffset) break;
       if (firstOffset > ranges.end) ranges.extend(firstOffset - 1, "available");
       const range = ranges.extend(Math.min(lastOffset, logEndOffset - 1), state);
       range.deliveryCount = deliveryCount;
       range.reason = reason ?? "";
+      range.suspicion = one.suspicion ?? SUSPICION.none;
+      if (lock !== undefined) this.#lock(range, { isWorker: true, ...lock }, now.monotonicMs);
       if (delay === undefined) continue;
       const leftMs = Math.min(delay.dueAtMs - now.wallMs, delay.lengthMs);
       if (leftMs > 0) withhold(range, delay, now.monotonicMs + leftMs);
@@ -112,6 +119,11 @@ export class ShareWindow {
   /** Rises with each change that must be stored. 0 is the state that the window was made from. */
   get version(): number {
     return this.#version;
+  }
+
+  /** Rises when a worker gets or starts a record. No answer waits until that is stored. */
+  get locksVersion(): number {
+    return this.#locksVersion;
   }
 
   get startOffset(): Offset {
@@ -145,44 +157,34 @@ export class ShareWindow {
     this.#version++;
   }
 
-  /** A lock is stored as the state before it, so a new leader delivers the record again. */
-  stored(): SharePartitionState {
-    const ranges: StoredRange[] = [];
-    for (const range of this.#ranges.all) {
-      if (range.state === "delayed") {
-        const { first: firstOffset, last: lastOffset, deliveryCount, delay } = range;
-        ranges.push({ firstOffset, lastOffset, state: "available", deliveryCount, delay });
-        continue;
+  stored(withLocks = false): SharePartitionState {
+    return { startOffset: this.#ranges.start, ranges: storedRanges(this.#ranges.all, withLocks) };
+  }
+
+  /** About how many records below `endOffset` could be acquired, by an empty `claim` if one is given. */
+  readyCount(endOffset: Offset, claim?: Claim): number {
+    const { all, end } = this.#ranges;
+    let count = this.#availableCount();
+    if (count > 0 && claim !== undefined) {
+      for (const range of all) {
+        if (range.state === "available" && claim.allowance(range) === 0) count -= sizeOf(range);
       }
-      const isLocked = range.state === "acquired";
-      const state = range.state === "acquired" ? "available" : range.state;
-      const deliveryCount = isFinished(range) ? 0 : range.deliveryCount - (isLocked ? 1 : 0);
-      if (state === "available" && deliveryCount === 0) continue;
-      const one = { firstOffset: range.first, lastOffset: range.last, state, deliveryCount };
-      const previous = ranges.at(-1);
-      const joins =
-        state === "available" &&
-        previous?.state === state &&
-        previous.delay === undefined &&
-        previous.deliveryCount === deliveryCount &&
-        previous.lastOffset === range.first - 1;
-      if (joins) ranges[ranges.length - 1] = { ...previous, lastOffset: range.last };
-      else ranges.push(state === "archiving" ? { ...one, reason: range.reason } : one);
     }
-    return { startOffset: this.#ranges.start, ranges };
+    count += Math.max(0, Math.min(endOffset - end, this.#room()));
+    return Math.min(count, this.#freeLocks());
   }
 
   /** The lowest offset from `floor` on that `claim` may acquire, if the log has it. */
   nextOffset(claim: Claim, floor: Offset): Offset | undefined {
     const { all, end } = this.#ranges;
     if (this.#freeLocks() <= 0) return undefined;
-    if (this.#unfinishedCount > this.#lockedCount + this.#archivingCount + this.#delayedCount) {
-      for (const { first, last, state, deliveryCount } of all) {
-        if (state !== "available" || last < floor) continue;
-        if (claim.allowance(deliveryCount) > 0) return Math.max(first, floor);
+    if (this.#availableCount() > 0) {
+      for (const range of all) {
+        if (range.state !== "available" || range.last < floor) continue;
+        if (claim.allowance(range) > 0) return Math.max(range.first, floor);
       }
     }
-    return end >= floor && this.#room() > 0 && claim.allowance(0) > 0 ? end : undefined;
+    return end >= floor && this.#room() > 0 && claim.allowance(UNDELIVERED) > 0 ? end : undefined;
   }
 
   /**
@@ -196,25 +198,25 @@ export class ShareWindow {
     into: Acquisition<Batch>,
   ): void {
     const ranges = this.#ranges;
-    const { owner, batchSize = Infinity } = claim.options;
+    const { owner, isWorker, deliveryCountLimit, batchSize = Infinity } = claim.options;
+    const holder = { owner, isWorker, isStarted: !isWorker };
     let takenCount = 0;
     let isBatchTaken = false;
     const lock = (range: Range): void => {
-      claim.addRecords(sizeOf(range), range.deliveryCount);
+      claim.addRecords(sizeOf(range), range);
       takenCount += sizeOf(range);
       this.#lockedCount += sizeOf(range);
-      range.state = "acquired";
-      range.deliveryCount++;
-      range.owner = owner;
-      range.deadlineMs = nowMs + this.settings.lockDurationMs;
-      addAcquired(into.acquired, range, isBatchTaken ? Infinity : batchSize);
+      this.#lock(range, holder, nowMs);
+      if (isWorker) this.#locksVersion++;
+      const acquired = acquiredOf(range, deliveryCountLimit);
+      addAcquired(into.acquired, acquired, isBatchTaken ? Infinity : batchSize);
       isBatchTaken = true;
     };
     for (const batch of batches) {
       if (claim.isFull || batch.first > ranges.end) break;
       if (batch.records.length > 0) {
         if (!claim.admits(batch.sizeBytes)) break;
-        // A batch that is cut is sent twice, so it is left whole for a fetch that has more room.
+        // Cutting a batch costs CPU, so it is left whole for a fetch that has more room.
         if (!claim.isEmpty && batch.first === ranges.end && sizeOf(batch) > this.#room()) break;
       }
       isBatchTaken = false;
@@ -263,7 +265,7 @@ export class ShareWindow {
     for (const range of this.#ranges.all) {
       if (range.state !== "acquired" || range.deadlineMs > nowMs) continue;
       this.#count("expired", sizeOf(range));
-      this.#release(range, "its lock expired");
+      this.#onDeath(range, "its lock expired");
     }
     this.#tidy();
   }
@@ -289,16 +291,15 @@ export class ShareWindow {
     for (const range of this.#ranges.all) {
       if (range.state !== "acquired" || range.owner !== owner) continue;
       this.#count("released", sizeOf(range));
-      this.#release(range, "its consumer disconnected or closed");
+      this.#onDeath(range, "its consumer disconnected or closed");
     }
     this.#tidy();
   }
 
-  holdsLastDelivery(owner: string): boolean {
+  holdsIsolated(owner: string): boolean {
     const limit = this.settings.deliveryCountLimit;
     return this.#ranges.all.some(
-      (range) =>
-        range.state === "acquired" && range.owner === owner && range.deliveryCount >= limit,
+      (range) => range.state === "acquired" && range.owner === owner && isIsolated(range, limit),
     );
   }
 
@@ -331,6 +332,28 @@ export class ShareWindow {
     this.#tidy();
   }
 
+  #availableCount(): number {
+    return this.#unfinishedCount - this.#lockedCount - this.#archivingCount - this.#delayedCount;
+  }
+
+  #lock(
+    range: Range,
+    holder: Pick<Range, "owner" | "isWorker" | "isStarted">,
+    nowMs: number,
+  ): void {
+    range.state = "acquired";
+    range.deliveryCount++;
+    range.owner = holder.owner;
+    range.isWorker = holder.isWorker;
+    range.isStarted = holder.isStarted;
+    this.#renew(range, nowMs);
+  }
+
+  #renew(range: Range, nowMs: number): void {
+    const graceMs = range.isWorker ? lockGraceMs(this.settings) : 0;
+    range.deadlineMs = nowMs + this.settings.lockDurationMs + graceMs;
+  }
+
   /** Finished and delayed records do not count, so slow or failing ones do not stop the partition. */
   #room(): number {
     const exemptCount = Math.min(this.#delayedCount, DELAYED_RECORDS);
@@ -347,11 +370,11 @@ export class ShareWindow {
     for (const range of ranges.overlapping(first, last)) {
       if (range.state !== "available") continue;
       const from = Math.max(first, range.first);
-      const allowance = Math.min(claim.allowance(range.deliveryCount), this.#freeLocks());
+      const allowance = Math.min(claim.allowance(range), this.#freeLocks());
       if (allowance > 0) lock(ranges.cut(range, from, Math.min(last, from + allowance - 1)));
     }
     if (first > ranges.end) return;
-    const count = Math.min(last - ranges.end + 1, this.#room(), claim.allowance(0));
+    const count = Math.min(last - ranges.end + 1, this.#room(), claim.allowance(UNDELIVERED));
     if (count <= 0) return;
     this.#unfinishedCount += count;
     lock(ranges.extend(ranges.end + count - 1, "available"));
@@ -387,13 +410,21 @@ export class ShareWindow {
     switch (type) {
       case ACKNOWLEDGE.renew:
         this.#count("renewed", sizeOf(range));
-        range.deadlineMs = nowMs + this.settings.lockDurationMs;
+        this.#renew(range, nowMs);
+        return;
+      case ACKNOWLEDGE.start:
+        if (!range.isStarted) this.#locksVersion++;
+        range.isStarted = true;
         return;
       case ACKNOWLEDGE.release:
         this.#count("released", sizeOf(range));
-        if (isUncounted === true) range.deliveryCount--;
-        this.#release(range, reason || "its consumer released it");
-        if (isUncounted === true || wallMs === undefined) return;
+        if (isUncounted === true) this.#giveBack(range, range.deliveryCount - 1);
+        else {
+          // The record has run, and its member is alive.
+          range.suspicion = SUSPICION.none;
+          this.#release(range, reason || "its consumer released it");
+        }
+        if (wallMs === undefined || (isUncounted === true && run.delayMs === undefined)) return;
         this.#backOff(range, run.delayMs, { monotonicMs: nowMs, wallMs });
         return;
       case ACKNOWLEDGE.reject:
@@ -407,6 +438,20 @@ export class ShareWindow {
       default:
         range.state = "archived";
     }
+    this.#version++;
+  }
+
+  #onDeath(range: Range, cause: string): void {
+    const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
+    range.suspicion = suspicion;
+    if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
+    else this.#release(range, cause);
+  }
+
+  /** A delivery that does not count never exhausts a record, even if the limit was lowered. */
+  #giveBack(range: Range, deliveryCount: number): void {
+    range.state = "available";
+    range.deliveryCount = deliveryCount;
     this.#version++;
   }
 
@@ -472,18 +517,26 @@ function shortened(reason: string): string {
   return reason.slice(0, read);
 }
 
+function acquiredOf(range: Range, deliveryCountLimit: number): AcquiredRange {
+  const { first: firstOffset, last: lastOffset, deliveryCount } = range;
+  const acquired = { firstOffset, lastOffset, deliveryCount };
+  if (!range.isWorker || range.suspicion === SUSPICION.none) return acquired;
+  return { suspect: true, isolated: isIsolated(range, deliveryCountLimit), ...acquired };
+}
+
 /** Joins `range` to the previous one, unless that has `maxSize` records already. */
 function addAcquired(
   acquired: Acquisition<unknown>["acquired"],
-  range: Range,
+  range: AcquiredRange,
   maxSize: number,
 ): void {
-  const { first, last, deliveryCount } = range;
+  const { firstOffset: first, lastOffset: last, deliveryCount } = range;
   const previous = acquired.at(-1);
   const joins =
     previous?.lastOffset === first - 1 &&
     previous.deliveryCount === deliveryCount &&
+    previous.suspect === range.suspect &&
     first - previous.firstOffset < maxSize;
   if (joins) previous.lastOffset = last;
-  else acquired.push({ firstOffset: first, lastOffset: last, deliveryCount });
+  else acquired.push(range);
 }

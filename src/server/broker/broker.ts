@@ -220,6 +220,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       traffic: this.#traffic,
       store: this.#shareGroups.links,
     });
+    lifecycle.onHandover = () => this.#shares.handOver();
     this.#schedules = new Schedules(ports, {
       lifecycle,
       barrier,

@@ -76,6 +76,8 @@ export class Lifecycle {
     this.replicas.get(topicId, partition)?.leader;
   /** Called when a replica here begins to lead. */
   onLeaderStarted: (leader: LeaderReplica) => void = () => undefined;
+  /** Awaited in a graceful shutdown, after the leaders have moved and before the replicas close. */
+  onHandover: () => Promise<void> = () => Promise.resolve();
   mayLead: (replica: ElectedReplica) => boolean = () => true;
   /** Until this is set, streams are closed, and their senders retry. */
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
@@ -424,6 +426,7 @@ export class Lifecycle {
         moved ? "leaders were moved away" : "stopping without a completed controlled shutdown",
       );
     }
+    if (controlled) await this.onHandover();
     const { brokerEpoch } = session;
     await this.replicas.close();
     await this.#diskWatch.close();

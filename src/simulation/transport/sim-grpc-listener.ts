@@ -92,9 +92,8 @@ class SimGrpcServer {
         const { ports } = this.#options;
         this.#bidi(end, v1.GroupCalls, (stream) => serveGroups({ broker, ports, stream }));
       } else if (first.type === "open" && first.method === "ShareSession") {
-        const { ports } = this.#options;
         const memory = this.#memory;
-        this.#bidi(end, v1.ShareRequest, (stream) => serveShare({ broker, ports, stream, memory }));
+        this.#bidi(end, v1.ShareRequest, (stream) => serveShare({ broker, stream, memory }));
       } else end.send({ type: "status", code: 0, details: "", metadata: {} });
     };
   }

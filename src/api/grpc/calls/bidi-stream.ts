@@ -43,6 +43,8 @@ export interface StreamAccounts {
 
 export class BidiStream<Request> implements AnswerReader {
   unreadSinceMs = 0;
+  /** How long the client may leave a full queue unread. */
+  slowReaderMs: number = LIMITS.slowReaderMs;
   readonly #call: Call;
   readonly #ports: Ports;
   readonly #waiting: {
@@ -155,7 +157,7 @@ export class BidiStream<Request> implements AnswerReader {
   checkBackpressure(): void {
     if (this.#ended) return;
     if (this.full) {
-      this.#slow ??= this.#ports.timers.after(LIMITS.slowReaderMs, this.#tooSlow);
+      this.#slow ??= this.#ports.timers.after(this.slowReaderMs, this.#tooSlow);
       return;
     }
     this.#slow?.cancel();

@@ -4,13 +4,11 @@ import { encodeMessage } from "../../../adapters/grpc/messages.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { sliceBatch } from "../../../core/record/slice-batch.ts";
 import {
   ACKNOWLEDGE,
   type AcknowledgementBatch,
 } from "../../../core/share-partition/acknowledgements.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { Ports } from "../../../ports/ports.ts";
 import type { CallerApi } from "../../../server/broker/caller-api.ts";
 import type { FetchMemory } from "../../../server/broker/fetch/fetch-api.ts";
 import {
@@ -41,7 +39,6 @@ const LAST_EPOCH = 0x7fff_ffff;
 
 export interface ShareStreamOptions {
   readonly broker: CallerApi;
-  readonly ports: Pick<Ports, "codecs">;
   readonly stream: BidiStream<Request>;
   readonly memory: FetchMemory;
 }
@@ -54,7 +51,7 @@ class ShareStream {
   readonly #options: ShareStreamOptions;
   readonly #connection = new ShareConnection();
   readonly #inFlight = new Set<Promise<void>>();
-  #member: { readonly groupId: string; readonly memberId: string } | undefined;
+  #member: Pick<ShareAcknowledgeRequest, "groupId" | "memberId" | "isWorker"> | undefined;
   #epoch = OPEN_SESSION_EPOCH;
   #partitions: readonly TopicPartition[] = [];
   #fetch: PendingShareFetch | undefined;
@@ -64,7 +61,11 @@ class ShareStream {
   }
 
   onMessage(request: Request): Promise<void> | undefined {
-    this.#member ??= { groupId: request.groupId ?? "", memberId: request.memberId ?? "" };
+    this.#member ??= {
+      groupId: request.groupId ?? "",
+      memberId: request.memberId ?? "",
+      isWorker: request.worker === true,
+    };
     const calls = checkCount("calls", request.calls, ENTRIES_COUNT);
     return this.#options.stream.each(calls, (call) => this.#onCall(call), TURN_CALLS_COUNT);
   }
@@ -92,8 +93,8 @@ class ShareStream {
   #session(): Omit<ShareAcknowledgeRequest, "partitions"> {
     const sessionEpoch = this.#epoch;
     this.#epoch = sessionEpoch === LAST_EPOCH ? 1 : sessionEpoch + 1;
-    const { groupId = "", memberId = "" } = this.#member ?? {};
-    return { connection: this.#connection, groupId, memberId, sessionEpoch };
+    const { groupId = "", memberId = "", isWorker } = this.#member ?? {};
+    return { connection: this.#connection, groupId, memberId, isWorker, sessionEpoch };
   }
 
   #startFetch(fetch: ottla.v1.ShareFetch.$Properties): Promise<ShareResult> {
@@ -107,44 +108,45 @@ class ShareStream {
       this.#partitions = named;
     }
     this.#fetch = this.#options.broker.shareFetch({
-      ...this.#session(),
       partitions: named.map((each) => ({ ...each, acknowledgements: [] })),
       forgotten,
       maxWaitMs,
       maxBytes: RESPONSE_BYTES,
       maxRecords: Math.min(fetch.maxRecords ?? 0, LAST_EPOCH),
       isRecordLimitStrict: true,
+      isWatch: fetch.watch === true,
+      skipsIsolated: fetch.skipIsolated === true,
       memory: this.#options.memory,
+      ...this.#session(),
     });
     return this.#fetch.done;
   }
 
   #acknowledge({ partitions }: ottla.v1.ShareAcknowledge.$Properties): Promise<ShareResult> {
     const acknowledged = checkCount("partitions", partitions, ENTRIES_COUNT).map((each) => ({
-      ...partitionOf(each),
+      id: checkNumber("partitions.id", each.id, 0) || undefined,
       acknowledgements: checkCount("ranges", each.ranges, ENTRIES_COUNT).map(acknowledgementOf),
+      ...partitionOf(each),
     }));
-    return this.#options.broker.shareAcknowledge({ ...this.#session(), partitions: acknowledged });
+    return this.#options.broker.shareAcknowledge({ partitions: acknowledged, ...this.#session() });
   }
 
   #respond(correlationId: number, result: Promise<ShareResult>): void {
     const { stream } = this.#options;
     const responded = result
-      .then(
-        ({ deliveryCountLimit, error, keepsDelays = false, lockDurationMs, partitions: all }) => {
-          if (error !== undefined) throw new OttlaError(error.code, error.message);
-          const partitions = all.flatMap((each) => this.#partitionMessage(each));
-          const response = {
-            correlationId,
-            lockDurationMs,
-            deliveryCountLimit,
-            keepsDelays,
-            partitions,
-          };
-          stream.write(encodeMessage(ottla.v1.ShareResponse, response));
-          return stream.drained();
-        },
-      )
+      .then(({ error, partitions, ...rest }) => {
+        if (error !== undefined) throw new OttlaError(error.code, error.message);
+        const response = {
+          correlationId,
+          servesWorkers: true,
+          partitions: partitions.flatMap((each) => this.#partitionMessage(each)),
+          ...rest,
+        };
+        // A worker reads nothing while its event loop is blocked, and its locks end with the stream.
+        stream.slowReaderMs = Math.max(LIMITS.slowReaderMs, rest.lockDurationMs);
+        stream.write(encodeMessage(ottla.v1.ShareResponse, response));
+        return stream.drained();
+      })
       .catch((thrown: unknown) => (this.#connection.closed ? undefined : stream.fail(thrown)))
       .then(() => {
         this.#inFlight.delete(responded);
@@ -154,15 +156,11 @@ class ShareStream {
   }
 
   #partitionMessage(result: SharePartitionResult): ottla.v1.SharePartitionResult.$Properties[] {
-    const { broker, ports } = this.#options;
+    const { broker } = this.#options;
     const { acquired, partition, topicId } = result;
     const error = result.error ?? result.acknowledgeError;
     if (error === undefined && acquired.length === 0) return [];
-    // A worker often takes one record of a large batch, and should not receive the others each time.
-    const range = { first: acquired[0]?.firstOffset ?? 0, last: acquired.at(-1)?.lastOffset ?? 0 };
-    const batches = result.batches.map(
-      (each) => sliceBatch(each, range, ports.codecs.crc32c).bytes,
-    );
+    const batches = result.batches.map(({ bytes }) => bytes);
     const leader = hintMessage(result.leader, broker);
     return [
       { topicId, partition, error: errorMessage(error), leader, batches, acquired: [...acquired] },
@@ -180,8 +178,8 @@ function keyOf({ partition, topicId }: TopicPartition): string {
 
 function acknowledgementOf(range: ottla.v1.ShareAcknowledgement.$Properties): AcknowledgementBatch {
   const type: number = range.type ?? 0;
-  if (type < ACKNOWLEDGE.accept || type > ACKNOWLEDGE.renew) {
-    throw invalid("ranges.type", type, "it must be ACCEPT, RELEASE, REJECT or RENEW");
+  if (type < ACKNOWLEDGE.accept || type > ACKNOWLEDGE.start) {
+    throw invalid("ranges.type", type, "it must be ACCEPT, RELEASE, REJECT, RENEW or START");
   }
   const firstOffset = checkNumber("ranges.first_offset", range.firstOffset, 0);
   const lastOffset = checkNumber("ranges.last_offset", range.lastOffset, firstOffset);

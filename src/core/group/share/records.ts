@@ -11,7 +11,7 @@ import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
 import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
 import { WireWriter } from "../../kafka-wire/writer.ts";
 import { OttlaError } from "../../model/errors.ts";
-import type { LeaderEpoch, PartitionIndex, TopicId } from "../../model/ids.ts";
+import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
 import type {
   SharePartitionId,
   SharePartitionState,
@@ -57,6 +57,8 @@ const MEMBER_KEY = 10_002;
 const STATE_KEY = 10_003;
 const STATE_EPOCH_KEY = 10_004;
 const VALUE_VERSION = 0;
+/** The version of a state that is followed by its locks, suspicions and receipts. */
+const LOCKS_VERSION = 1;
 /** The index is stored. */
 const STATES: readonly StoredDeliveryState[] = [
   "available",
@@ -88,7 +90,8 @@ export function stateRecord(id: SharePartitionId, value: ShareStateValue | null)
   const writer = beginKey(STATE_KEY, id.groupId);
   writer.string(id.topicId);
   writer.int32(id.partition);
-  return { key: writer.toBytes(), value: encodeValue(value, writeState) };
+  const version = value !== null && needsLocksVersion(value.state) ? LOCKS_VERSION : VALUE_VERSION;
+  return { key: writer.toBytes(), value: encodeValue(value, writeState, version) };
 }
 
 export function stateEpochRecord(stateEpoch: number): ProposedRecord {
@@ -121,7 +124,7 @@ export function decodeShareRecord(
       return { type: "member", groupId, memberId, value: decodeValue(value, readMember) };
     }
     const id = { groupId, topicId: reader.string(), partition: reader.int32() };
-    return { type: "state", ...id, value: decodeValue(value, readState) };
+    return { type: "state", ...id, value: decodeValue(value, readState, LOCKS_VERSION) };
   } catch (thrown) {
     if (!(thrown instanceof MalformedFrame)) throw thrown;
     const message = `a record of a share group is unreadable: ${thrown.message}`;
@@ -138,28 +141,30 @@ function beginKey(version: number, groupId: string): WireWriter {
 
 function encodeValue<Value>(
   value: Value | null,
-  write: (writer: WireWriter, value: Value) => void,
+  write: (writer: WireWriter, value: Value, version: number) => void,
+  version = VALUE_VERSION,
 ): Uint8Array | null {
   if (value === null) return null;
   const writer = scratch.reset();
-  writer.int16(VALUE_VERSION);
-  write(writer, value);
+  writer.int16(version);
+  write(writer, value, version);
   writer.uvarint(0);
   return writer.toBytes();
 }
 
 function decodeValue<Value>(
   bytes: Uint8Array | null,
-  read: (reader: WireReader) => Value,
+  read: (reader: WireReader, version: number) => Value,
+  newestVersion = VALUE_VERSION,
 ): Value | null {
   if (bytes === null) return null;
   const reader = new WireReader(bytes);
   const version = reader.int16();
-  if (version !== VALUE_VERSION) {
-    const message = `a record of a share group has version ${version}; this release reads ${VALUE_VERSION}`;
+  if (version < VALUE_VERSION || version > newestVersion) {
+    const message = `a record of a share group has version ${version}; this release reads up to ${newestVersion}`;
     throw new OttlaError("UNSUPPORTED_FOR_MESSAGE_FORMAT", message);
   }
-  const value = read(reader);
+  const value = read(reader, version);
   reader.skipTags();
   return value;
 }
@@ -196,7 +201,7 @@ function readMember(reader: WireReader): ShareMemberValue {
   };
 }
 
-function writeState(writer: WireWriter, value: ShareStateValue): void {
+function writeState(writer: WireWriter, value: ShareStateValue, version: number): void {
   writer.int64(value.stateEpoch);
   writer.int32(value.leaderEpoch);
   writer.int64(value.sequence);
@@ -212,14 +217,61 @@ function writeState(writer: WireWriter, value: ShareStateValue): void {
     writer.int64(range.delay.dueAtMs);
     writer.uvarint(range.delay.lengthMs);
   }
+  if (version === LOCKS_VERSION) writeLocks(writer, value.state);
 }
 
-function readState(reader: WireReader): ShareStateValue {
-  return {
+function readState(reader: WireReader, version: number): ShareStateValue {
+  const value = {
     stateEpoch: reader.int64(),
     leaderEpoch: reader.int32(),
     sequence: reader.int64(),
     state: { startOffset: reader.int64(), ranges: readList(reader, () => readRange(reader)) },
+  };
+  return version === LOCKS_VERSION ? { ...value, state: readLocks(reader, value.state) } : value;
+}
+
+function needsLocksVersion({ lockingBrokerEpoch, ranges, receipts }: SharePartitionState): boolean {
+  if (lockingBrokerEpoch !== undefined || receipts !== undefined) return true;
+  return ranges.some(({ lock, suspicion }) => lock !== undefined || suspicion !== undefined);
+}
+
+/** Owners are numbered from 1, and each name follows the first use of its number. 0 is no lock. */
+function writeLocks(writer: WireWriter, state: SharePartitionState): void {
+  const { lockingBrokerEpoch = NONE, ranges, receipts = [] } = state;
+  writer.int64(lockingBrokerEpoch);
+  writer.compactCount(receipts.length);
+  for (const receipt of receipts) writer.int64(receipt);
+  const owners = new Map<string, number>();
+  for (const { lock, suspicion = 0 } of ranges) {
+    writer.uvarint(suspicion);
+    const number = lock === undefined ? 0 : (owners.get(lock.owner) ?? owners.size + 1);
+    writer.uvarint(number);
+    if (lock === undefined) continue;
+    if (number > owners.size) writer.compactString(lock.owner);
+    owners.set(lock.owner, number);
+    writer.uvarint(lock.isStarted ? 1 : 0);
+  }
+}
+
+function readLocks(reader: WireReader, state: SharePartitionState): SharePartitionState {
+  const lockingBrokerEpoch = reader.int64();
+  const receipts = readList(reader, () => reader.int64());
+  const owners: string[] = [];
+  const ranges = state.ranges.map((plain): StoredRange => {
+    const suspicion = reader.uvarint();
+    const range = suspicion === 0 ? plain : { suspicion, ...plain };
+    const number = reader.uvarint();
+    if (number === 0) return range;
+    if (number > owners.length) owners.push(reader.compactString());
+    const owner = owners[number - 1];
+    if (owner === undefined) throw new MalformedFrame("a lock has an unknown owner");
+    return { lock: { owner, isStarted: reader.uvarint() === 1 }, ...range };
+  });
+  return {
+    startOffset: state.startOffset,
+    ranges,
+    ...(lockingBrokerEpoch !== NONE && { lockingBrokerEpoch }),
+    ...(receipts.length > 0 && { receipts }),
   };
 }
 

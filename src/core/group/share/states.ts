@@ -62,6 +62,10 @@ export class ShareStates {
       const message = `the offsets of share group ${group.id} were reset or deleted`;
       return refusedState({ code: "FENCED_STATE_EPOCH", message });
     }
+    if (request.awaitsHandover === true && stored?.state.lockingBrokerEpoch !== undefined) {
+      const state = { lockingBrokerEpoch: stored.state.lockingBrokerEpoch, ...NO_SHARE_STATE };
+      return { error: undefined, stateEpoch: NONE, state };
+    }
     const stateEpoch = stored?.stateEpoch ?? this.#nextStateEpoch(now, records);
     const unread = group.states.has(topicId) ? ADDED_PARTITION : NO_SHARE_STATE;
     const state = isWrite ? request.state : (stored?.state ?? unread);

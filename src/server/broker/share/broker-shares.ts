@@ -27,6 +27,7 @@ export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareS
     image,
     partitions,
     store,
+    brokerEpoch: () => image().brokers.get(config.nodeId)?.epoch,
     settingsOf: (groupId) => configs.of(image(), groupId).share,
     maxSessions: configNumber("broker", "group.share.max.share.sessions", {
       properties: config.properties,

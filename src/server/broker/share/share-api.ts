@@ -27,6 +27,8 @@ export const CLOSE_SESSION_EPOCH = -1;
 export interface SharePartitionRequest extends TopicPartition {
   /** Ascending and disjoint. They are applied together or not at all. */
   readonly acknowledgements: readonly AcknowledgementBatch[];
+  /** Acknowledgements that are repeated with the same id are applied once, also by the next leader. */
+  readonly id?: number | undefined;
 }
 
 export interface ShareAcknowledgeRequest {
@@ -46,6 +48,11 @@ export interface ShareAcknowledgeRequest {
   readonly partitions: readonly SharePartitionRequest[];
   /** Kafka's `IsRenewAck`: false forbids renewals, and a fetch with true acquires nothing. */
   readonly isRenewal?: boolean | undefined;
+  /**
+   * The member is a *worker*: it reports when it starts a record, and takes its locks to the next
+   * leader. Kafka's consumers do neither.
+   */
+  readonly isWorker?: boolean | undefined;
 }
 
 export interface ShareFetchRequest extends ShareAcknowledgeRequest {
@@ -61,6 +68,9 @@ export interface ShareFetchRequest extends ShareAcknowledgeRequest {
   readonly isRecordLimitStrict: boolean;
   /** Default: the ranges are as long as possible. Otherwise they are cut at batches, near this size. */
   readonly batchSize?: number | undefined;
+  /** Acquires nothing, and completes with `readyCount`. With `maxRecords` 0 it waits for an error. */
+  readonly isWatch?: boolean | undefined;
+  readonly skipsIsolated?: boolean | undefined;
   readonly memory?: FetchMemory | undefined;
 }
 
@@ -80,6 +90,13 @@ export interface ShareResult {
   readonly deliveryCountLimit: number;
   /** Whether a release's delay is applied. */
   readonly keepsDelays?: boolean;
+  /** Whether a worker's locks outlive a leader change. */
+  readonly keepsLocks?: boolean;
+  /** How much longer than `lockDurationMs` this member's locks last. */
+  readonly lockGraceMs?: number;
+  readonly forbidsRenewals?: boolean;
+  /** Of a watch: about how many records it could have acquired. */
+  readonly readyCount?: number;
   /** The request's partitions, and the session's other partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[];
 }
@@ -90,7 +107,7 @@ export interface SharePartitionResult extends TopicPartition {
   /** After REQUEST_TIMED_OUT or NOT_LEADER_OR_FOLLOWER, the acknowledgements may still be stored. */
   readonly acknowledgeError: ItemError | undefined;
   readonly leader: LeaderHint | undefined;
-  /** Whole batches. The client must skip their records outside `acquired`. */
+  /** A batch may have records outside `acquired`, which the client must skip. */
   readonly batches: readonly Batch[];
   /** Ascending. Each offset holds a record in `batches`. */
   readonly acquired: readonly AcquiredRange[];

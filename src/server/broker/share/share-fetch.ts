@@ -1,8 +1,11 @@
 /**
  * One share fetch. It acquires last: after its acknowledgements are committed, and only records that
  * it has read and will send. A lock on a record that is not sent would cost that record a delivery.
+ * A watch takes the same steps, but ends with an offer instead of locks.
  */
+
 import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
+import type { Batch } from "../../../core/record/batch.ts";
 import { Claim } from "../../../core/share-partition/claim.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import type { Acquisition } from "../../../core/share-partition/window.ts";
@@ -25,7 +28,7 @@ export interface ShareFetchOptions {
   readonly targets: readonly TopicPartition[];
   readonly partitions: SharePartitions;
   readonly settings: SharePartitionSettings;
-  readonly holdsLastDelivery: () => boolean;
+  readonly takesIsolated: () => boolean;
   readonly countBytesOut: (topic: string, bytesCount: number) => void;
 }
 
@@ -39,6 +42,9 @@ export class ShareFetch {
   readonly #options: ShareFetchOptions;
   readonly #deadlineMs: number;
   readonly #watched = new Set<SharePartition>();
+  readonly #wakers = new Set<TopicPartition>();
+  readonly #offering: SharePartition[] = [];
+  #readyCount = 0;
   #isFinished = false;
   #isWoken = false;
   #resume: (() => void) | undefined;
@@ -48,6 +54,16 @@ export class ShareFetch {
     this.#options = options;
     const waitMs = Math.min(Math.max(0, options.request.maxWaitMs), LONGEST_WAIT_MS);
     this.#deadlineMs = ports.clock.monotonicMs() + waitMs;
+  }
+
+  get readyCount(): number {
+    return this.#readyCount;
+  }
+
+  /** The member has fetched again or is gone, so other members may be told of its records. */
+  supersede(): void {
+    this.finish();
+    for (const partition of this.#offering.splice(0)) partition.withdrawOffer(this.#options.owner);
   }
 
   finish(): void {
@@ -63,7 +79,7 @@ export class ShareFetch {
         this.#isWoken = false;
         const results = await this.#round();
         const leftMs = this.#deadlineMs - clock.monotonicMs();
-        if (results.length > 0 || leftMs <= 0) return results;
+        if (results.length > 0 || this.#readyCount > 0 || leftMs <= 0) return results;
         if (this.#isWoken) {
           await timers.yield();
           continue;
@@ -80,13 +96,18 @@ export class ShareFetch {
     }
   }
 
-  readonly #wake = (): void => {
+  readonly #wake = (partition?: SharePartition): void => {
     this.#isWoken = true;
+    if (partition !== undefined) this.#wakers.add(partition.leader.name);
     this.#resume?.();
   };
 
   async #round(): Promise<SharePartitionResult[]> {
-    const { request, owner, targets, partitions, settings, holdsLastDelivery } = this.#options;
+    const { request, owner, partitions, settings, takesIsolated } = this.#options;
+    // One record wakes every idle worker's watch, so each looks only at the partitions that woke it.
+    const isPartial = request.isWatch === true && this.#wakers.size > 0;
+    const targets = isPartial ? [...this.#wakers] : this.#options.targets;
+    this.#wakers.clear();
     const { groupId, maxRecords, isRecordLimitStrict, memory, checkTopic } = request;
     const claim = new Claim({
       owner,
@@ -95,11 +116,13 @@ export class ShareFetch {
       isRecordLimitStrict,
       batchSize: request.batchSize,
       deliveryCountLimit: settings.deliveryCountLimit,
-      holdsLastDelivery,
+      isWorker: request.isWorker === true,
+      takesIsolated,
     });
     const results: SharePartitionResult[] = [];
     for (const id of targets) {
-      if (claim.isFull || this.#isFinished) break;
+      const isServed = maxRecords > 0 && (claim.isFull || this.#readyCount >= maxRecords);
+      if (isServed || this.#isFinished) break;
       const partition = partitions.open(groupId, id, checkTopic);
       if (!(partition instanceof SharePartition)) {
         results.push({ ...emptySharePartition(id), ...partition });
@@ -107,12 +130,14 @@ export class ShareFetch {
       }
       this.#watched.add(partition);
       partition.waiting.add(this.#wake);
+      if (request.isWorker === true) partition.admitWorkers();
       if (this.#nextOffset(partition, claim, 0) === undefined) continue;
       const result = await this.#acquire(id, partition, claim);
       if (result !== undefined) results.push(result);
     }
-    memory?.hold(claim.bytesCount);
-    memory?.handOver(claim.bytesCount);
+    const bytesCount = results.reduce((sum, { batches }) => sum + bytesOf(batches), 0);
+    memory?.hold(bytesCount);
+    memory?.handOver(bytesCount);
     return results;
   }
 
@@ -134,13 +159,18 @@ export class ShareFetch {
     const { pages, leader } = partition;
     const { topic } = leader.name;
     const taken: Acquisition<PageBatch> = { batches: [], acquired: [] };
-    const bytesBefore = claim.bytesCount;
     // The response's batches must ascend, even if lower offsets are released during a read.
     let floor = 0;
     for (let reads = 0; ; ) {
       const offset = this.#nextOffset(partition, claim, floor);
       if (offset === undefined) break;
       const batches = pages.from(offset, settings.isolationLevel);
+      if (batches !== undefined && request.isWatch === true) {
+        const count = partition.offer(claim, request.maxRecords - this.#readyCount);
+        if (count > 0) this.#offering.push(partition);
+        this.#readyCount += count;
+        break;
+      }
       if (batches !== undefined) {
         partition.deliverable()?.acquire(batches, claim, partitions.nowMs(), taken);
         partition.changed();
@@ -148,7 +178,7 @@ export class ShareFetch {
         continue;
       }
       if (reads++ === READS_PER_ROUND) {
-        this.#wake();
+        this.#wake(partition);
         break;
       }
       try {
@@ -163,8 +193,13 @@ export class ShareFetch {
       }
     }
     if (taken.batches.length === 0) return undefined;
-    countBytesOut(topic, claim.bytesCount - bytesBefore);
-    const batches = taken.batches.map(({ batch }) => batch);
+    const stored = taken.batches.map(({ batch }) => batch);
+    const batches = await partitions.slicer.slice(id, stored, taken.acquired);
+    countBytesOut(topic, bytesOf(batches));
     return { ...emptySharePartition(id), batches, acquired: taken.acquired };
   }
+}
+
+function bytesOf(batches: readonly Batch[]): number {
+  return batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
 }

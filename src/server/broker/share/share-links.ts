@@ -53,8 +53,15 @@ export class ShareLinks implements ShareStore {
   }
 
   read(request: ShareStateRequest): Promise<ShareStateReadResult> {
-    const { groupId, leaderEpoch, partition, sequence, topicId } = request;
-    return this.#callCoordinator({ groupId, topicId, partition, leaderEpoch, sequence });
+    const { awaitsHandover, groupId, leaderEpoch, partition, sequence, topicId } = request;
+    return this.#callCoordinator({
+      groupId,
+      topicId,
+      partition,
+      leaderEpoch,
+      sequence,
+      awaitsHandover,
+    });
   }
 
   write(request: ShareStateWrite): Promise<ShareStateResult> {

@@ -43,8 +43,8 @@ export class ShareMessageBatch<Item> {
 function bytesOf({ batch, error, groupId = "", state }: Content): number {
   const textLength = groupId.length + (error?.message.length ?? 0);
   let bytes = ITEM_BYTES + UTF8_LONGEST * textLength + (batch?.length ?? 0);
-  for (const { reason = "" } of state?.ranges ?? []) {
-    bytes += ITEM_BYTES + UTF8_LONGEST * reason.length;
+  for (const { lock, reason = "" } of state?.ranges ?? []) {
+    bytes += ITEM_BYTES + UTF8_LONGEST * (reason.length + (lock?.owner.length ?? 0));
   }
-  return bytes;
+  return bytes + Float64Array.BYTES_PER_ELEMENT * (state?.receipts?.length ?? 0);
 }

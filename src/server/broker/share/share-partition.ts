@@ -7,8 +7,10 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
-import type { ShareStateRequest } from "../../../core/model/share-state.ts";
-import type { AcknowledgementBatch } from "../../../core/share-partition/acknowledgements.ts";
+import type { SharePartitionState, ShareStateRequest } from "../../../core/model/share-state.ts";
+import type { Claim } from "../../../core/share-partition/claim.ts";
+import { Offers } from "../../../core/share-partition/offers.ts";
+import { Receipts, receiptOf } from "../../../core/share-partition/receipts.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import { ShareWindow, type WindowEvent } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -16,6 +18,8 @@ import type { LeaderListener, ReadableReplica } from "../../replication/readable
 import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { LogPages } from "./log-pages.ts";
+import { readState, storesLocks } from "./read-state.ts";
+import type { SharePartitionRequest } from "./share-api.ts";
 import type { ShareStore } from "./share-store.ts";
 
 export type ShareLeader = ReadableReplica & { readonly settled: boolean };
@@ -26,6 +30,9 @@ export interface ShareContext {
   readonly store: ShareStore;
   readonly image: () => MetadataImage;
   readonly settingsOf: (groupId: string) => SharePartitionSettings;
+  readonly brokerEpoch: () => number | undefined;
+  /** The ended partitions that have yet to store locks or acknowledgements. */
+  readonly handingOver: Set<SharePartition>;
   readonly nextSequence: () => number;
   /** The clock of the locks, which stands still during a stall. */
   readonly nowMs: () => number;
@@ -37,6 +44,8 @@ export interface ShareContext {
   ) => void;
 }
 
+type Acknowledgements = Pick<SharePartitionRequest, "acknowledgements" | "id">;
+
 interface Commit {
   readonly version: number;
   readonly deadlineMs: number;
@@ -45,6 +54,12 @@ interface Commit {
 
 /** Long enough for a coordinator's failover, and shorter than clients' request timeouts. */
 export const COMMIT_TIMEOUT_MS = 10_000;
+const TIMED_OUT: ItemError = {
+  code: "REQUEST_TIMED_OUT",
+  message: `the group's coordinator did not store the acknowledgement within ${COMMIT_TIMEOUT_MS} ms`,
+};
+/** A new lock waits this long for a write that it can share. A crash loses the younger locks. */
+const UNSTORED_LOCK_MS = 100;
 /** How long the coordinator's last answer allows deliveries. It is shorter than a broker's session. */
 const CONFIRMED_MS = 1_000;
 /**
@@ -53,6 +68,8 @@ const CONFIRMED_MS = 1_000;
  */
 const RANGES_PER_MS = 100;
 const UNPACED_RANGES = 1_000;
+/** If more sessions end before the state is loaded, their locks are left to expire. */
+const DEFERRED_RELEASES = 10_000;
 const FIRST_RETRY_MS = 20;
 const LAST_RETRY_MS = 500;
 const LAST_DEAD_LETTER_RETRY_MS = 2_000;
@@ -67,11 +84,21 @@ export class SharePartition implements LeaderListener {
   readonly leader: ShareLeader;
   readonly pages: LogPages;
   /** Fetches that wait for records. */
-  readonly waiting = new Set<() => void>();
+  readonly waiting = new Set<(partition: SharePartition) => void>();
   readonly #context: ShareContext;
   readonly #groupId: string;
   readonly #deadLetters: DeadLetters;
   readonly #wake: OncePerTurn;
+  readonly #offers = new Offers();
+  /** Calls that wait for the stored state, in their order. */
+  readonly #deferred = new Set<() => void>();
+  #receipts = new Receipts();
+  #lockingBrokerEpoch: number | undefined;
+  #writtenLocksVersion = 0;
+  #locksDueMs = Infinity;
+  /** Fixed at the end, so that no later request fences a successor in the same leader epoch. */
+  #lastSequence: number | undefined;
+  #handoverUntilMs = Number.NEGATIVE_INFINITY;
   #window: ShareWindow | undefined;
   #stateEpoch = NONE;
   #committedVersion = 0;
@@ -93,7 +120,8 @@ export class SharePartition implements LeaderListener {
     this.pages = new LogPages(ports, leader);
     this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store });
     this.#wake = new OncePerTurn(ports, () => {
-      for (const wake of [...this.waiting]) wake();
+      if (this.#ended === undefined && this.#readyCount() <= 0) return;
+      for (const wake of [...this.waiting]) wake(this);
     });
     leader.addReader(this);
     this.#run(this.#load());
@@ -160,29 +188,83 @@ export class SharePartition implements LeaderListener {
     return false;
   }
 
-  holdsLastDelivery(owner: string): boolean {
-    return this.#current()?.holdsLastDelivery(owner) ?? false;
+  /** Before a worker gets a lock, the stored state must tell the next leader to await a handover. */
+  admitWorkers(): void {
+    if (this.#lockingBrokerEpoch !== undefined || !storesLocks(this.#context.image())) return;
+    if (this.#current() === undefined) return;
+    this.#lockingBrokerEpoch = this.#context.brokerEpoch();
+    this.verify();
+  }
+
+  holdsIsolated(owner: string): boolean {
+    return this.#current()?.holdsIsolated(owner) ?? false;
+  }
+
+  /** Returns how many ready records the claim's member should be told of. */
+  offer(claim: Claim, wantedCount: number): number {
+    const { owner } = claim.options;
+    const count = this.#offers.make(
+      owner,
+      wantedCount,
+      this.#readyCount(claim),
+      this.#context.nowMs(),
+    );
+    this.changed();
+    return count;
+  }
+
+  withdrawOffer(owner: string): void {
+    this.#offers.withdraw(owner);
+    this.onWatermark();
+  }
+
+  /** Like `acknowledge`, but waits for the stored state, which may have the worker's locks. */
+  acknowledgeWhenLoaded(owner: string, request: Acknowledgements): Promise<ItemError | undefined> {
+    this.admitWorkers();
+    if (this.#window !== undefined) return this.acknowledge(owner, request);
+    return new Promise((resolve) => {
+      const apply = (): void => {
+        timer.cancel();
+        this.admitWorkers();
+        resolve(this.#ended ?? this.acknowledge(owner, request));
+      };
+      const timer = this.#context.ports.timers.after(COMMIT_TIMEOUT_MS, () => {
+        this.#deferred.delete(apply);
+        resolve(TIMED_OUT);
+      });
+      this.#deferred.add(apply);
+    });
   }
 
   /** Applies the batches at once, and settles when the state with them is committed. */
-  acknowledge(
-    owner: string,
-    batches: readonly AcknowledgementBatch[],
-  ): Promise<ItemError | undefined> {
+  acknowledge(owner: string, request: Acknowledgements): Promise<ItemError | undefined> {
+    const { acknowledgements: batches, id } = request;
     const window = this.#current();
     if (window === undefined) return Promise.resolve(notHeld(batches[0]?.firstOffset ?? NONE));
+    const receipt = id === undefined ? undefined : receiptOf(owner, id);
+    if (receipt !== undefined && this.#receipts.has(receipt)) {
+      const isStored = window.version === this.#committedVersion;
+      return isStored ? Promise.resolve(undefined) : this.#commit(window);
+    }
     const nowMs = this.#context.nowMs();
     const before = window.version;
     const { image, ports } = this.#context;
     const wallMs = storesDueTimes(image()) ? ports.clock.wallMs() : undefined;
     const offset = window.acknowledge(owner, batches, nowMs, wallMs);
     if (offset !== undefined) return Promise.resolve(notHeld(offset));
-    if (window.version === before) return Promise.resolve(undefined);
+    if (window.version === before) {
+      this.changed();
+      return Promise.resolve(undefined);
+    }
+    if (receipt !== undefined) this.#receipts.add(receipt);
     return this.#commit(window);
   }
 
   /** Settles when the release is committed, or has failed. */
   async releaseAll(owner: string): Promise<void> {
+    if (this.#window === undefined && this.#deferred.size < DEFERRED_RELEASES) {
+      this.#deferred.add(() => this.#window?.releaseAll(owner));
+    }
     const window = this.#current();
     if (window === undefined) return;
     const before = window.version;
@@ -202,10 +284,17 @@ export class SharePartition implements LeaderListener {
       window.endDelays(nowMs);
       this.#wake.schedule();
     }
+    if (this.#offers.nextDeadlineMs <= nowMs) {
+      this.#offers.expire(nowMs);
+      this.#wake.schedule();
+    }
+    if (this.#locksDueMs <= nowMs) {
+      this.#locksDueMs = Infinity;
+      window.touch();
+    }
     // The acknowledgement stays in the window and is written again: it may be stored already.
     while ((this.#commits[0]?.deadlineMs ?? Infinity) <= nowMs) {
-      const message = `the group's coordinator did not store the acknowledgement within ${COMMIT_TIMEOUT_MS} ms`;
-      this.#commits.shift()?.resolve({ code: "REQUEST_TIMED_OUT", message });
+      this.#commits.shift()?.resolve(TIMED_OUT);
     }
     this.changed();
   }
@@ -214,9 +303,24 @@ export class SharePartition implements LeaderListener {
   changed(): void {
     const window = this.#window;
     if (window === undefined || this.#ended !== undefined) return;
+    const hasNewLocks =
+      this.#lockingBrokerEpoch !== undefined && window.locksVersion > this.#writtenLocksVersion;
+    if (hasNewLocks && this.#locksDueMs === Infinity) {
+      this.#locksDueMs = this.#context.nowMs() + UNSTORED_LOCK_MS;
+    }
     this.#context.requestTick(
-      Math.min(window.nextDeadlineMs, window.nextDueMs, this.#commits[0]?.deadlineMs ?? Infinity),
+      Math.min(
+        window.nextDeadlineMs,
+        window.nextDueMs,
+        this.#commits[0]?.deadlineMs ?? Infinity,
+        this.#offers.nextDeadlineMs,
+        this.#locksDueMs,
+      ),
     );
+    this.#startWrite(window);
+  }
+
+  #startWrite(window: ShareWindow): void {
     if (this.#isWriting || window.version === this.#committedVersion) return;
     this.#isWriting = true;
     this.#run(this.#write(window));
@@ -234,13 +338,47 @@ export class SharePartition implements LeaderListener {
     });
   }
 
-  /** Acknowledgements that wait still get their write, but no retry. */
+  /** Acknowledgements that wait still get their write. Only a handover is retried. */
   end(error: ItemError): void {
     if (this.#ended !== undefined) return;
     this.#ended = error;
     this.leader.removeReader(this);
     this.pages.drop();
     this.#wake.schedule();
+    this.#lastSequence = this.#context.nextSequence();
+    this.#runDeferred();
+    if (!FINAL_ERRORS.has(error.code)) this.#handOver();
+  }
+
+  /** Stores every lock, and lets the next leader begin. */
+  #handOver(): void {
+    const window = this.#window;
+    if (window === undefined || this.#lockingBrokerEpoch === undefined) return;
+    this.#lockingBrokerEpoch = undefined;
+    this.#handoverUntilMs = this.#context.nowMs() + COMMIT_TIMEOUT_MS;
+    if (window.lockedCount + this.#commits.length > 0) this.#context.handingOver.add(this);
+    window.touch();
+    this.#startWrite(window);
+  }
+
+  #runDeferred(): void {
+    for (const call of this.#deferred) call();
+    this.#deferred.clear();
+  }
+
+  #readyCount(claim?: Claim): number {
+    const { isolationLevel } = this.#context.settingsOf(this.#groupId);
+    const count = this.deliverable()?.readyCount(this.pages.endOffset(isolationLevel), claim) ?? 0;
+    this.changed();
+    return count;
+  }
+
+  #snapshot(window: ShareWindow): SharePartitionState {
+    this.#writtenLocksVersion = window.locksVersion;
+    this.#locksDueMs = Infinity;
+    if (!storesLocks(this.#context.image())) return window.stored();
+    const receipts = this.#receipts.stored(this.#commits.length);
+    return { lockingBrokerEpoch: this.#lockingBrokerEpoch, receipts, ...window.stored(true) };
   }
 
   #current(): ShareWindow | undefined {
@@ -264,14 +402,14 @@ export class SharePartition implements LeaderListener {
   #request(): ShareStateRequest {
     const { name, leaderEpoch } = this.leader;
     const { topicId, partition } = name;
-    const sequence = this.#context.nextSequence();
+    const sequence = this.#lastSequence ?? this.#context.nextSequence();
     return { groupId: this.#groupId, topicId, partition, leaderEpoch, sequence };
   }
 
   async #load(): Promise<void> {
-    const { store, settingsOf, count } = this.#context;
+    const { settingsOf, count } = this.#context;
     for (let failures = 0; this.#ended === undefined; await this.#backOff(failures++)) {
-      const { error, state, stateEpoch } = await store.read(this.#request());
+      const { error, state, stateEpoch } = await readState(this.#context, () => this.#request());
       if (error !== undefined) {
         if (FINAL_ERRORS.has(error.code)) return this.end(error);
         continue;
@@ -295,6 +433,8 @@ export class SharePartition implements LeaderListener {
       this.#stateEpoch = stateEpoch;
       this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
       this.#requiredVersion = window.version;
+      this.#receipts = new Receipts(state.receipts);
+      this.#runDeferred();
       this.changed();
       this.#startLetters(window);
       this.#wake.schedule();
@@ -319,7 +459,11 @@ export class SharePartition implements LeaderListener {
     let failures = 0;
     while (window.version > this.#committedVersion) {
       const { version } = window;
-      const request = { ...this.#request(), stateEpoch: this.#stateEpoch, state: window.stored() };
+      const request = {
+        ...this.#request(),
+        stateEpoch: this.#stateEpoch,
+        state: this.#snapshot(window),
+      };
       const { error } = await this.#context.store.write(request);
       if (error === undefined) {
         failures = 0;
@@ -328,13 +472,16 @@ export class SharePartition implements LeaderListener {
         if (pauseMs > 0) await this.#context.ports.timers.sleep(pauseMs);
         continue;
       }
-      if (FINAL_ERRORS.has(error.code)) this.end(error);
-      if (this.#ended !== undefined) break;
+      const isFinal = FINAL_ERRORS.has(error.code);
+      if (isFinal) this.end(error);
+      const mayHandOver = !isFinal && this.#context.nowMs() < this.#handoverUntilMs;
+      if (this.#ended !== undefined && !mayHandOver) break;
       // More deliveries would only add acknowledgements that cannot be stored.
       this.#requiredVersion = Math.max(this.#requiredVersion, version);
       await this.#backOff(failures++);
     }
     this.#isWriting = false;
+    this.#context.handingOver.delete(this);
     for (const { resolve } of this.#commits.splice(0)) resolve(this.#ended);
   }
 
@@ -366,6 +513,8 @@ export class SharePartition implements LeaderListener {
         if (isWanted)
           for (const { first, last } of spans)
             count(this.#groupId, "dead_lettered", last - first + 1);
+        // Writes after the end share one sequence number, so they must all have the same state.
+        if (this.#ended !== undefined) break;
         window.archive(spans);
         failures = 0;
         this.changed();

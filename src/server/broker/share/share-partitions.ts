@@ -6,10 +6,12 @@ import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { CoordinatorClock } from "../../coordinator/clock.ts";
 import type { Partitions, Refusal } from "../partitions.ts";
+import { BatchSlicer } from "./batch-slicer.ts";
+import { HANDOVER_MS } from "./read-state.ts";
 import { type ShareContext, type ShareLeader, SharePartition } from "./share-partition.ts";
 
 export interface SharePartitionsOptions
-  extends Pick<ShareContext, "store" | "image" | "settingsOf"> {
+  extends Pick<ShareContext, "store" | "image" | "settingsOf" | "brokerEpoch"> {
   readonly partitions: Pick<Partitions, "refusal" | "readRefusal" | "hint"> & {
     leader(topic: string, partition: number): ShareLeader | undefined;
   };
@@ -19,6 +21,7 @@ export interface SharePartitionsOptions
 export type TopicCheck = ((topic: string) => ItemError | undefined) | undefined;
 
 const SWEEP_MS = 1_000;
+const HANDOVER_POLL_MS = 10;
 const IDLE_SWEEPS = 60;
 const NAMED_GROUPS = 1_000;
 const EVENTS = [
@@ -37,6 +40,7 @@ const UNUSED: ItemError = {
 };
 
 export class SharePartitions {
+  readonly slicer: BatchSlicer;
   readonly #ports: Ports;
   readonly #options: SharePartitionsOptions;
   readonly #context: ShareContext;
@@ -46,16 +50,19 @@ export class SharePartitions {
   readonly #named = new Set<string>();
   #sweeper: Timer | undefined;
   #sequence = 0;
+  #isClosed = false;
 
   constructor(ports: Ports, options: SharePartitionsOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.slicer = new BatchSlicer(ports);
     this.#clock = new CoordinatorClock(ports, ({ monotonicMs }, stallMs) => {
       for (const { partition } of this.#open.values()) partition.tick(monotonicMs, stallMs);
     });
     this.#context = {
       ...options,
       ports,
+      handingOver: new Set(),
       nextSequence: () => ++this.#sequence,
       nowMs: () => this.nowMs(),
       requestTick: (atMs) => this.#clock.requestTick(atMs),
@@ -102,6 +109,12 @@ export class SharePartitions {
     return this.#open.get(keyOf(groupId, id))?.partition;
   }
 
+  /** The group's open share partitions. */
+  ofGroup(groupId: string): SharePartition[] {
+    const all = Array.from(this.#open.values(), ({ partition }) => partition);
+    return all.filter((partition) => partition.groupId === groupId);
+  }
+
   /** Opens the share partition if necessary, or says why this broker cannot serve it. */
   open(groupId: string, id: TopicPartition, check: TopicCheck): SharePartition | Refusal {
     const { image, partitions } = this.#options;
@@ -116,6 +129,7 @@ export class SharePartitions {
     if (leader === undefined || leader.closed) {
       return this.refusal(id, partitions.refusal(topic, id.partition).error);
     }
+    if (this.#isClosed) return this.refusal(id, UNUSED);
     const key = keyOf(groupId, id);
     const known = this.#open.get(key);
     if (known?.partition.leader === leader) {
@@ -144,7 +158,18 @@ export class SharePartitions {
     return { error: { code: "NOT_LEADER_OR_FOLLOWER", message: error.message }, leader };
   }
 
+  /** Closes, and waits a limited time until the workers' locks are stored. */
+  async handOver(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    const untilMs = clock.monotonicMs() + HANDOVER_MS;
+    this.close();
+    while (this.#context.handingOver.size > 0 && clock.monotonicMs() < untilMs) {
+      await timers.sleep(HANDOVER_POLL_MS);
+    }
+  }
+
   close(): void {
+    this.#isClosed = true;
     this.#clock.close();
     this.#sweeper?.cancel();
     for (const { partition } of this.#open.values()) partition.end(UNUSED);
@@ -165,10 +190,14 @@ export class SharePartitions {
     for (const [key, entry] of this.#open) {
       const { partition } = entry;
       partition.pages.drop();
+      // A change of the settings, such as the end of a pause, wakes no fetch by itself.
+      partition.onWatermark();
       if (partition.isIdle && ++entry.idleSweeps >= IDLE_SWEEPS) partition.end(UNUSED);
       if (partition.ended !== undefined) this.#open.delete(key);
     }
+    this.slicer.sweep();
     if (this.#open.size > 0) return;
+    this.slicer.clear();
     this.#sweeper?.cancel();
     this.#sweeper = undefined;
   }

@@ -6,7 +6,9 @@ import {
   acknowledgementsProblem,
   runsOf,
 } from "../../../core/share-partition/acknowledgements.ts";
+import { lockGraceMs } from "../../../core/share-partition/settings.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { storesLocks } from "./read-state.ts";
 import {
   CLOSE_SESSION_EPOCH,
   emptySharePartition,
@@ -36,12 +38,10 @@ export interface ShareServiceOptions
 
 interface Session {
   readonly groupId: string;
-  /** The key of the session, and the owner of its locks. */
+  /** The owner of its locks. */
   readonly owner: string;
   /** The partitions that a fetch reads. */
   readonly partitions: Map<string, TopicPartition>;
-  /** The partitions in which it may hold locks. */
-  readonly used: Map<string, TopicPartition>;
   readonly unsubscribe: () => void;
   nextEpoch: number;
   fetchesCount: number;
@@ -49,6 +49,8 @@ interface Session {
 }
 
 const ID_LENGTH = 32_767;
+/** A worker's id is stored with its locks. */
+const WORKER_ID_LENGTH = 128;
 const MAX_EPOCH = 2 ** 31 - 1;
 /** A session of this size keeps no more partitions that the metadata lacks. */
 const UNKNOWN_PARTITIONS_COUNT = 1_000;
@@ -57,6 +59,7 @@ export class ShareService implements ShareApi {
   readonly #ports: Ports;
   readonly #options: ShareServiceOptions;
   readonly #partitions: SharePartitions;
+  /** By owner and group id. */
   readonly #sessions = new Map<string, Session>();
   #isClosed = false;
 
@@ -81,10 +84,11 @@ export class ShareService implements ShareApi {
       const isFull = session.code === "SHARE_SESSION_LIMIT_REACHED";
       return isFull ? this.#refuseLater(session, maxWaitMs) : refusedShareFetch(session);
     }
-    session.fetch?.finish();
+    session.fetch?.supersede();
     const targets = this.#update(session, request);
     const acknowledged = this.#acknowledge(session, request);
-    if (sessionEpoch === CLOSE_SESSION_EPOCH || maxRecords <= 0 || maxBytes <= 0) {
+    const wantsNothing = request.isWatch !== true && (maxRecords <= 0 || maxBytes <= 0);
+    if (sessionEpoch === CLOSE_SESSION_EPOCH || wantsNothing) {
       return { done: acknowledged, finish: () => undefined };
     }
     const fetch = new ShareFetch(this.#ports, {
@@ -93,12 +97,16 @@ export class ShareService implements ShareApi {
       targets,
       partitions: this.#partitions,
       settings: this.#options.settingsOf(groupId),
-      holdsLastDelivery: () =>
-        this.#usedBy(session).some((one) => one.holdsLastDelivery(session.owner)),
+      takesIsolated: () =>
+        request.skipsIsolated !== true &&
+        !this.#partitions.ofGroup(groupId).some((one) => one.holdsIsolated(session.owner)),
       countBytesOut: this.#options.countBytesOut,
     });
     session.fetch = fetch;
-    const done = acknowledged.then(async (result) => merged(result, await fetch.run()));
+    const done = acknowledged.then(async (result): Promise<ShareResult> => {
+      const fetched = await fetch.run();
+      return { readyCount: fetch.readyCount, ...merged(result, fetched) };
+    });
     done.catch((error: unknown) => this.#ports.fatal("a share fetch failed", error));
     return { done, finish: () => fetch.finish() };
   }
@@ -114,20 +122,25 @@ export class ShareService implements ShareApi {
       : this.#acknowledge(session, request);
   }
 
+  /** Stops serving partitions. Sessions that end after this release no locks. */
+  handOver(): Promise<void> {
+    return this.#partitions.handOver();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#partitions.close();
     for (const session of [...this.#sessions.values()]) this.#remove(session);
   }
 
-  #check({ groupId, memberId }: ShareAcknowledgeRequest): ItemError | undefined {
+  #check({ groupId, isWorker, memberId }: ShareAcknowledgeRequest): ItemError | undefined {
     if (this.#isClosed) return sessionNotFound("the broker is shutting down");
-    for (const [field, { length }] of [
-      ["groupId", groupId],
-      ["memberId", memberId],
+    for (const [field, { length }, limit] of [
+      ["groupId", groupId, ID_LENGTH],
+      ["memberId", memberId, isWorker === true ? WORKER_ID_LENGTH : ID_LENGTH],
     ] as const) {
-      if (length === 0 || length > ID_LENGTH) {
-        return invalid(`${field} has ${length} characters; expected 1 to ${ID_LENGTH}`);
+      if (length === 0 || length > limit) {
+        return invalid(`${field} has ${length} characters; expected 1 to ${limit}`);
       }
     }
     return this.#options.unavailable();
@@ -141,7 +154,7 @@ export class ShareService implements ShareApi {
     }
     if (connection.closed) return sessionNotFound("the connection is closed");
     const owner = ownerOf(request);
-    const previous = this.#sessions.get(owner);
+    const previous = this.#sessions.get(owner + groupId);
     if (previous !== undefined) this.#remove(previous);
     const { maxSessions } = this.#options;
     if (this.#sessions.size >= maxSessions) {
@@ -152,19 +165,18 @@ export class ShareService implements ShareApi {
       groupId,
       owner,
       partitions: new Map(),
-      used: previous?.used ?? new Map(),
       unsubscribe: connection.onClose(() => void this.#end(session)),
       nextEpoch: 1,
       fetchesCount: 0,
       fetch: undefined,
     };
-    this.#sessions.set(owner, session);
+    this.#sessions.set(owner + groupId, session);
     return session;
   }
 
   #continue(request: ShareAcknowledgeRequest): Session | ItemError {
     const { memberId, sessionEpoch } = request;
-    const session = this.#sessions.get(ownerOf(request));
+    const session = this.#sessions.get(ownerOf(request) + request.groupId);
     if (session === undefined) return sessionNotFound(`member ${memberId} has none on this broker`);
     if (sessionEpoch === CLOSE_SESSION_EPOCH) return session;
     if (sessionEpoch !== session.nextEpoch) {
@@ -182,12 +194,11 @@ export class ShareService implements ShareApi {
       const key = partitionKey(topicId, partition);
       if (session.partitions.has(key)) continue;
       const id = { topicId, partition };
-      if (session.used.size >= UNKNOWN_PARTITIONS_COUNT && !this.#partitions.exists(id)) {
+      if (session.partitions.size >= UNKNOWN_PARTITIONS_COUNT && !this.#partitions.exists(id)) {
         unkept.push(id);
         continue;
       }
       session.partitions.set(key, id);
-      session.used.set(key, id);
       this.#partitions.peek(session.groupId, id)?.verify();
     }
     for (const { topicId, partition } of request.forgotten) {
@@ -199,17 +210,26 @@ export class ShareService implements ShareApi {
   }
 
   async #acknowledge(session: Session, request: ShareAcknowledgeRequest): Promise<ShareResult> {
-    const { lockDurationMs, deliveryCountLimit } = this.#options.settingsOf(session.groupId);
+    const settings = this.#options.settingsOf(session.groupId);
     const results = request.partitions.map((one) => this.#acknowledgeOne(session, request, one));
     if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
     const partitions = await Promise.all(results);
-    const keepsDelays = storesDueTimes(this.#options.image());
-    return { error: undefined, lockDurationMs, deliveryCountLimit, keepsDelays, partitions };
+    const image = this.#options.image();
+    return {
+      error: undefined,
+      lockDurationMs: settings.lockDurationMs,
+      lockGraceMs: request.isWorker === true ? lockGraceMs(settings) : 0,
+      deliveryCountLimit: settings.deliveryCountLimit,
+      forbidsRenewals: !settings.isRenewalEnabled,
+      keepsDelays: storesDueTimes(image),
+      keepsLocks: storesLocks(image),
+      partitions,
+    };
   }
 
   async #acknowledgeOne(
     { groupId, owner }: Session,
-    { checkTopic, isRenewal }: ShareAcknowledgeRequest,
+    { checkTopic, isRenewal, isWorker }: ShareAcknowledgeRequest,
     one: SharePartitionRequest,
   ): Promise<SharePartitionResult> {
     const { acknowledgements } = one;
@@ -219,7 +239,11 @@ export class ShareService implements ShareApi {
     if (!(partition instanceof SharePartition)) {
       return { ...result, acknowledgeError: partition.error, leader: partition.leader };
     }
-    const problem = acknowledgementsProblem(acknowledgements, isRenewal !== false);
+    const highest = isRenewal === false ? ACKNOWLEDGE.reject : ACKNOWLEDGE.renew;
+    const problem = acknowledgementsProblem(
+      acknowledgements,
+      isWorker ? ACKNOWLEDGE.start : highest,
+    );
     if (problem !== undefined) return { ...result, acknowledgeError: invalid(problem) };
     const { isRenewalEnabled } = this.#options.settingsOf(groupId);
     if (
@@ -229,25 +253,25 @@ export class ShareService implements ShareApi {
       const message = `group ${groupId} has share.renew.acknowledge.enable=false`;
       return { ...result, acknowledgeError: { code: "INVALID_RECORD_STATE", message } };
     }
-    const failure = await partition.acknowledge(owner, acknowledgements);
+    const failure = await (isWorker
+      ? partition.acknowledgeWhenLoaded(owner, one)
+      : partition.acknowledge(owner, one));
     if (failure === undefined) return result;
     const { error, leader } = this.#partitions.refusal(one, failure);
     return { ...result, acknowledgeError: error, leader };
   }
 
-  #usedBy({ groupId, used }: Session): SharePartition[] {
-    return [...used.values()].flatMap((id) => this.#partitions.peek(groupId, id) ?? []);
-  }
-
   async #end(session: Session): Promise<void> {
     this.#remove(session);
-    await Promise.all(this.#usedBy(session).map((one) => one.releaseAll(session.owner)));
+    // A lock from an earlier leader may be in a partition that the session has never named.
+    const partitions = this.#partitions.ofGroup(session.groupId);
+    await Promise.all(partitions.map((one) => one.releaseAll(session.owner)));
   }
 
   #remove(session: Session): void {
     session.unsubscribe();
-    session.fetch?.finish();
-    this.#sessions.delete(session.owner);
+    session.fetch?.supersede();
+    this.#sessions.delete(session.owner + session.groupId);
   }
 
   /** Clients retry at once, so the refusal takes as long as an empty fetch. */
@@ -266,8 +290,8 @@ export class ShareService implements ShareApi {
 }
 
 /** The principal is part of it, so that a member id gives no access to another user's locks. */
-function ownerOf({ principal, groupId, memberId }: ShareAcknowledgeRequest): string {
-  return JSON.stringify([principal ?? "", groupId, memberId]);
+function ownerOf({ principal, memberId }: ShareAcknowledgeRequest): string {
+  return JSON.stringify([principal ?? "", memberId]);
 }
 
 function merged(acknowledged: ShareResult, fetched: readonly SharePartitionResult[]): ShareResult {

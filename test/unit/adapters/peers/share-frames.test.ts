@@ -13,7 +13,17 @@ import type { SharesDown, SharesUp } from "../../../../src/core/replica/share-me
 
 const state: SharePartitionState = {
   startOffset: 0,
+  lockingBrokerEpoch: 0,
+  receipts: [2 ** 53 - 1],
   ranges: [
+    {
+      firstOffset: 0,
+      lastOffset: 0,
+      state: "available",
+      deliveryCount: 0,
+      suspicion: 2,
+      lock: { owner: "a", isStarted: true },
+    },
     { firstOffset: 0, lastOffset: 0, state: "available", deliveryCount: 0 },
     {
       firstOffset: 0,
@@ -30,6 +40,7 @@ test("reads, writes and dead letters keep their kind and their fields", () => {
   const read = { groupId: "g", topicId: "t", partition: 0, leaderEpoch: 0, sequence: 2 ** 40 };
   const calls = [
     read,
+    { ...read, awaitsHandover: true },
     { ...read, stateEpoch: 2 ** 41, state },
     { ...read, stateEpoch: 0, state: { startOffset: 0, ranges: [] } },
     { topic: "dlq", partition: 3, batch: Uint8Array.of(1, 2) },

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { keepaliveTimeoutMs } from "../../../../src/api/grpc/server.ts";
 import { ottla } from "../../../../src/gen/ottla.js";
 import type {
   ShareFetchRequest,
@@ -56,4 +57,11 @@ test.each([
   const { ended, send } = await openStream();
   send(call);
   expect((await ended).details).toMatch(details);
+});
+
+test("a connection outlasts a worker that is blocked for the longest lock", () => {
+  const properties = new Map([["group.share.max.record.lock.duration.ms", "600000"]]);
+  expect(keepaliveTimeoutMs({ requestTimeoutMs: 1, fetchMaxBytes: 1, properties })).toBeGreaterThan(
+    600_000,
+  );
 });

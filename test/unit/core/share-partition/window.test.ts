@@ -91,5 +91,5 @@ test.each([
   [[ack(0, 2)], "has 0 types; expected 1 or 3"],
   [[ack(0, 0, 4)], "has type 4; expected 0 to 3"],
 ])("invalid acknowledgements %j", (batches, problem) => {
-  expect(acknowledgementsProblem(batches, false)).toContain(problem);
+  expect(acknowledgementsProblem(batches, reject)).toContain(problem);
 });

@@ -1,4 +1,5 @@
-/** Q1 to Q4 for one share group, judged by what enters and leaves the partitions' leaders. */
+/** Q1 to Q4 and Q7 to Q9 for one share group, judged by what enters and leaves the partitions' leaders. */
+
 import { text } from "../../../../src/core/base/bytes.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import { NONE, type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
@@ -18,6 +19,7 @@ import {
   type RunContext,
   type ShareCall,
 } from "../../observers/run-context.ts";
+import { Attempts } from "./q-share-attempts.ts";
 
 export interface QueueNames {
   readonly groupId: string;
@@ -39,6 +41,9 @@ interface Called {
   readonly clock: { readonly monotonicMs: number };
   readonly atMs: number;
   readonly holder: Holder;
+  readonly isWorker: boolean;
+  /** The deliveries that it releases. */
+  readonly released: { readonly key: string; readonly delivery: { isReleased: boolean } }[];
 }
 
 interface Lock {
@@ -49,13 +54,21 @@ interface Lock {
 }
 
 interface RecordState {
+  readonly attempts: Attempts;
   lock?: Lock | undefined;
   /** Acceptances that were sent and not refused. */
   acceptancesCount: number;
-  confirmed?: { readonly type: number; readonly step: number; readonly leaderEpoch: number };
+  confirmed?: {
+    readonly type: number;
+    readonly step: number;
+    readonly leaderEpoch: number;
+    readonly id: number | undefined;
+  };
 }
 
 export class ShareRecordInvariants implements Invariant {
+  /** Turns on Q7. Set it while every leader change is planned and no worker dies. */
+  expectsHandovers = false;
   readonly #context: RunContext;
   readonly #names: QueueNames;
   readonly #records = new Map<string, RecordState>();
@@ -86,7 +99,16 @@ export class ShareRecordInvariants implements Invariant {
     this.#holders.set(name, holder);
     const clock = this.#context.incarnationOf(call.where.node)?.node.clock;
     if (clock === undefined) return;
-    this.#calls.set(call, { step: ++this.#step, clock, atMs: clock.monotonicMs, holder });
+    const isWorker = call.request.isWorker === true;
+    const released: Called["released"] = [];
+    this.#calls.set(call, {
+      step: ++this.#step,
+      clock,
+      atMs: clock.monotonicMs,
+      holder,
+      isWorker,
+      released,
+    });
     const end = (): void => {
       holder.endedStep = ++this.#step;
     };
@@ -94,10 +116,17 @@ export class ShareRecordInvariants implements Invariant {
     if (!this.#connections.has(connection)) connection.onClose(end);
     this.#connections.add(connection);
     for (const { acknowledgements, partition, topicId } of partitions) {
-      for (const [offset, type] of eachOffset(acknowledgements)) {
-        const record = this.#record(partitionKey(topicId, partition), offset);
+      for (const [offset, type, isUncounted] of eachOffset(acknowledgements)) {
+        const key = partitionKey(topicId, partition);
+        const record = this.#record(key, offset);
+        const delivery = record.attempts.latestOf(memberId);
+        const isRelease = type === ACKNOWLEDGE.release;
+        if (delivery !== undefined) {
+          delivery.hasRun ||= type === ACKNOWLEDGE.start || (isRelease && !isUncounted);
+          if (isRelease) released.push({ key, delivery });
+        }
         if (type === ACKNOWLEDGE.accept) record.acceptancesCount++;
-        if (type !== ACKNOWLEDGE.renew && record.lock?.called.holder === holder) {
+        if (type < ACKNOWLEDGE.renew && record.lock?.called.holder.memberId === memberId) {
           record.lock = undefined;
         }
       }
@@ -107,20 +136,26 @@ export class ShareRecordInvariants implements Invariant {
   onShareAnswer(call: ShareCall, result: ShareResult, image: MetadataImage): void {
     const called = this.#calls.get(call);
     if (called === undefined) return;
-    const untilMs = called.atMs + result.lockDurationMs;
-    for (const { acknowledgements, partition, topicId } of call.request.partitions) {
+    const untilMs = called.atMs + result.lockDurationMs + (result.lockGraceMs ?? 0);
+    for (const { acknowledgements, id, partition, topicId } of call.request.partitions) {
       const key = partitionKey(topicId, partition);
       const answer = result.partitions.find(
         (one) => partitionKey(one.topicId, one.partition) === key,
       );
       const error = answer?.acknowledgeError;
       const isRefused = answer === undefined || error?.code === "INVALID_RECORD_STATE";
+      for (const one of called.released) {
+        if (one.key === key && !isRefused && error === undefined) one.delivery.isReleased = true;
+      }
       for (const [offset, type] of eachOffset(acknowledgements)) {
         const record = this.#record(key, offset);
         if (isRefused && type === ACKNOWLEDGE.accept) record.acceptancesCount--;
         if (isRefused || error !== undefined || type === ACKNOWLEDGE.release) continue;
-        if (type !== ACKNOWLEDGE.renew) this.#confirm(key, offset, type, epochOf(call.image, key));
-        else if (record.lock?.called.holder === called.holder) record.lock.untilMs = untilMs;
+        const leaderEpoch = epochOf(call.image, key);
+        const isHeld = record.lock?.called.holder.memberId === called.holder.memberId;
+        if (type < ACKNOWLEDGE.renew) this.#confirm(key, offset, type, leaderEpoch, id);
+        else if (type === ACKNOWLEDGE.renew && isHeld)
+          record.lock = { called, leaderEpoch, untilMs };
       }
     }
     for (const { acquired, partition, topicId } of result.partitions) {
@@ -128,9 +163,12 @@ export class ShareRecordInvariants implements Invariant {
       // If the epoch changed during the fetch, it is not known which leader answered.
       const isKnown = epochOf(image, key) === epochOf(call.image, key);
       const leaderEpoch = isKnown ? epochOf(image, key) : NONE;
-      for (const { firstOffset, lastOffset } of acquired) {
-        for (let offset = firstOffset; offset <= lastOffset; offset++) {
+      for (const range of acquired) {
+        for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
           this.#acquire(key, offset, { called, leaderEpoch, untilMs });
+          const { attempts } = this.#record(key, offset);
+          const broken = attempts.deliver(called.holder.memberId, called.isWorker, range);
+          if (broken) this.#fail(broken, key, offset, `is delivered as ${JSON.stringify(range)}`);
         }
       }
     }
@@ -176,12 +214,19 @@ export class ShareRecordInvariants implements Invariant {
     }
   }
 
-  #confirm(key: string, offset: Offset, type: number, leaderEpoch: number): void {
+  #confirm(
+    key: string,
+    offset: Offset,
+    type: number,
+    leaderEpoch: number,
+    id: number | undefined,
+  ): void {
     const record = this.#record(key, offset);
+    if (id !== undefined && record.confirmed?.id === id) return;
     if (record.confirmed !== undefined) {
       this.#fail("Q2 a confirmed outcome is final", key, offset, "is finished a second time");
     }
-    record.confirmed = { type, step: ++this.#step, leaderEpoch };
+    record.confirmed = { type, step: ++this.#step, leaderEpoch, id };
   }
 
   #acquire(key: string, offset: Offset, next: Lock): void {
@@ -202,11 +247,22 @@ export class ShareRecordInvariants implements Invariant {
       const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} holds it`;
       this.#fail("Q1 a record has one live lock", key, offset, detail);
     }
+    if (
+      this.expectsHandovers &&
+      lock?.called.isWorker &&
+      lock.called.clock.monotonicMs < lock.untilMs
+    ) {
+      const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} works on it`;
+      this.#fail("Q7 a worker's lock outlives a planned leader change", key, offset, detail);
+    }
     record.lock = next;
   }
 
   #record(key: string, offset: Offset): RecordState {
-    const record = this.#records.get(`${key}:${offset}`) ?? { acceptancesCount: 0 };
+    const record = this.#records.get(`${key}:${offset}`) ?? {
+      acceptancesCount: 0,
+      attempts: new Attempts(),
+    };
     this.#records.set(`${key}:${offset}`, record);
     return record;
   }
@@ -220,8 +276,10 @@ function epochOf(image: MetadataImage, key: string): number {
   return partitionByKey(image, key)?.leaderEpoch ?? NONE;
 }
 
-function* eachOffset(batches: readonly AcknowledgementBatch[]): Iterable<[Offset, number]> {
-  for (const { first, last, type } of runsOf(batches)) {
-    for (let offset = first; offset <= last; offset++) yield [offset, type];
+function* eachOffset(
+  batches: readonly AcknowledgementBatch[],
+): Iterable<[Offset, number, boolean]> {
+  for (const { first, last, type, isUncounted = false } of runsOf(batches)) {
+    for (let offset = first; offset <= last; offset++) yield [offset, type, isUncounted];
   }
 }

@@ -1,4 +1,5 @@
 /** Share groups: locks, the stored state and its fencing, dead letters, and a log that changes. */
+import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import {
   ask,
@@ -8,7 +9,7 @@ import {
   type QueueMember,
   ScriptedQueue,
 } from "../script/scripted-queue.ts";
-import { ScriptedTransactor, untilMarked } from "../script/scripted-transactions.ts";
+import { moveLeader, ScriptedTransactor, untilMarked } from "../script/scripted-transactions.ts";
 
 const [CONTROLLER, A, B, C] = [1, 2, 3, 4];
 
@@ -297,6 +298,69 @@ const retryClocks = scenario(
   },
 );
 
+const handover = scenario(
+  "queue-handover",
+  "a worker's newest lock outlives a slow handover and a shutdown, and a Kafka consumer's lock ends",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    queue.invariants.expectsHandovers = true;
+    await queue.produce("m0", "m1", "m2");
+    const worker = queue.worker();
+    await queue.member().expectFetch("a Kafka consumer locks a record", [0], 1);
+    await worker.expectFetch("the worker locks another", [1], 1);
+    script.cut([A], [COORDINATOR]);
+    await moveLeader(script, TOPIC, [B, C, A]);
+    const other = queue.worker();
+    await other.expectFetch("the new leader waits for the old one", []);
+    script.join([A], [COORDINATOR]);
+    await script.wait(600);
+    await other.expectFetch("the Kafka consumer's record returns", [0], 1);
+
+    // The broker that stops is also the coordinator, and is slow to reach the next one.
+    await moveLeader(script, OFFSETS_TOPIC, [B, 6, 7]);
+    await worker.follow();
+    await worker.expectFetch("the worker locks one more", [2]);
+    script.cut([B], [6, 7]);
+    script.world.schedule(700, "join", () => script.join([B], [6, 7]));
+    await script.stop(B);
+    await script.untilLeader(C);
+    await worker.follow();
+    await worker.acknowledge("renew", 1, 2);
+    await queue.worker().expectFetch("every record is still locked", []);
+    await worker.acknowledge("accept", 1, 2);
+  },
+);
+
+const workerAfterCrash = scenario(
+  "queue-worker-after-a-crash",
+  "a worker keeps its locks and repeats an outcome after its leader's crash, and dies with one job begun",
+  QUEUE_SHAPE,
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.produce("m0", "m1", "m2");
+    const worker = queue.worker();
+    await worker.expectFetch("one record is locked", [0], 1);
+    worker.acknowledgementId = 1;
+    await worker.acknowledge("accept", 0);
+    await worker.expectFetch("the others are locked", [1, 2]);
+    await script.wait(300);
+    await queue.failOver();
+    await worker.follow();
+    await worker.acknowledge("accept", 0);
+    worker.acknowledgementId = 2;
+    await worker.expectOutcome(worker.send("accept", 0), "INVALID_RECORD_STATE");
+    await worker.acknowledge("start", 1);
+    const next = queue.worker();
+    await next.expectFetch("the locks hold", []);
+    await worker.disconnect();
+    await next.expectFetch("they end with the worker", [1, 2]);
+    await next.acknowledge("start", 1, 2);
+    await next.disconnect();
+    await queue.worker().expectFetch("a record that ran in two deaths comes alone", [1]);
+  },
+);
+
 /** Fetches until a record comes, or until 2 s after a delay that begins now. */
 async function awaitRetry(
   script: Script,
@@ -322,4 +386,6 @@ export const QUEUE_SCENARIOS = [
   logChanges,
   retryDelay,
   retryClocks,
+  handover,
+  workerAfterCrash,
 ];

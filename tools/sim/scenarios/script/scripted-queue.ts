@@ -111,6 +111,11 @@ export class ScriptedQueue {
     return new QueueMember(this.#script, `member-${++this.#membersCount}`);
   }
 
+  /** A member that reports its starts, and takes its locks to the next leader. */
+  worker(): QueueMember {
+    return new QueueMember(this.#script, `worker-${++this.#membersCount}`, true);
+  }
+
   /** Kills the leader, and waits until its successor knows that it leads. */
   async failOver(): Promise<void> {
     const script = this.#script;
@@ -122,16 +127,28 @@ export class ScriptedQueue {
 }
 
 export class QueueMember {
+  /** The id of its next acknowledgements. */
+  acknowledgementId: number | undefined;
   readonly #script: Script;
   readonly #memberId: string;
-  readonly #brokerId: BrokerId;
-  readonly #connection = new ShareConnection();
+  readonly #isWorker: boolean;
+  #brokerId: BrokerId;
+  #connection = new ShareConnection();
   #sessionEpoch = 0;
 
-  constructor(script: Script, memberId: string) {
+  constructor(script: Script, memberId: string, isWorker = false) {
+    this.#isWorker = isWorker;
     this.#script = script;
     this.#memberId = memberId;
     this.#brokerId = script.leader;
+  }
+
+  /** Opens a session at the current leader. */
+  async follow(): Promise<void> {
+    this.#brokerId = this.#script.leader;
+    this.#connection = new ShareConnection();
+    this.#sessionEpoch = 0;
+    await this.fetch(0);
   }
 
   /** Returns the acquired offsets. */
@@ -186,8 +203,16 @@ export class QueueMember {
       connection: this.#connection,
       groupId,
       memberId: this.#memberId,
+      isWorker: this.#isWorker,
       sessionEpoch: this.#sessionEpoch++,
-      partitions: [{ topicId: this.#script.topicId, partition: 0, acknowledgements }],
+      partitions: [
+        {
+          topicId: this.#script.topicId,
+          partition: 0,
+          acknowledgements,
+          id: this.acknowledgementId,
+        },
+      ],
     };
   }
 }

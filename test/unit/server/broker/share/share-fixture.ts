@@ -62,6 +62,7 @@ export class ShareFixture {
         partitions,
         store: this.#store(),
         settingsOf: () => this.settings,
+        brokerEpoch: () => 1,
         maxSessions: 4,
         unavailable: () => undefined,
         countBytesOut: () => undefined,
@@ -90,12 +91,13 @@ export class ShareFixture {
     await this.run(50);
   }
 
-  member(memberId: string, principal = "User:ann") {
+  member(memberId: string, principal = "User:ann", isWorker = false) {
     const connection = new ShareConnection();
     let epoch = 0;
     const request = (acknowledgements: readonly AcknowledgementBatch[]) => ({
       connection,
       principal,
+      isWorker,
       groupId: "g",
       memberId,
       sessionEpoch: epoch++,
@@ -154,7 +156,7 @@ export class ShareFixture {
 }
 
 /** The errors, and each acquired range as `first-last#deliveryCount`. */
-function show({ error, partitions }: ShareResult): string {
+function show({ error, partitions, readyCount }: ShareResult): string {
   const words = partitions.flatMap((one) => [
     one.acknowledgeError?.code,
     one.error?.code,
@@ -162,5 +164,7 @@ function show({ error, partitions }: ShareResult): string {
       (range) => `${range.firstOffset}-${range.lastOffset}#${range.deliveryCount}`,
     ),
   ]);
-  return [error?.code, ...words].filter((word) => word !== undefined).join(" ");
+  return [error?.code, readyCount ? `${readyCount} ready` : undefined, ...words]
+    .filter((word) => word !== undefined)
+    .join(" ");
 }

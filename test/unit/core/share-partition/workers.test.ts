@@ -1,0 +1,76 @@
+/** What a worker's death, and a postponement, cost its records. */
+import { expect, test } from "vitest";
+import { decodeShareRecord, stateRecord } from "../../../../src/core/group/share/records.ts";
+import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
+import type { ShareWindow } from "../../../../src/core/share-partition/window.ts";
+import { acquireFrom, denseLog, windowOver } from "../../../support/share-window.ts";
+
+const { accept, release, start } = ACKNOWLEDGE;
+const log = denseLog(5, 10);
+const take = (window: ShareWindow, maxRecords = 10, owner = "a") =>
+  acquireFrom(window, log, owner, { isWorker: true, maxRecords }).acquired;
+const as = (type: number, ranges: ReturnType<typeof take>, more = {}) =>
+  ranges.map((range) => ({ ...range, types: [type], ...more }));
+
+test.each([1, 2, 5])(
+  "with %i attempts and a new leader after each death, only the poison dies",
+  (deliveryCountLimit) => {
+    let window = windowOver(log, { deliveryCountLimit });
+    let deathsCount = 0;
+    for (let held = take(window); held.length > 0; held = take(window)) {
+      const isPoisoned = held.some((one) => one.firstOffset <= 23 && 23 <= one.lastOffset);
+      window.acknowledge("a", as(isPoisoned ? start : accept, held), 0);
+      if (!isPoisoned) continue;
+      deathsCount++;
+      window.releaseAll("a");
+      window = windowOver(log, { deliveryCountLimit }, window.stored(true));
+    }
+    expect(window.deadRanges(Infinity)).toMatchObject([{ first: 23, last: 23 }]);
+    expect(deathsCount).toBe(Math.max(2, deliveryCountLimit));
+  },
+);
+
+test.each([true, false])("ordinary last attempts are not isolated (worker: %s)", (isWorker) => {
+  const window = windowOver(log, { deliveryCountLimit: 2 });
+  window.acknowledge("a", as(release, take(window)), 0);
+  expect(acquireFrom(window, log, "b", { isWorker }).acquired).toEqual([
+    { firstOffset: 0, lastOffset: 9, deliveryCount: 2 },
+    { firstOffset: 10, lastOffset: 49, deliveryCount: 1 },
+  ]);
+});
+
+test("records that never start spend nothing, however often their workers die or hang", () => {
+  const window = windowOver(log, { deliveryCountLimit: 1 });
+  for (let round = 0; round < 3; round++) {
+    take(window);
+    window.releaseAll("a");
+    take(window);
+    window.expire(Infinity);
+  }
+  expect(take(window)).toEqual([
+    { firstOffset: 0, lastOffset: 9, deliveryCount: 1, suspect: true, isolated: false },
+  ]);
+});
+
+test("a postponed record keeps its only attempt, and its delay under a new leader", () => {
+  const first = windowOver(log, { deliveryCountLimit: 1 });
+  first.acknowledge("a", as(release, take(first, 1), { isUncounted: true, delayMs: 500 }), 0, 0);
+  const next = windowOver(log, { deliveryCountLimit: 1 }, first.stored(true));
+  expect(take(next, 1)).toMatchObject([{ firstOffset: 1 }]);
+  next.endDelays(500);
+  expect(take(next, 1)).toMatchObject([{ firstOffset: 0, deliveryCount: 1 }]);
+});
+
+test("locks are stored in a new version of the record, and only they need it", () => {
+  const window = windowOver(log);
+  for (const owner of ["a", "b", "c"]) take(window, 2, owner);
+  window.acknowledge("a", as(start, take(window)), 0);
+  window.releaseAll("c");
+  const withLocks = { ...window.stored(true), lockingBrokerEpoch: 7, receipts: [2 ** 53 - 1] };
+  for (const [version, state] of [window.stored(), withLocks].entries()) {
+    const value = { stateEpoch: 1, leaderEpoch: 1, sequence: 1, state };
+    const record = stateRecord({ groupId: "g", topicId: "id", partition: 0 }, value);
+    expect(decodeShareRecord(record.key as Uint8Array, record.value)?.value).toEqual(value);
+    expect(record.value?.[1]).toBe(version);
+  }
+});

@@ -54,8 +54,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "locks-outlive-their-connection",
     file: "src/server/broker/share/share-service.ts",
-    find: "connection.onClose(() => void this.#end(session))",
-    replace: "connection.onClose(() => this.#remove(session))",
+    find: "else void this.#end(session);",
+    replace: "else this.#remove(session);",
     scenario: "queue-locks",
     seeds: "cluster",
   },

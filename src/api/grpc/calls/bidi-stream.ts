@@ -43,6 +43,8 @@ export interface StreamAccounts {
 
 export class BidiStream<Request> implements AnswerReader {
   unreadSinceMs = 0;
+  /** Whether `fail` has ended the stream. */
+  hasFailed = false;
   /** How long the client may leave a full queue unread. */
   slowReaderMs: number = LIMITS.slowReaderMs;
   readonly #call: Call;
@@ -178,6 +180,7 @@ export class BidiStream<Request> implements AnswerReader {
   /** Ends the stream with the status of an error. */
   fail(thrown: unknown): void {
     const status = statusOf(thrown, this.#ports.logger);
+    this.hasFailed ||= !this.#ended;
     this.#end(() => this.#call.emit("error", serviceError(status)));
   }
 

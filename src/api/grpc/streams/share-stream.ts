@@ -87,6 +87,7 @@ class ShareStream {
 
   onEnd(): void {
     this.#fetch?.finish();
+    this.#connection.isEndedByBroker = this.#options.stream.hasFailed;
     this.#connection.close();
   }
 

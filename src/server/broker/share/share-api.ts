@@ -94,6 +94,7 @@ export interface ShareResult {
   readonly keepsLocks?: boolean;
   /** How much longer than `lockDurationMs` this member's locks last. */
   readonly lockGraceMs?: number;
+  readonly paused?: boolean;
   readonly forbidsRenewals?: boolean;
   /** Of a watch: about how many records it could have acquired. */
   readonly readyCount?: number;

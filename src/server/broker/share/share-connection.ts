@@ -3,6 +3,8 @@
  * gone. That ends the connection's share sessions and releases the records that they hold.
  */
 export class ShareConnection {
+  /** Set before `close`, as when a login expires. A worker then reconnects, so it keeps its locks. */
+  isEndedByBroker = false;
   readonly #listeners = new Set<() => void>();
   #closed = false;
 

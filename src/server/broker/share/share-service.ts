@@ -165,7 +165,10 @@ export class ShareService implements ShareApi {
       groupId,
       owner,
       partitions: new Map(),
-      unsubscribe: connection.onClose(() => void this.#end(session)),
+      unsubscribe: connection.onClose(() => {
+        if (request.isWorker === true && connection.isEndedByBroker) this.#remove(session);
+        else void this.#end(session);
+      }),
       nextEpoch: 1,
       fetchesCount: 0,
       fetch: undefined,
@@ -220,6 +223,7 @@ export class ShareService implements ShareApi {
       lockDurationMs: settings.lockDurationMs,
       lockGraceMs: request.isWorker === true ? lockGraceMs(settings) : 0,
       deliveryCountLimit: settings.deliveryCountLimit,
+      paused: settings.isPaused,
       forbidsRenewals: !settings.isRenewalEnabled,
       keepsDelays: storesDueTimes(image),
       keepsLocks: storesLocks(image),

@@ -89,3 +89,15 @@ test("only a worker starts records, and its id is short", async () => {
   expect(await other.acknowledge(0, 0, ACKNOWLEDGE.start)).toBe("INVALID_REQUEST");
   expect(await worker("x".repeat(129)).fetch()).toBe("INVALID_REQUEST");
 });
+
+test("a worker keeps its locks when the broker ends its stream", async () => {
+  await share.produce(1);
+  const [before, after] = [worker("a"), worker("a")];
+  await before.fetch();
+  before.connection.isEndedByBroker = true;
+  before.connection.close();
+  expect([await after.fetch(), await after.acknowledge(0, 0, ACKNOWLEDGE.accept)]).toEqual([
+    "",
+    "",
+  ]);
+});

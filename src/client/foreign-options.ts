@@ -75,6 +75,71 @@ const RENAMED: Readonly<Record<string, readonly string[]>> = {
   signal: ["abortSignal"],
 };
 
+/** BullMQ's worker options, and Ottla's own in the wrong call. Ignoring one changes when jobs run. */
+const WORKER_OPTIONS: readonly ForeignOption[] = [
+  {
+    names: ["limiter", "rateLimit"],
+    advice: "set rateLimit: { max, durationMs } in QueueConsumer.run(); it applies to each worker",
+    isUnsafe: without("rateLimit"),
+  },
+  {
+    names: [
+      "backoff",
+      "backoffMs",
+      "maxBackoffMs",
+      "backoffStrategy",
+      "retryDelay",
+      "retryDelayMs",
+      "defaultJobOptions",
+    ],
+    advice: "set retry: { attempts, backoffMs } or retry: { backoff } in QueueConsumer.run()",
+    isUnsafe: always,
+  },
+  {
+    names: ["settings"],
+    advice: "for a backoffStrategy, set retry: { backoff } in QueueConsumer.run()",
+    isUnsafe: (value: unknown) => Object.hasOwn(value as object, "backoffStrategy"),
+  },
+  {
+    names: ["concurrency"],
+    advice: "set concurrency in QueueConsumer.run()",
+    isUnsafe: (value: unknown) => value !== 1,
+  },
+  {
+    names: ["lockDuration", "lockDurationMs"],
+    advice: "set lockDurationMs in new QueueConsumer()",
+    isUnsafe: without("lockDurationMs"),
+  },
+  {
+    names: ["maxProcessingMs", "skipLockRenewal"],
+    advice: "set maxProcessingMs in new QueueConsumer() to limit how long a job runs",
+    isUnsafe: without("maxProcessingMs", isOn),
+  },
+  {
+    names: ["timeout", "timeoutMs"],
+    advice:
+      "set maxProcessingMs for jobs, or requestTimeoutMs for requests, in new QueueConsumer()",
+    isUnsafe: (_: unknown, { eachMessage }: Options) => eachMessage !== undefined,
+  },
+  {
+    names: ["maxStalledCount", "maxStartedAttempts", "skipStalledCheck"],
+    advice: "a job whose worker dies spends one of retry.attempts, and runs again",
+    isUnsafe: isOn,
+  },
+  {
+    names: ["orderBy"],
+    advice: 'a queue has no order; use orderBy: "key" in Consumer.run()',
+    isUnsafe: always,
+  },
+  {
+    names: ["removeOnFail"],
+    advice: "failed jobs are kept only with deadLetterTopic in new QueueConsumer()",
+    isUnsafe: (value: unknown, { deadLetter, deadLetterTopic }: Options) =>
+      value !== true && !deadLetter && !deadLetterTopic,
+  },
+  { names: ["removeOnComplete"], advice: "the topic's retention.ms removes finished jobs" },
+].map((option) => ({ scope: "queue", ...option }));
+
 const FOREIGN: readonly ForeignOption[] = [
   FOREIGN_TLS,
   FOREIGN_SASL,
@@ -214,6 +279,7 @@ const FOREIGN: readonly ForeignOption[] = [
     advice: "set retry: { attempts, backoffMs } in QueueConsumer.run()",
     isUnsafe: without("deliveryCountLimit"),
   },
+  ...WORKER_OPTIONS,
   {
     // In a constructor, this is kafkajs's option for requests.
     names: ["retry"],

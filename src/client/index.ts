@@ -194,13 +194,13 @@ export type {
   RedriveOptions,
   RedriveResult,
 } from "./queue/admin/types.ts";
-export type { QueueMessage, ReleaseOptions } from "./queue/message.ts";
+export type { QueueStatus } from "./queue/health.ts";
+export type { PostponeOptions, QueueMessage, ReleaseOptions } from "./queue/message.ts";
 export type { QueueConsumerOptions, QueueGroupOptions, QueueRunOptions } from "./queue/options.ts";
 export {
   type QueueCloseOptions,
   QueueConsumer,
   type QueueEvents,
-  type QueueStatus,
 } from "./queue/queue-consumer.ts";
 export type { RateLimit } from "./queue/rate-limiter.ts";
 export type { AuthOptions, SecurityOptions, TlsOptions } from "./security.ts";

@@ -121,7 +121,7 @@ it.concurrent("renews a lock past its duration, until maxProcessingMs", async ()
   const options = await queueOf("slow", ["slow"]);
   await using queue = new QueueConsumer({
     ...options,
-    // The renewal is due after half of this, so the machine may stall for the other half.
+    // The machine may stall for this long.
     lockDurationMs: 10_000,
     maxProcessingMs: 11_000,
   });
@@ -241,15 +241,16 @@ it("never delivers a confirmed record again when the coordinator, also a leader,
 });
 
 it.concurrent("keeps a retry's delay in the broker, where a close spends no attempt", async () => {
-  const options = await queueOf("delayed", ["later", "prefetched"]);
-  const first = new QueueConsumer({ ...options, prefetch: 5 });
+  const options = await queueOf("delayed", ["later", "interrupted"]);
+  const first = new QueueConsumer(options);
   const message: QueueMessage<unknown, unknown> = (await first.messages().next()).value;
-  await eventually("both are held", () => first.status().heldRecords === 2);
+  await first.messages().next();
+  expect(() => message.postpone({ delay: 1 } as never)).toThrow(/delayMs is undefined/);
   await using queues = new QueueAdmin({ bootstrapServers: options.bootstrapServers });
   expect((await queues.describe("delayed")).partitions).toMatchObject([{ waiting: 0, active: 2 }]);
   const releasedMs = Date.now();
   await message.release({ delayMs: 2_000 });
-  await first.close();
+  await first.close({ timeoutMs: 0 });
 
   await using second = new QueueConsumer(options);
   const counts = new Map<unknown, number>();
@@ -258,7 +259,7 @@ it.concurrent("keeps a retry's delay in the broker, where a close spends no atte
     await ack();
     if (counts.set(value, deliveryCount).size === 2) break;
   }
-  expect(Object.fromEntries(counts)).toEqual({ later: 2, prefetched: 1 });
+  expect(Object.fromEntries(counts)).toEqual({ later: 2, interrupted: 1 });
 });
 
 it.concurrent("takes a consumer's retry and deadLetter options", async () => {

@@ -58,6 +58,12 @@ const CHANNEL_OPTIONS = {
   "grpc.keepalive_timeout_ms": 5_000,
 } as const;
 
+/**
+ * A ping times out if a handler blocks the event loop for a few seconds, and a closed connection would
+ * release the worker's locks. The queue consumer times its calls itself, and allows for such blocks.
+ */
+const SHARE_CHANNEL_OPTIONS = { ...CHANNEL_OPTIONS, "grpc.keepalive_time_ms": -1 } as const;
+
 /** Binary, because other gRPC metadata must be ASCII. */
 const CLIENT_ID_KEY = "ottla-client-id-bin";
 const identity = (bytes: Buffer): Buffer => bytes;
@@ -85,16 +91,25 @@ class GrpcConnection implements Connection {
   readonly #metadata: Metadata;
   readonly #security: SharedSecurity;
   readonly #channel: ChannelSecurity;
+  readonly #connectShare: () => GrpcConnection;
   #isClosed = false;
 
-  constructor(address: BrokerAddress, clock: Clock, metadata: Metadata, security: SharedSecurity) {
+  constructor(
+    address: BrokerAddress,
+    clock: Clock,
+    metadata: Metadata,
+    security: SharedSecurity,
+    channelOptions: Readonly<Record<string, number>> = CHANNEL_OPTIONS,
+  ) {
     const { host, port } = address;
     this.#security = security;
     this.#channel = new ChannelSecurity(address, security);
     this.#metadata = metadata;
     this.#address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
     this.#clock = clock;
-    this.#client = new Client(this.#address, this.#channel, CHANNEL_OPTIONS);
+    this.#client = new Client(this.#address, this.#channel, channelOptions);
+    this.#connectShare = () =>
+      new GrpcConnection(address, clock, metadata, security, SHARE_CHANNEL_OPTIONS);
   }
 
   call<Name extends UnaryName>(
@@ -163,8 +178,21 @@ class GrpcConnection implements Connection {
     return this.#open("Session", events);
   }
 
+  /** The stream has a connection of its own, which ends with it. */
   openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest> {
-    return this.#open("ShareSession", events);
+    const own = this.#connectShare();
+    const stream = own.#open("ShareSession", {
+      onMessage: (response) => events.onMessage(response),
+      onEnd: (error) => {
+        own.close();
+        events.onEnd(error);
+      },
+    });
+    const close = (): void => {
+      stream.close();
+      own.close();
+    };
+    return { ...stream, close };
   }
 
   ready(timeoutMs: number): Promise<void> {

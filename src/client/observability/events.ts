@@ -44,6 +44,7 @@ export interface ClientErrorEvent extends ClientIdentity {
     | "acknowledge"
     | "group"
     | "process"
+    | "stall"
     | "dead-letter";
   /** An OttlaError, or the value that a handler or callback threw. */
   readonly error: unknown;
@@ -102,6 +103,7 @@ const FAILURES: Readonly<Record<ClientErrorEvent["operation"], readonly [LogLeve
   acknowledge: ["warn", "failed to acknowledge a record, which may be delivered again"],
   group: ["error", "consumer group operation failed"],
   "dead-letter": ["warn", "sent a record to the dead-letter topic"],
+  stall: ["warn", "a queue or a job is not making progress"],
   process: ["error", "failed to process a record"],
 };
 

@@ -11,7 +11,12 @@ import type { MetricsOptions, MetricsRegistry, PromClient } from "./options.ts";
 import type { ClientStatus, ConsumerStatus, ProducerStatus } from "./status.ts";
 
 type Labels = Readonly<Record<string, string | number>>;
-type Status = ClientStatus & Partial<ProducerStatus & ConsumerStatus>;
+type Status = ClientStatus & Partial<ProducerStatus & ConsumerStatus & JobsStatus>;
+
+interface JobsStatus {
+  readonly runningJobs: number;
+  readonly oldestRunningMs: number;
+}
 
 interface Definition {
   readonly type: "Counter" | "Gauge" | "Histogram";
@@ -84,6 +89,18 @@ export const CLIENT_METRICS = {
     help: "Confirmed outcomes of a queue consumer's records: accept, release or reject.",
     labels: ["topic", "outcome"],
     client: "consumer",
+  },
+  ottla_client_running_jobs: {
+    type: "Gauge",
+    help: "Jobs that a queue consumer is working on.",
+    client: "consumer",
+    read: ({ runningJobs }) => [[runningJobs]],
+  },
+  ottla_client_oldest_running_job_seconds: {
+    type: "Gauge",
+    help: "How long a queue consumer's oldest job has run.",
+    client: "consumer",
+    read: ({ oldestRunningMs }) => [[oldestRunningMs && oldestRunningMs / 1_000]],
   },
   ottla_client_lag_records: {
     type: "Gauge",

@@ -19,6 +19,10 @@ import type { ResolvedQueueOptions } from "./options.ts";
 /** A leader that is cut off from its cluster keeps answering, so metadata is also checked on a timer. */
 const METADATA_MS = 5_000;
 const REFRESH_PAUSE_MS = 50;
+/** A step that is this late shows that the event loop was blocked. */
+const BLOCKED_MS = 250;
+/** How long handlers may be called one after another, without a turn of the event loop. */
+const TURN_MS = 1_000;
 
 export class QueueDriver<Key, Value> {
   readonly core: QueueCore;
@@ -37,12 +41,15 @@ export class QueueDriver<Key, Value> {
   readonly #streams = new Map<BrokerId, ClientStream<ShareRequest>>();
   readonly #deliveries = new Map<HeldRecord, Delivery>();
   readonly #stopping = new AbortController();
+  readonly #closed = new AbortController();
   readonly #wake: WakeTimer;
   #metadataTimer: Timer | undefined;
+  #stepAtMs = Number.POSITIVE_INFINITY;
+  /** When the first handler since the last step was called. */
+  #handlingSinceMs: number | undefined;
   #isStepDue = false;
   #isRefreshing = false;
   #isRefreshDue = false;
-  #isClosed = false;
 
   constructor(
     cluster: ClusterClient,
@@ -54,8 +61,11 @@ export class QueueDriver<Key, Value> {
     this.#wake = new WakeTimer(cluster.environment.timers, () => this.#step());
     this.membership = new Membership(cluster, options);
     const { requestTimeoutMs } = cluster.options;
+    const { maxProcessingMs, prefetch } = options;
+    const { random } = cluster.environment;
+    const firstOutcomeId = random.below(2 ** 26) * 2 ** 26 + random.below(2 ** 26);
     this.core = new QueueCore(
-      { maxProcessingMs: options.maxProcessingMs, requestTimeoutMs },
+      { firstOutcomeId, maxProcessingMs, prefetch, requestTimeoutMs },
       {
         send: (brokerId, calls) => this.#send(brokerId, calls),
         closeStream: (brokerId) => {
@@ -64,10 +74,9 @@ export class QueueDriver<Key, Value> {
         },
         refreshMetadata: () => this.#refresh(),
         onFatal: (error) => void Promise.resolve().then(() => this.#fail("fetch", error)),
-        onLost: (record, error) => {
-          this.#deliveries.get(record)?.onLost(error);
-          this.report("acknowledge", record, error);
-        },
+        onLost: (record, error) => this.#onLost(record, error),
+        onTimeout: (record, error) =>
+          void Promise.resolve().then(() => this.#onTimeout(record, error)),
         onEnded: (record) => this.#onEnded(record),
       },
     );
@@ -77,6 +86,8 @@ export class QueueDriver<Key, Value> {
       deserializers: { ...deserializers, signal: this.#stopping.signal },
       settle: this.settle,
       releaseAfter: this.releaseAfter,
+      postpone: this.postpone,
+      onChange: () => this.#touch(),
       onBegun: (delivery) => this.#deliveries.set(delivery.record, delivery),
       onUndecodable: (record, error) => this.report("process", record, error),
     });
@@ -130,6 +141,19 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   };
 
+  readonly postpone = (record: HeldRecord, delayMs: number): void => {
+    this.core.locks.postpone(record, delayMs);
+    this.#touch();
+  };
+
+  /** Called before each handler. Whether earlier handlers have kept the next step from running. */
+  isBlocked(): boolean {
+    const nowMs = this.#cluster.nowMs();
+    this.#handlingSinceMs ??= nowMs;
+    this.#touch();
+    return nowMs - this.#handlingSinceMs > TURN_MS;
+  }
+
   report(operation: "acknowledge" | "process", record: HeldRecord, error: unknown): void {
     const { partition, topic } = record.place;
     const { offset } = record;
@@ -159,9 +183,9 @@ export class QueueDriver<Key, Value> {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#wake.cancel();
-    this.core.close(closedError("queue consumer"));
+    this.core.close(closedError("queue consumer"), this.#cluster.nowMs());
     this.stepped.notify();
   }
 
@@ -178,12 +202,13 @@ export class QueueDriver<Key, Value> {
     this.#isStepDue = true;
     void this.#cluster.environment.timers.yield().then(() => {
       this.#isStepDue = false;
+      this.#handlingSinceMs = undefined;
       this.#step();
     });
   }
 
   #step(): void {
-    if (this.#isClosed) return;
+    if (this.#closed.signal.aborted) return;
     const { locks } = this.core;
     const isStopped = this.#stopping.signal.aborted;
     const isRead = this.readersCount > 0 && !isStopped;
@@ -195,15 +220,17 @@ export class QueueDriver<Key, Value> {
       }
     }
     const nowMs = this.#cluster.nowMs();
-    const wanted = isRead ? this.#inbox.takersCount + this.#options.prefetch : 0;
-    this.#wake.arm(this.core.step(wanted, nowMs), nowMs);
+    if (nowMs > this.#stepAtMs + BLOCKED_MS) this.core.onBlocked(nowMs);
+    this.#stepAtMs = this.core.step(isRead ? this.#inbox.takersCount : undefined, nowMs);
+    this.#wake.arm(this.#stepAtMs, nowMs);
+    this.#inbox.checkStarts();
     this.stepped.notify();
   }
 
   #send(brokerId: BrokerId, calls: readonly ShareCallMessage[]): void {
     const open = this.#streams.get(brokerId);
     if (open !== undefined) {
-      open.send({ groupId: "", memberId: "", calls });
+      open.send({ groupId: "", memberId: "", worker: false, calls });
       return;
     }
     const onEnd = (error: OttlaError): void => {
@@ -220,7 +247,12 @@ export class QueueDriver<Key, Value> {
       return;
     }
     this.#streams.set(brokerId, stream);
-    stream.send({ groupId: this.#options.groupId, memberId: this.membership.memberId, calls });
+    stream.send({
+      groupId: this.#options.groupId,
+      memberId: this.membership.memberId,
+      worker: true,
+      calls,
+    });
   }
 
   #onResponse(brokerId: BrokerId, response: ShareResponse): void {
@@ -233,6 +265,19 @@ export class QueueDriver<Key, Value> {
       if (this.#cluster.takeHint(topic, partition, leader)) this.#applyLeaders();
     }
     this.#touch();
+  }
+
+  #onLost(record: HeldRecord, error: OttlaError): void {
+    this.#deliveries.get(record)?.onLost(error);
+    this.report("acknowledge", record, error);
+  }
+
+  #onTimeout(record: HeldRecord, error: OttlaError): void {
+    if (record.state !== "begun" && record.state !== "waiting") return;
+    this.#onLost(record, error);
+    const onTimeout = this.#deliveries.get(record)?.onTimeout;
+    if (onTimeout === undefined) this.settle(record, "release", error.message);
+    else onTimeout(error);
   }
 
   #onEnded(record: HeldRecord): void {
@@ -261,27 +306,28 @@ export class QueueDriver<Key, Value> {
 
   #applyLeaders(): void {
     const { cache } = this.#cluster;
-    const led = this.assignment.map((each) => {
-      const topic = cache.topic(each.topic);
-      const known = topic?.id === each.topicId ? topic.partitions[each.partition] : undefined;
-      return { ...each, leader: known?.leader ?? NONE };
-    });
-    this.core.assign(led);
-    if (led.some(({ leader }) => leader === NONE)) this.#refresh();
+    const leaderOf = ({ partition, topic: name, topicId }: QueuePartition): BrokerId => {
+      const topic = cache.topic(name);
+      return (topic?.id === topicId ? topic.partitions[partition]?.leader : undefined) ?? NONE;
+    };
+    this.core.assign(this.assignment, leaderOf, this.#cluster.nowMs());
+    if (this.assignment.some((each) => leaderOf(each) === NONE)) this.#refresh();
     this.#touch();
   }
 
   #refresh(): void {
+    // Jobs that run on after `stop` must still find their partitions' leaders.
+    if (this.#stopping.signal.aborted && this.core.locks.count === 0) return;
     this.#isRefreshDue = true;
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
-    // The loop rejects only when the consumer stops.
+    // The loop rejects only when the consumer closes.
     this.#refreshWhileDue().catch(() => undefined);
   }
 
   async #refreshWhileDue(): Promise<void> {
     const cluster = this.#cluster;
-    const { signal } = this.#stopping;
+    const { signal } = this.#closed;
     const { requestTimeoutMs: timeoutMs } = cluster.options;
     for (let round = 1; this.#isRefreshDue && !signal.aborted; round++) {
       this.#isRefreshDue = false;

@@ -28,8 +28,13 @@ export async function storeGroupSettings(
   };
 
   const changes = changesOf(await cluster.find("DescribeConfigs", describe, options));
-  const deadLetterTopic = changes.find(([key]) => key === DEAD_LETTER_KEY)?.[1];
-  if (deadLetterTopic !== undefined) await createIfMissing(cluster, deadLetterTopic, signal);
+  const deadLetterTopic = groupConfigs.get(DEAD_LETTER_KEY);
+  if (deadLetterTopic !== undefined) {
+    // A worker needs no rights on a topic that the group already names.
+    await createIfMissing(cluster, deadLetterTopic, signal).catch((thrown: unknown) => {
+      if (changes.some(([key]) => key === DEAD_LETTER_KEY)) throw thrown;
+    });
+  }
   if (changes.length > 0) {
     const operations = changes.map(([key, value]) => ({ key, value, operation: SET_OPERATION }));
     const request = { resources: [{ resource, operations }], validateOnly: false };

@@ -1,12 +1,12 @@
 /** A record of a queue, with the methods that settle it. */
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { describeValue } from "../arguments.ts";
+import { checkObject, describeValue } from "../arguments.ts";
 import { checkedDelayMs, LONGEST_DELAY_MS } from "../consumer/backoff.ts";
 import type { Message, MessageHeader } from "../consumer/core/messages.ts";
 import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";
 
 /**
- * `ack`, `release` and `reject` resolve when the outcome is durable. They reject with
+ * `ack`, `release`, `postpone` and `reject` resolve when the outcome is durable. They reject with
  * INVALID_RECORD_STATE if the lock was lost, and with the connection's or the leader's error if the
  * outcome is unknown. Either way the record may be delivered again. The promises need not be
  * awaited, because failures are also `error` events.
@@ -21,14 +21,20 @@ export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
   readonly signal: AbortSignal;
   /** Accepts the record. The group never gets it again. */
   ack(): Promise<void>;
-  /** Returns the record to the queue for another delivery. */
+  /** Returns the record to the queue for another delivery. This one counts. */
   release(reason?: string | Error | ReleaseOptions): Promise<void>;
+  /**
+   * Returns the record to the queue without spending a delivery, even on the last one. It throws
+   * INVALID_ARGUMENT and UNSUPPORTED_VERSION at once, so that a handler cannot return past them.
+   */
+  postpone(options: PostponeOptions): Promise<void>;
   /** Gives the record up. It goes to the dead-letter topic with the reason. */
   reject(reason?: string | Error): Promise<void>;
 }
 
 /** Tracing settles nothing, so a stand-in for a message need not take `ReleaseOptions`. */
-export interface TracedMessage<Key, Value> extends Omit<QueueMessage<Key, Value>, "release"> {
+export interface TracedMessage<Key, Value>
+  extends Omit<QueueMessage<Key, Value>, "release" | "postpone"> {
   release(reason?: string | Error): Promise<void>;
 }
 
@@ -39,7 +45,13 @@ export interface ReleaseOptions {
   readonly reason?: string | Error | undefined;
 }
 
+export interface PostponeOptions {
+  /** How long no worker gets the record, in ms. At most 24 days. */
+  readonly delayMs: number;
+}
+
 export interface Settler {
+  readonly postpone: (record: HeldRecord, delayMs: number) => void;
   readonly settle: (record: HeldRecord, outcome: Outcome, reason: string) => void;
   readonly releaseAfter: (record: HeldRecord, reason: string, delayMs: number) => void;
 }
@@ -47,6 +59,8 @@ export interface Settler {
 /** The driver's side of a message. Signals and promises are made only when they are asked for. */
 export class Delivery {
   readonly record: HeldRecord;
+  /** Set by `run`, which releases the record with its backoff at `maxProcessingMs`. */
+  onTimeout: ((error: OttlaError) => void) | undefined;
   readonly #settler: Settler;
   #lost: OttlaError | undefined;
   #controller: AbortController | undefined;
@@ -86,6 +100,17 @@ export class Delivery {
     else if (delayMs > 0) this.#settler.releaseAfter(record, reasonOf(reason), delayMs);
     else this.#settler.settle(record, outcome, reasonOf(reason));
     return this.#settled;
+  }
+
+  postpone(delayMs: number): Promise<void> {
+    const { keepsDelays, servesWorkers } = this.record.terms;
+    if (!keepsDelays || !servesWorkers) {
+      const message =
+        "postpone() needs brokers newer than 0.3.0, and metadata.version 10 or higher; release({ delayMs }) works, and spends a delivery";
+      throw new OttlaError("UNSUPPORTED_VERSION", message);
+    }
+    this.#settler.postpone(this.record, delayMs);
+    return this.settle("release", undefined);
   }
 
   onLost(error: OttlaError): void {
@@ -142,6 +167,13 @@ export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
       } catch (thrown) {
         return Promise.reject(toOttlaError(thrown));
       }
+    };
+  }
+
+  get postpone(): QueueMessage["postpone"] {
+    return (options) => {
+      checkObject("options", options, "an object such as { delayMs: 60000 }");
+      return this.#delivery.postpone(checkedDelayMs("delayMs", options.delayMs));
     };
   }
 

@@ -60,15 +60,17 @@ interface QueueSettings<Key, Value> extends ClientOptions, QueueGroupOptions {
   /** Decodes bytes, and may be async. A record that it throws for is rejected. */
   readonly valueDeserializer?: AsyncDeserializer<Value> | undefined;
   /**
-   * How many records to acquire before a handler is free for them. Other workers cannot get them,
-   * so raise it only for handlers faster than a round trip. Default 0.
+   * How many records to acquire before a handler is free for them. It helps handlers that are faster
+   * than a round trip. A record that waits for 250 ms goes back to the queue. Default 0.
    */
   readonly prefetch?: number | undefined;
   /**
-   * How long the consumer renews a message's lock, in ms. Then it aborts `message.signal` and
-   * releases the record. Default 300,000.
+   * The timeout of one attempt, in ms. Then `message.signal` aborts, and the attempt has failed.
+   * Default: no limit.
    */
   readonly maxProcessingMs?: number | undefined;
+  /** A job that runs for longer is reported, and goes on. In ms. Default 300,000. */
+  readonly slowProcessingMs?: number | undefined;
 }
 
 export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
@@ -98,7 +100,9 @@ export interface ResolvedQueueOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly prefetch: number;
+  /** Infinity if there is no limit. */
   readonly maxProcessingMs: number;
+  readonly slowProcessingMs: number;
   /** By Kafka's names. */
   readonly groupConfigs: Map<string, string>;
 }
@@ -122,6 +126,7 @@ const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
   valueDeserializer: true,
   prefetch: true,
   maxProcessingMs: true,
+  slowProcessingMs: true,
   autoOffsetReset: true,
   deadLetterTopic: true,
   deliveryCountLimit: true,
@@ -145,7 +150,7 @@ export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): Re
   checkClientOptions(options);
   checkOptional("keyDeserializer", options.keyDeserializer, "function");
   checkOptional("valueDeserializer", options.valueDeserializer, "function");
-  const { groupId, maxProcessingMs, prefetch, topics } = options;
+  const { groupId, maxProcessingMs, prefetch, slowProcessingMs, topics } = options;
   const most = LIMITS.groupIdCharacters;
   if (typeof groupId !== "string" || groupId === "" || groupId.length > most) {
     throw invalidArgument("groupId", groupId, `the share group's id, of 1 to ${most} characters`);
@@ -158,7 +163,8 @@ export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): Re
     groupId,
     topics: [...new Set(topics)],
     prefetch: integerOption("prefetch", prefetch, 0, { min: 0, max: RECORDS_COUNT }),
-    maxProcessingMs: integerOption("maxProcessingMs", maxProcessingMs, 300_000, { min: 1 }),
+    maxProcessingMs: integerOption("maxProcessingMs", maxProcessingMs, Infinity, { min: 1 }),
+    slowProcessingMs: integerOption("slowProcessingMs", slowProcessingMs, 300_000, { min: 1 }),
     groupConfigs: groupConfigsOf(options, topics),
   };
 }

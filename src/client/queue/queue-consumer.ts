@@ -4,16 +4,16 @@ import { onAbort } from "../../adapters/system/on-abort.ts";
 import { abortable } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
-import { ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
-import { backoffMsOf } from "../consumer/backoff.ts";
-import type { IterationOptions, TopicPartition } from "../consumer/types.ts";
+import { ClusterClient } from "../cluster/cluster-client.ts";
+import type { IterationOptions } from "../consumer/types.ts";
 import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
-import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
-import type { HeldRecord } from "./core/held-record.ts";
+import type { StatusOptions } from "../observability/status.ts";
 import { QueueDriver } from "./driver.ts";
-import { doubledDelayMs, type QueueMessage, reasonOf, type TracedMessage } from "./message.ts";
+import { HandlerPool } from "./handler-pool.ts";
+import { QueueHealth, type QueueStatus } from "./health.ts";
+import type { QueueMessage, TracedMessage } from "./message.ts";
 import {
   addGroupConfigs,
   checkQueueCall,
@@ -23,25 +23,20 @@ import {
   queueOptions,
   queueRunOptions,
   type ResolvedQueueOptions,
-  type ResolvedQueueRun,
 } from "./options.ts";
-import { type RateLimit, RateLimiter } from "./rate-limiter.ts";
 
 export type QueueEvents = Omit<ConsumerEvents, "commit">;
 
-export interface QueueStatus extends ClientStatus {
-  /** The partitions that this member fetches from. Other members may fetch from them too. */
-  readonly assignment: readonly TopicPartition[];
-  /** Records that this member has acquired and whose outcome is not confirmed. */
-  readonly heldRecords: number;
-}
-
 export interface QueueCloseOptions {
-  /** How long to wait for messages in progress, in ms. Then they are released. Default 30,000. */
+  /**
+   * How long to wait for messages in progress, in ms. Then they are released, and other workers run
+   * them again. Default: no limit.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
-const CLOSE_MS = 30_000;
+/** How long `close` waits by default for messages that a loop may have forgotten to settle. */
+const LEFT_BEHIND_MS = 30_000;
 /** How long `close` waits for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
@@ -69,7 +64,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #driver: QueueDriver<Key, Value>;
   readonly #settings: Pick<QueueGroupOptions, "autoOffsetReset">;
   readonly #options: ResolvedQueueOptions;
+  readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
+  /** Aborts at the timeout of `close`. */
+  readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
 
@@ -82,40 +80,26 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       key: options.keyDeserializer ?? undefined,
       value: options.valueDeserializer ?? undefined,
     });
+    this.#health = new QueueHealth(this.#cluster, this.#driver, resolved);
     this.#cluster.observer.start("consumer", () => this.status());
   }
 
   /** Calls `eachMessage` for each message. Resolves after `close`, when the handlers have finished. */
   async run(options: QueueRunOptions<Key, Value>): Promise<void> {
     const resolved = queueRunOptions(options, this.#settings, this.#options.topics);
-    const { concurrency, groupConfigs, rateLimit } = resolved;
     const { eachMessage, signal } = options;
-    const driver = this.#driver;
-    addGroupConfigs(this.#options, groupConfigs, driver.hasStarted);
-    const limiter = rateLimit && this.#limiter(rateLimit, signal);
-    const { tracing } = this.#cluster.observer;
-    const owner = {};
-    const work = async (): Promise<void> => {
-      while (signal?.aborted !== true) {
-        if (limiter !== undefined && !(await limiter.acquire())) return;
-        // An abort that came with the permit has found no `take` to cancel.
-        const taken = options.signal?.aborted === true ? undefined : await driver.take(owner);
-        if (taken === undefined) return;
-        limiter?.use();
-        const { message, record } = taken;
-        try {
-          await (tracing === undefined
-            ? eachMessage(message)
-            : tracing.process(message, () => eachMessage(message)));
-          driver.settle(record, "accept", "");
-        } catch (thrown) {
-          driver.report("process", record, thrown);
-          this.#retry(record, thrown, resolved);
-        }
-      }
-    };
-    const end = this.#begin(owner, signal);
-    const workers = Promise.all(Array.from({ length: concurrency }, work));
+    addGroupConfigs(this.#options, resolved.groupConfigs, this.#driver.hasStarted);
+    const pool = new HandlerPool({
+      cluster: this.#cluster,
+      driver: this.#driver,
+      maxProcessingMs: this.#options.maxProcessingMs,
+      running: this.#health.running,
+      eachMessage,
+      signal,
+      ...resolved,
+    });
+    const end = this.#begin(pool, signal);
+    const workers = pool.run();
     this.#runs.add(workers);
     // A handler that outlasts the timeout of `close` must not keep `run` from resolving.
     await abortable(workers, this.#closed.signal).catch(() => undefined);
@@ -182,52 +166,53 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /** Returns what is known at once, for health checks. */
   status(options?: StatusOptions): QueueStatus {
-    const { assignment, core, failure, membership, missingTopics } = this.#driver;
-    const client = this.#cluster.status(options);
-    const sinceMs = this.#cluster.nowMs() - unhealthyAfterMs(options);
-    const problems = [
-      ...missingTopics.map((topic) => `topic ${topic} does not exist`),
-      ...core.problems(sinceMs),
-    ];
-    if (failure !== undefined) problems.push(`the queue consumer has stopped: ${failure.message}`);
-    else if (membership.failure !== undefined && membership.failure.sinceMs < sinceMs) {
-      problems.push(`heartbeats fail: ${membership.failure.error.message}`);
-    }
-    return {
-      ...withProblems(client, problems),
-      assignment: assignment.map(({ partition, topic }) => ({ topic, partition })),
-      heldRecords: core.locks.count,
-    };
+    return this.#health.status(options);
   }
 
   /**
    * Stops fetching, waits for the messages of an active run or loop, releases all others, and leaves
-   * the group. A handler must not await it, because it waits for that handler.
+   * the group. A handler must not await it, because it waits for that handler. A later call can add a
+   * timeout.
    */
   async close(options: QueueCloseOptions = {}): Promise<void> {
-    const timeoutMs = closeTimeoutMs(options) ?? CLOSE_MS;
-    this.#closing ??= this.#close(timeoutMs);
+    const timeoutMs = closeTimeoutMs(options);
+    this.#closing ??= this.#close(timeoutMs ?? LEFT_BEHIND_MS);
+    if (timeoutMs !== undefined && Number.isFinite(timeoutMs)) {
+      await waitAtMost(this.#closing, timeoutMs, this.#cluster.environment.timers);
+      this.#overdue.abort();
+    }
     await this.#closing;
   }
 
+  /** An iterator whose scope has ended may never settle its message, so only a run has no timeout. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    const isPatient = this.#runs.size > 0 || this.#closing !== undefined;
+    return this.close(isPatient ? {} : { timeoutMs: LEFT_BEHIND_MS });
   }
 
-  async #close(timeoutMs: number): Promise<void> {
+  async #close(leftBehindMs: number): Promise<void> {
     const driver = this.#driver;
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
     // Without a run or a loop, nothing is left to settle the messages that have begun.
     const isRead = driver.readersCount > 0;
-    const finished = async (): Promise<void> => {
-      await Promise.all(this.#runs);
-      while (isRead && driver.core.locks.open().some(({ state }) => state === "begun")) {
+    const settled = async (isWanted: () => boolean): Promise<void> => {
+      while (isWanted() && driver.core.locks.open().some(({ state }) => state === "begun")) {
         await driver.stepped.next;
       }
     };
-    await waitAtMost(finished(), timeoutMs, timers);
+    const finished = async (): Promise<void> => {
+      await Promise.all(this.#runs);
+      await settled(() => driver.readersCount > 0);
+      await waitAtMost(
+        settled(() => isRead),
+        leftBehindMs,
+        timers,
+      );
+    };
+    await abortable(finished(), this.#overdue.signal).catch(() => undefined);
+    this.#health.stop();
     driver.releaseAll(driver.readersCount > 0);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
@@ -239,45 +224,17 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#closed.abort();
   }
 
-  #retry(record: HeldRecord, error: unknown, { retry, retryDelayMs }: ResolvedQueueRun): void {
-    const driver = this.#driver;
-    const reason = reasonOf(error);
-    let delayMs = doubledDelayMs(record, retryDelayMs);
-    try {
-      if (record.state !== "begun") return;
-      if (retry !== undefined && !retry.retryIf(error)) {
-        driver.settle(record, "reject", reason);
-        return;
-      }
-      const failure = { attempts: record.deliveryCount, error };
-      if (retry !== undefined)
-        delayMs = backoffMsOf(retry, failure, this.#cluster.environment.random);
-    } catch (thrown) {
-      // A faulty `retryIf` or `backoff` must cost no job, so the default delay applies.
-      driver.report("process", record, thrown);
-    }
-    driver.releaseAfter(record, reason, delayMs);
-  }
-
-  #limiter(limit: RateLimit, signal: AbortSignal | undefined): RateLimiter {
-    const cluster = this.#cluster;
-    const { stopping } = this.#driver;
-    const clock = {
-      nowMs: () => cluster.nowMs(),
-      sleep: (ms: number, until: AbortSignal) => cluster.environment.timers.sleep(ms, until),
-    };
-    return new RateLimiter(limit, clock, signal ? AbortSignal.any([stopping, signal]) : stopping);
-  }
-
   /** Throws CLOSED. Returns a function that ends the run or loop. */
   #begin(owner: object, signal: AbortSignal | undefined): () => void {
     if (this.#closing !== undefined) throw closedError("queue consumer");
     const remove = this.#driver.addReader();
+    this.#health.start();
     const forget = signal && onAbort(signal, () => this.#driver.cancel(owner));
     return () => {
       forget?.();
       this.#driver.cancel(owner);
       remove();
+      if (this.#driver.readersCount === 0) this.#health.stop();
     };
   }
 

@@ -662,6 +662,18 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "The client or resource is closed. Create a new one.",
   ),
+  QUEUE_STALLED: row(
+    -1,
+    true,
+    "UNAVAILABLE",
+    "A queue's worker gets no jobs, for the reason in the message. It keeps trying.",
+  ),
+  SLOW_HANDLER: row(
+    -1,
+    false,
+    "DEADLINE_EXCEEDED",
+    "A job runs unusually long. Check its handler, or raise the limit that the message names.",
+  ),
   NO_BROKER_REACHABLE: row(
     -1,
     true,

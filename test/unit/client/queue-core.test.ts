@@ -5,22 +5,27 @@ import type { HeldRecord } from "../../../src/client/queue/core/held-record.ts";
 import { QueueCore } from "../../../src/client/queue/core/queue-core.ts";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 
-/** A core with one partition at each leader. A partition has the number of its leader. */
-function setUp(leaders: readonly number[]) {
+/** A core with one partition at each leader. A partition has the number of its first leader. */
+function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } = {}) {
   let sent: string[] = [];
   const ids = new Map<string, number>();
+  const outcomeIds: number[] = [];
   const lost: number[] = [];
   const core = new QueueCore(
-    { maxProcessingMs: 60_000, requestTimeoutMs: 30_000 },
+    { firstOutcomeId: 0, prefetch, maxProcessingMs: 60_000, requestTimeoutMs: 30_000 },
     {
       send: (broker, calls) => {
         for (const call of calls) {
           let text = `${broker} stop`;
           if ("fetch" in call) {
-            text = `${broker} ${call.fetch.maxWaitMs > 0 ? "wait" : "fetch"} ${call.fetch.maxRecords}`;
+            const { maxRecords, maxWaitMs, skipIsolated, watch } = call.fetch;
+            const waiting = watch ? "watch" : "wait";
+            text = `${broker} ${maxWaitMs > 0 ? waiting : "fetch"} ${maxRecords}`;
+            if (isCurrent && skipIsolated) text += " ordinary";
           } else if ("acknowledge" in call) {
             const ranges = call.acknowledge.partitions.flatMap((each) => each.ranges);
-            const names = ["", "accept", "release", "reject", "renew"];
+            const names = ["", "accept", "release", "reject", "renew", "start"];
+            outcomeIds.push(...call.acknowledge.partitions.map(({ id }) => id).filter(Boolean));
             text = `${broker} ${ranges.map((each) => `${names[each.type]} ${each.firstOffset}-${each.lastOffset}`)}`;
           }
           sent.push(text);
@@ -31,43 +36,67 @@ function setUp(leaders: readonly number[]) {
       refreshMetadata: () => undefined,
       onFatal: () => undefined,
       onLost: ({ offset }) => lost.push(offset),
+      onTimeout: () => undefined,
       onEnded: () => undefined,
     },
   );
-  core.assign(leaders.map((leader) => ({ topic: "t", topicId: "id", partition: leader, leader })));
+  const places = leaders.map((partition) => ({ topic: "t", topicId: "id", partition }));
+  core.assign(places, ({ partition }) => partition, 0);
+  const moveTo = (leader: number, nowMs = 0): void => core.assign(places, () => leader, nowMs);
   const step = (wanted: number, nowMs = 0): string[] => {
     sent = [];
     core.step(wanted, nowMs);
     return sent;
   };
   /** Answers the call with this text, and begins the records that it acquires. */
-  const answer = (call: string, { count = 0, code = "", deliveryCount = 1, nowMs = 0 } = {}) => {
+  const answer = (
+    call: string,
+    {
+      count = 0,
+      code = "",
+      deliveryCount = 1,
+      nowMs = 0,
+      isolated = false,
+      begins = true,
+      ...more
+    } = {},
+  ) => {
     const broker = Number.parseInt(call, 10);
     const partition = {
       topicId: "id",
-      partition: broker,
+      partition: leaders.includes(broker) ? broker : 1,
       error: code === "" ? null : { code, message: code, field: "", retriable: false },
       leader: null,
       batches: [],
-      acquired: count === 0 ? [] : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount }],
+      acquired:
+        count === 0
+          ? []
+          : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount, isolated, suspect: isolated }],
     };
     const response = {
       correlationId: ids.get(call)!,
       lockDurationMs: 10_000,
       deliveryCountLimit: 5,
-      keepsDelays: false,
+      keepsDelays: isCurrent,
+      keepsLocks: isCurrent,
+      servesWorkers: isCurrent,
+      lockGraceMs: isCurrent ? 3_333 : 0,
+      forbidsRenewals: false,
+      paused: false,
+      readyCount: 0,
+      ...more,
     };
     const acquired = core.onResponse(broker, { ...response, partitions: [partition] }, nowMs);
     const records = acquired.flatMap((each) => each.records);
-    for (const record of records) core.locks.begin(record, nowMs);
+    if (begins) for (const record of records) core.locks.begin(record, nowMs);
     return records;
   };
-  return { answer, core, lost, step };
+  return { answer, core, lost, moveTo, outcomeIds, step };
 }
 
 const endOf = ({ error, state }: HeldRecord) => error?.code ?? state;
 
-describe("credit", () => {
+describe("credit, with brokers of 0.3.0", () => {
   it("is shared among leaders with a backlog, which take turns", () => {
     const { answer, step } = setUp([1, 2, 3]);
     expect(step(2)).toEqual(["1 fetch 1", "2 fetch 1"]);
@@ -80,7 +109,7 @@ describe("credit", () => {
     const { answer, step } = setUp([1, 2]);
     step(1);
     answer("1 fetch 1");
-    expect(step(1)).toEqual(["2 fetch 1", "1 wait 1"]);
+    expect(step(1)).toEqual(["1 wait 1", "2 fetch 1"]);
     answer("2 fetch 1", { count: 1 });
     expect(step(0)).toEqual(["1 stop"]);
   });
@@ -100,7 +129,7 @@ describe("credit", () => {
   });
 });
 
-describe("locks", () => {
+describe("locks, with brokers of 0.3.0", () => {
   it("sends outcomes as ranges, and alone after one lost lock failed them all", () => {
     const { answer, core, step } = setUp([1]);
     step(3);
@@ -118,33 +147,33 @@ describe("locks", () => {
     const { answer, core, step } = setUp([1]);
     step(1);
     const [record] = answer("1 fetch 1", { count: 1 });
-    core.locks.releaseAfter(record!, "later", 3_000, 0);
+    core.locks.releaseAfter(record!, "later", 2_000, 0);
     core.locks.settle(record!, "accept", "");
-    expect([step(0, 2_999), step(0, 3_000)]).toEqual([[], ["1 release 0-0"]]);
+    expect([step(0, 1_999), step(0, 2_000)]).toEqual([[], ["1 release 0-0"]]);
   });
 
-  it("renews at half time, and keeps a lock whose renewal was refused until it expires", () => {
+  it("renews after a quarter of the lock, and keeps a lock whose renewal was refused until it expires", () => {
     const { answer, lost, step } = setUp([1]);
     step(1);
     answer("1 fetch 1", { count: 1 });
-    expect(step(0, 4_999)).toEqual([]);
-    expect(step(0, 5_000)).toEqual(["1 renew 0-0"]);
+    expect(step(0, 2_499)).toEqual([]);
+    expect(step(0, 2_500)).toEqual(["1 renew 0-0"]);
     answer("1 renew 0-0", { nowMs: 5_100 });
     expect(step(0, 10_000)).toEqual(["1 renew 0-0"]);
     answer("1 renew 0-0", { code: "INVALID_RECORD_STATE", nowMs: 10_100 });
-    expect([step(0, 14_999), lost]).toEqual([[], []]);
-    expect([step(0, 15_000), lost]).toEqual([[], [0]]);
+    expect([step(0, 12_499), lost]).toEqual([[], []]);
+    expect([step(0, 12_500), lost]).toEqual([[], [0]]);
   });
 
   it("stops waiting for a silent broker soon after its partitions have moved", () => {
-    const { answer, core, step } = setUp([1]);
+    const { answer, core, moveTo, step } = setUp([1]);
     step(1);
     const [record] = answer("1 fetch 1", { count: 1 });
     core.locks.settle(record!, "accept", "");
     step(0);
     step(0, 4_000);
     expect(endOf(record!)).toBe("settling");
-    core.assign([{ topic: "t", topicId: "id", partition: 1, leader: 2 }]);
+    moveTo(2);
     step(0, 4_000);
     expect(endOf(record!)).toBe("REQUEST_TIMED_OUT");
   });
@@ -162,7 +191,95 @@ describe("locks", () => {
   });
 });
 
+describe("with brokers that serve workers", () => {
+  const isCurrent = true;
+  const reset = new OttlaError("NETWORK_EXCEPTION", "reset");
+  /** One job runs, and its start is confirmed. */
+  function running() {
+    const world = setUp([1], { isCurrent });
+    world.step(1);
+    const [record] = world.answer("1 fetch 1", { count: 1 });
+    expect(world.step(0)).toEqual(["1 start 0-0"]);
+    world.answer("1 start 0-0");
+    return { ...world, record: record! };
+  }
+
+  it("acquires for one handler from one leader, however many are ready", () => {
+    const { answer, step } = setUp([1, 2], { isCurrent });
+    for (const call of step(2)) answer(call);
+    const watches = step(1);
+    expect(watches).toEqual(["1 watch 1", "2 watch 1"]);
+    for (const call of watches) answer(call, { readyCount: 1 });
+    expect(step(1)).toEqual(["1 fetch 1"]);
+  });
+
+  it("fetches on beside a last attempt, and holds one isolated record at a time", () => {
+    const { answer, step } = setUp([1, 2, 3], { isCurrent });
+    step(3);
+    answer("1 fetch 1", { count: 1, deliveryCount: 5 });
+    answer("2 fetch 1", { count: 1, isolated: true });
+    const [second] = answer("3 fetch 1", { count: 1, isolated: true });
+    expect(second).toMatchObject({ outcome: "release", uncounted: true });
+    expect(step(1)).toContain("1 fetch 1 ordinary");
+  });
+
+  it("returns a record that waits for a handler, and stops prefetching", () => {
+    const { answer, core, step } = setUp([1], { isCurrent, prefetch: 1 });
+    step(0);
+    const [record] = answer("1 fetch 1", { count: 1, begins: false });
+    core.locks.keepAhead(record!, 0);
+    expect([step(0, 250), record!.uncounted]).toEqual([["1 release 0-0"], true]);
+  });
+
+  it("claims a running job at the next leader, and loses it only if that refuses", () => {
+    const { answer, core, lost, moveTo, step } = running();
+    core.onStreamEnd(1, reset, 0);
+    moveTo(2);
+    expect([step(0), lost]).toEqual([["2 fetch 0", "2 start 0-0", "2 renew 0-0"], []]);
+    answer("2 renew 0-0", { code: "INVALID_RECORD_STATE" });
+    expect(lost).toEqual([0]);
+  });
+
+  it("repeats an unanswered outcome with the same id, and gives up in the end", () => {
+    const { core, moveTo, outcomeIds, record, step } = running();
+    core.locks.settle(record, "accept", "");
+    step(0);
+    core.onStreamEnd(1, reset, 0);
+    moveTo(2);
+    expect([step(0), outcomeIds]).toEqual([
+      ["2 fetch 0", "2 accept 0-0"],
+      [1, 1],
+    ]);
+    core.onStreamEnd(2, reset, 30_000);
+    step(0, 30_000);
+    expect(endOf(record)).toBe("NETWORK_EXCEPTION");
+  });
+
+  it("does not repeat a release that would hit the record's next delivery", () => {
+    const { answer, core, record, step } = running();
+    core.locks.settle(record, "release", "");
+    step(1);
+    answer("1 fetch 1", { count: 1 });
+    answer("1 release 0-0", { code: "REQUEST_TIMED_OUT" });
+    expect(step(0, 1_000)).toEqual(["1 start 0-0"]);
+  });
+
+  it("blames no broker for the time in which the process was blocked", () => {
+    const { core, lost, step } = running();
+    expect(step(0, 25)).toEqual(["1 watch 0"]);
+    core.onBlocked(40_000);
+    expect([step(0, 40_000), lost]).toEqual([["1 renew 0-0"], []]);
+    step(0, 43_000);
+    expect(lost).toEqual([0]);
+  });
+});
+
 it.each([
+  [{ limiter: { max: 1, duration: 1_000 } }, /set rateLimit/],
+  [{ concurrency: 8 }, /set concurrency in QueueConsumer.run/],
+  [{ lockDuration: 60_000 }, /set lockDurationMs/],
+  [{ settings: { backoffStrategy: () => 1 } }, /set retry/],
+  [{ maxStalledCount: 0 }, /spends one of retry.attempts/],
   [{ groupId: undefined }, /groupId is undefined; expected the share group's id/],
   [{ topics: "emails" }, /topics is "emails"; expected an array/],
   [{ prefetch: -1 }, /prefetch is -1; expected an integer of 0 to 10000/],

@@ -1,10 +1,13 @@
 /** A record that this member has acquired, and the acknowledgements that are sent for it. */
 import type { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
-import type { SharePartitionAcknowledgementsMessage } from "../../cluster/messages.ts";
-import { groupBy } from "./group-by.ts";
+import type {
+  SharePartitionAcknowledgementsMessage,
+  ShareResponse,
+} from "../../cluster/messages.ts";
 
 export type Outcome = "accept" | "release" | "reject";
+export type AcknowledgementKind = "start" | "renew" | "outcome";
 
 export interface QueuePartition {
   readonly topic: string;
@@ -12,20 +15,40 @@ export interface QueuePartition {
   readonly partition: PartitionIndex;
 }
 
+export interface LedPartition extends QueuePartition {
+  /** The current leader, or -1 if it is not known. */
+  readonly leader: BrokerId;
+}
+
+/** What a broker promises for the locks that it gives. */
+export type LockTerms = Pick<
+  ShareResponse,
+  "keepsDelays" | "keepsLocks" | "lockDurationMs" | "lockGraceMs" | "servesWorkers"
+>;
+
 export interface HeldRecord {
-  readonly place: QueuePartition;
+  readonly place: LedPartition;
   readonly offset: Offset;
   readonly deliveryCount: number;
   readonly isLastDelivery: boolean;
-  /** Whether the broker keeps a release's delay. Otherwise the member keeps the lock for that long. */
-  readonly keepsDelay: boolean;
-  /** The broker that holds the lock. Only its stream can acknowledge the record. */
+  /** A worker died while it held the record. */
+  readonly isSuspect: boolean;
+  /** The record may be what kills its workers. */
+  readonly isIsolated: boolean;
+  readonly terms: LockTerms;
+  /** The broker that gave the lock. Without `terms.keepsLocks`, only its stream can acknowledge. */
   readonly brokerId: BrokerId;
   /**
    * "waiting" has not reached the application. "delayed" is released at `limitAtMs`. "settling" has
    * an outcome that the broker has not confirmed.
    */
   state: "waiting" | "begun" | "delayed" | "settling" | "ended";
+  /** Whether it is decoded, and waits only for a free handler. */
+  isAhead: boolean;
+  /** Whether a START is due or has no answer yet. */
+  isStarting: boolean;
+  /** When it reached the application, or else when it was acquired. */
+  sinceMs: number;
   outcome: Outcome | undefined;
   reason: string;
   /** Of a release: the delay that the broker keeps, and whether the delivery does not count. */
@@ -41,34 +64,28 @@ export interface HeldRecord {
 }
 
 /** The values of `ShareAcknowledgement.Type`. */
-const TYPES = { accept: 1, release: 2, reject: 3, renew: 4 } as const;
+const TYPES = { accept: 1, release: 2, reject: 3, renew: 4, start: 5 } as const;
 
 type Acknowledgement = SharePartitionAcknowledgementsMessage["ranges"][number];
 type Range = { -readonly [Key in keyof Acknowledgement]: Acknowledgement[Key] };
 
-/** Merges consecutive records with the same outcome into ranges. */
-export function acknowledgementsOf(
-  records: readonly HeldRecord[],
-  isRenewal: boolean,
-): SharePartitionAcknowledgementsMessage[] {
-  return [...groupBy(records, ({ place }) => place)].map(([{ partition, topicId }, all]) => {
-    const ranges: Range[] = [];
-    for (const record of all.sort((left, right) => left.offset - right.offset)) {
-      const { delayMs, offset, uncounted } = record;
-      const type = TYPES[isRenewal ? "renew" : (record.outcome ?? "release")];
-      const reason = isRenewal ? "" : record.reason;
-      const last = ranges.at(-1);
-      const isAlike =
-        last?.type === type &&
-        last.reason === reason &&
-        last.delayMs === delayMs &&
-        last.uncounted === uncounted;
-      if (isAlike && last.lastOffset === offset - 1) last.lastOffset = offset;
-      else
-        ranges.push({ firstOffset: offset, lastOffset: offset, type, reason, delayMs, uncounted });
-    }
-    return { topicId, partition, ranges };
-  });
+/** Merges consecutive records of one partition into ranges, if their acknowledgements are the same. */
+export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Range[] {
+  const ranges: Range[] = [];
+  for (const record of records.sort((left, right) => left.offset - right.offset)) {
+    const { delayMs, offset, uncounted } = record;
+    const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
+    const reason = kind === "outcome" ? record.reason : "";
+    const last = ranges.at(-1);
+    const isAlike =
+      last?.type === type &&
+      last.reason === reason &&
+      last.delayMs === delayMs &&
+      last.uncounted === uncounted;
+    if (isAlike && last.lastOffset === offset - 1) last.lastOffset = offset;
+    else ranges.push({ firstOffset: offset, lastOffset: offset, type, reason, delayMs, uncounted });
+  }
+  return ranges;
 }
 
 export function recordName({ offset, place }: HeldRecord): string {

@@ -1,24 +1,48 @@
 /** The records that a member holds: their deadlines, and which acknowledgements are due. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { type HeldRecord, type Outcome, type QueuePartition, recordName } from "./held-record.ts";
+import {
+  type HeldRecord,
+  type LockTerms,
+  type Outcome,
+  type QueuePartition,
+  recordName,
+} from "./held-record.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The broker cuts a reason too. This limit keeps requests small. */
 const REASON_CHARACTERS = 1_024;
 /** Half of a character is not valid in a protobuf string. */
 const LONE_SURROGATE = /\p{Surrogate}/gu;
-/** How long a record on its last delivery keeps the member from fetching others. */
+/** How long an isolated record on its last delivery keeps the member from fetching others. */
 const ISOLATION_MS = 1_000;
+/** A record that has waited this long for a handler goes back, because another worker may be free. */
+const AHEAD_MS = 250;
+/** The broker's grace is longer than the time between renewals, so a block may last a whole lock. */
+const RENEWALS_PER_LOCK = 4;
 
 export type Acquisition = Pick<
   HeldRecord,
-  "place" | "offset" | "deliveryCount" | "isLastDelivery" | "keepsDelay" | "brokerId"
+  | "place"
+  | "offset"
+  | "deliveryCount"
+  | "isLastDelivery"
+  | "isSuspect"
+  | "isIsolated"
+  | "terms"
+  | "brokerId"
 >;
+
+export interface LockOptions {
+  readonly maxProcessingMs: number;
+  readonly prefetch: number;
+}
 
 export interface LockEvents {
   /** The record's lock is gone, or is being given up, while the application may still work on it. */
   onLost(record: HeldRecord, error: OttlaError): void;
+  /** The record has reached `maxProcessingMs`, and must be released. */
+  onTimeout(record: HeldRecord, error: OttlaError): void;
   /** Called once for each record. Without `record.error`, its outcome is durable. */
   onEnded(record: HeldRecord): void;
 }
@@ -28,65 +52,92 @@ export class Locks {
   waitingCount = 0;
   /** Records that have not ended. */
   count = 0;
+  /** The part of `prefetch` to use. It is 0 after a record waited too long, and quick jobs raise it. */
+  aheadCount: number;
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
-  readonly #maxProcessingMs: number;
+  readonly #options: LockOptions;
   readonly #events: LockEvents;
-  /** The records without an outcome. */
-  readonly #open = new Map<QueuePartition, Map<Offset, HeldRecord>>();
-  readonly #isolatedUntilMs = new Map<HeldRecord, number>();
-  #unsent: HeldRecord[] = [];
+  /** The latest delivery of each record that has not ended. */
+  readonly #held = new Map<QueuePartition, Map<Offset, HeldRecord>>();
+  readonly #isolated = new Set<HeldRecord>();
+  #starts: HeldRecord[] = [];
+  #outcomes: HeldRecord[] = [];
+  #begunAtMs = -NEVER;
 
-  constructor(maxProcessingMs: number, events: LockEvents) {
-    this.#maxProcessingMs = maxProcessingMs;
+  constructor(options: LockOptions, events: LockEvents) {
+    this.#options = options;
     this.#events = events;
+    this.aheadCount = options.prefetch;
+  }
+
+  get holdsIsolated(): boolean {
+    return this.#isolated.size > 0;
   }
 
   /**
-   * A record on its last delivery may be one that kills the process. Records that are acquired
-   * beside it would lose a delivery too, so nothing is fetched before this time.
+   * If the process dies during an isolated record's last delivery, that record becomes a dead letter.
+   * Nothing is fetched before this time, so that a new record is not the real cause.
    */
   isolatedUntilMs(): number {
     let untilMs = 0;
-    for (const each of this.#isolatedUntilMs.values()) untilMs = Math.max(untilMs, each);
+    for (const { isLastDelivery, sinceMs } of this.#isolated) {
+      if (isLastDelivery) untilMs = Math.max(untilMs, sinceMs + ISOLATION_MS);
+    }
     return untilMs;
   }
 
-  acquire(acquisition: Acquisition, lockDurationMs: number, nowMs: number): HeldRecord {
-    const { brokerId, deliveryCount, isLastDelivery, keepsDelay, offset, place } = acquisition;
-    const earlier = this.#open.get(place)?.get(offset);
-    if (earlier !== undefined) this.end(earlier, lockError(earlier, "was delivered again"));
+  /** The lock began no earlier than `lockedMs`. */
+  acquire(acquisition: Acquisition, lockedMs: number, nowMs: number): HeldRecord {
+    const { isIsolated, offset, place, terms } = acquisition;
+    const earlier = this.#held.get(place)?.get(offset);
+    if (earlier !== undefined && isOpen(earlier)) this.end(earlier, redeliveryError(earlier));
     const record: HeldRecord = {
       place,
       offset,
-      deliveryCount,
-      isLastDelivery,
-      keepsDelay,
-      brokerId,
+      deliveryCount: acquisition.deliveryCount,
+      isLastDelivery: acquisition.isLastDelivery,
+      isSuspect: acquisition.isSuspect,
+      isIsolated,
+      terms,
+      brokerId: acquisition.brokerId,
       state: "waiting",
+      isAhead: false,
+      isStarting: false,
+      sinceMs: nowMs,
       outcome: undefined,
       reason: "",
       delayMs: 0,
       uncounted: false,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
-      limitAtMs: nowMs + this.#maxProcessingMs,
+      limitAtMs: nowMs + this.#options.maxProcessingMs,
       error: undefined,
     };
-    this.#open.set(place, (this.#open.get(place) ?? new Map()).set(offset, record));
-    // With a limit of one delivery, every record is on its last, and none is a suspect.
-    if (isLastDelivery && deliveryCount > 1)
-      this.#isolatedUntilMs.set(record, nowMs + ISOLATION_MS);
+    this.#held.set(place, (this.#held.get(place) ?? new Map()).set(offset, record));
     this.waitingCount++;
     this.count++;
-    this.renewed(record, lockDurationMs, nowMs);
+    this.renewed(record, terms, lockedMs);
+    // Two leaders can each send an isolated record at the same time.
+    if (isIsolated && this.holdsIsolated && terms.servesWorkers) this.postpone(record, 0);
+    else if (isIsolated) this.#isolated.add(record);
     return record;
   }
 
-  renewed(record: HeldRecord, lockDurationMs: number, nowMs: number): void {
-    record.expiresAtMs = nowMs + lockDurationMs;
-    record.renewAtMs = nowMs + lockDurationMs / 2;
+  renewed(record: HeldRecord, { lockDurationMs, lockGraceMs }: LockTerms, nowMs: number): void {
+    record.expiresAtMs = nowMs + lockDurationMs + lockGraceMs;
+    record.renewAtMs = nowMs + lockDurationMs / RENEWALS_PER_LOCK;
     this.dueAtMs = Math.min(this.dueAtMs, record.renewAtMs, record.limitAtMs);
+  }
+
+  /** No handler is free for the record. */
+  keepAhead(record: HeldRecord, nowMs: number): void {
+    if (record.state !== "waiting") return;
+    const { keepsDelays, servesWorkers } = record.terms;
+    record.isAhead = true;
+    // An older broker would count the delivery of a record that goes back.
+    record.limitAtMs = keepsDelays || servesWorkers ? nowMs + AHEAD_MS : NEVER;
+    this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
   }
 
   /** Hands the record to the application. Returns false if its lock is gone. */
@@ -96,26 +147,33 @@ export class Locks {
       this.end(record, lockError(record, "has an expired lock"));
       return false;
     }
+    const { maxProcessingMs, prefetch } = this.#options;
+    if (nowMs - this.#begunAtMs < AHEAD_MS && this.aheadCount < prefetch) this.aheadCount++;
+    this.#begunAtMs = nowMs;
     this.waitingCount--;
     record.state = "begun";
-    record.limitAtMs = nowMs + this.#maxProcessingMs;
+    record.isAhead = false;
+    record.sinceMs = nowMs;
+    record.limitAtMs = nowMs + maxProcessingMs;
+    this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
+    this.#start(record);
     return true;
   }
 
   /** Does nothing if the record has an outcome, waits for its release, or has ended. */
   settle(record: HeldRecord, outcome: Outcome, reason: string): void {
     if (!isOpen(record) || (record.state === "delayed" && outcome !== "release")) return;
-    this.#close(record);
+    if (record.state === "waiting") this.waitingCount--;
     record.state = "settling";
     record.outcome = outcome;
     record.reason = reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
-    this.#unsent.push(record);
+    this.#outcomes.push(record);
   }
 
   /** Releases the record for a later delivery. If the broker cannot keep the delay, the lock does. */
   releaseAfter(record: HeldRecord, reason: string, delayMs: number, nowMs: number): void {
     if (record.state !== "begun") return;
-    if (record.keepsDelay || record.isLastDelivery || delayMs === 0) {
+    if (record.terms.keepsDelays || record.isLastDelivery || delayMs === 0) {
       record.delayMs = delayMs;
       this.settle(record, "release", reason);
       return;
@@ -125,6 +183,14 @@ export class Locks {
     record.reason = reason;
     record.limitAtMs = atMs;
     this.dueAtMs = Math.min(this.dueAtMs, atMs);
+  }
+
+  /** Releases the record without spending its delivery. */
+  postpone(record: HeldRecord, delayMs: number): void {
+    if (record.state !== "waiting" && record.state !== "begun") return;
+    record.uncounted = true;
+    record.delayMs = delayMs;
+    this.settle(record, "release", "");
   }
 
   /** Releases a record that has no outcome, and tells the application if it has begun it. */
@@ -143,32 +209,46 @@ export class Locks {
   end(record: HeldRecord, error: OttlaError | undefined): void {
     if (record.state === "ended") return;
     const isBegun = record.state === "begun";
-    if (isOpen(record)) this.#close(record);
+    if (record.state === "waiting") this.waitingCount--;
+    const records = this.#held.get(record.place);
+    if (records?.get(record.offset) === record) records.delete(record.offset);
+    if (records?.size === 0) this.#held.delete(record.place);
     record.state = "ended";
     record.error = error;
-    this.#isolatedUntilMs.delete(record);
+    if (record.isIsolated) this.#isolated.delete(record);
     this.count--;
     if (isBegun && error !== undefined) this.#events.onLost(record, error);
     this.#events.onEnded(record);
   }
 
-  /** The records without an outcome. */
-  open(): HeldRecord[] {
-    return [...this.#open.values()].flatMap((records) => [...records.values()]);
+  /** Ends a record that this member has acquired again, because its outcome would hit the new lock. */
+  endIfReplaced(record: HeldRecord): void {
+    if (this.#held.get(record.place)?.get(record.offset) === record) return;
+    this.end(record, redeliveryError(record));
   }
 
-  /** Ends the matching records that are not part of a request in flight. */
-  lose(matches: (record: HeldRecord) => boolean, error: OttlaError): void {
-    for (const record of [...this.open(), ...this.#unsent]) {
-      if (matches(record)) this.end(record, error);
-    }
+  /** The records without an outcome. */
+  open(): HeldRecord[] {
+    return [...this.#held.values()].flatMap((records) => [...records.values()].filter(isOpen));
+  }
+
+  /** Asks the partition's current leader at once whether the lock still holds. */
+  reclaim(record: HeldRecord, nowMs: number): void {
+    if (record.state === "begun") this.#start(record);
+    if (record.renewAtMs !== NEVER) record.renewAtMs = nowMs;
+    this.dueAtMs = Math.min(this.dueAtMs, nowMs);
+  }
+
+  takeStarts(): HeldRecord[] {
+    const starts = this.#starts;
+    this.#starts = [];
+    return starts.filter(isOpen);
   }
 
   takeOutcomes(): HeldRecord[] {
-    if (this.#unsent.length === 0) return [];
-    const unsent = this.#unsent;
-    this.#unsent = [];
-    return unsent.filter(({ state }) => state === "settling");
+    const outcomes = this.#outcomes;
+    this.#outcomes = [];
+    return outcomes;
   }
 
   /** Applies the deadlines that have passed, and returns the records whose locks must be renewed. */
@@ -178,28 +258,36 @@ export class Locks {
     const renewals: HeldRecord[] = [];
     for (const record of this.open()) {
       if (nowMs >= record.expiresAtMs) this.end(record, lockError(record, "has an expired lock"));
-      else if (nowMs >= record.limitAtMs) {
-        const what = `was not acknowledged within maxProcessingMs (${this.#maxProcessingMs} ms)`;
-        this.giveUp(record, lockError(record, what));
-      } else {
-        // Locks that are nearly due are renewed too, so that one request renews many.
-        const earlyMs = (record.expiresAtMs - nowMs) / 4;
-        if (nowMs + earlyMs >= record.renewAtMs) {
-          record.renewAtMs = NEVER;
-          renewals.push(record);
-        }
-        const { expiresAtMs, limitAtMs, renewAtMs } = record;
-        this.dueAtMs = Math.min(this.dueAtMs, expiresAtMs, limitAtMs, renewAtMs);
+      else if (nowMs >= record.limitAtMs) this.#onLimit(record);
+      if (!isOpen(record)) continue;
+      // Locks that are nearly due are renewed too, so that one request renews many.
+      const earlyMs = (record.expiresAtMs - nowMs) / RENEWALS_PER_LOCK / 4;
+      if (nowMs + earlyMs >= record.renewAtMs) {
+        record.renewAtMs = NEVER;
+        renewals.push(record);
       }
+      const { expiresAtMs, limitAtMs, renewAtMs } = record;
+      this.dueAtMs = Math.min(this.dueAtMs, expiresAtMs, limitAtMs, renewAtMs);
     }
     return renewals;
   }
 
-  #close(record: HeldRecord): void {
-    if (record.state === "waiting") this.waitingCount--;
-    const records = this.#open.get(record.place);
-    records?.delete(record.offset);
-    if (records?.size === 0) this.#open.delete(record.place);
+  #onLimit(record: HeldRecord): void {
+    record.limitAtMs = NEVER;
+    if (record.state === "delayed") this.settle(record, "release", record.reason);
+    else if (record.isAhead) {
+      this.aheadCount = 0;
+      this.postpone(record, 0);
+    } else {
+      const what = `was not acknowledged within maxProcessingMs (${this.#options.maxProcessingMs} ms)`;
+      this.#events.onTimeout(record, lockError(record, what));
+    }
+  }
+
+  #start(record: HeldRecord): void {
+    if (record.isStarting || !record.terms.servesWorkers) return;
+    record.isStarting = true;
+    this.#starts.push(record);
   }
 }
 
@@ -209,4 +297,8 @@ export function isOpen({ state }: HeldRecord): boolean {
 
 function lockError(record: HeldRecord, what: string): OttlaError {
   return new OttlaError("INVALID_RECORD_STATE", `${recordName(record)} ${what}`);
+}
+
+function redeliveryError(record: HeldRecord): OttlaError {
+  return lockError(record, "was delivered again");
 }

@@ -2,36 +2,34 @@
  * Decides what a queue consumer sends to each leader. It does no I/O and reads no clock.
  *
  * An acquired record is withheld from other members, so credit is scarce. Leaders with a backlog
- * share the credit, and answer at once. A leader without a backlog gets a fetch that waits for one
- * record, and that is stopped when the application wants no more.
+ * share the credit, and answer at once. A leader without a backlog gets a watch, which locks nothing.
  */
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
-import { type RetryLimits, retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import type {
   ShareCallMessage,
   SharePartitionResultMessage,
   ShareResponse,
 } from "../../cluster/messages.ts";
 import { errorFrom, isDenied } from "../../errors.ts";
+import { failureAfter, isLeaderLost } from "./failure.ts";
 import { groupBy } from "./group-by.ts";
-import { acknowledgementsOf, type HeldRecord, type QueuePartition } from "./held-record.ts";
-import { isOpen, type LockEvents, Locks } from "./locks.ts";
+import type { HeldRecord, QueuePartition } from "./held-record.ts";
+import { type FetchPlan, LeaderStream, type PartitionState, STALL_MS } from "./leader-stream.ts";
+import { type LockEvents, type LockOptions, Locks } from "./locks.ts";
+import { Outbox, type OutboxOptions, type Parcel } from "./outbox.ts";
 
-/** How long a fetch waits at an idle leader. Its response shows that the leader is alive. */
-const WAIT_MS = 1_000;
-/** A fetch that is this late gives its credit to other leaders, and makes the client check metadata. */
-const STALL_MS = 500;
+const NEVER = Number.POSITIVE_INFINITY;
 /** The timeout of a broker that leads none of the assigned partitions any more. It may be frozen. */
 const FORMER_LEADER_MS = 3_000;
-const RETRY: RetryLimits = { minMs: 20, maxMs: 1_000 };
+/** How long brokers get to answer after the process was blocked, or a partition has moved. */
+const RECOVERY_MS = 3_000;
+/** A member tells leaders that it is full only after this long, so that quick jobs cost no messages. */
+const FULL_MS = 25;
 /** Errors of a stream that opening another one cannot cure. */
 const FATAL = new Set(["UNSUPPORTED_VERSION", "INVALID_GROUP_ID", "INVALID_REQUEST"]);
 
-export interface QueueCoreOptions {
-  readonly maxProcessingMs: number;
-  readonly requestTimeoutMs: number;
-}
+export type QueueCoreOptions = LockOptions & OutboxOptions;
 
 /** The core calls these during its own methods. They must not call the core. */
 export interface QueueEffects extends LockEvents {
@@ -43,11 +41,6 @@ export interface QueueEffects extends LockEvents {
   onFatal(error: OttlaError): void;
 }
 
-export interface LedPartition extends QueuePartition {
-  /** -1 if it is not known. */
-  readonly leader: BrokerId;
-}
-
 /** The records that one response acquired in one partition. */
 export interface Acquired {
   readonly batches: readonly Uint8Array[];
@@ -55,162 +48,155 @@ export interface Acquired {
   readonly records: readonly HeldRecord[];
 }
 
-interface Failure {
-  readonly error: OttlaError;
-  readonly sinceMs: number;
-  readonly retryAtMs: number;
-}
-
-interface PartitionState extends QueuePartition {
-  leader: BrokerId;
-  failure: Failure | undefined;
-}
-
-interface Fetch {
-  readonly id: number;
-  readonly credit: number;
-  readonly isWaiting: boolean;
-  readonly sentMs: number;
-  /** When the fetch counts as stalled, and later when metadata is checked again. */
-  stallAtMs: number;
-  isStalled: boolean;
-  isStopped: boolean;
-}
-
-interface Acknowledge {
-  readonly records: readonly HeldRecord[];
-  readonly isRenewal: boolean;
-  readonly sentMs: number;
-}
-
-interface Leader {
-  readonly brokerId: BrokerId;
-  /** The partitions of the stream's last fetch. Empty if there is no stream. */
-  fetched: readonly PartitionState[];
-  fetch: Fetch | undefined;
-  /** Whether the last fetch used all its credit. */
-  hasBacklog: boolean;
-  failure: Failure | undefined;
-  /** In the order in which they were sent. */
-  readonly acknowledges: Map<number, Acknowledge>;
-  calls: ShareCallMessage[];
-}
-
 export class QueueCore {
   readonly locks: Locks;
+  /** Whether an operator has paused the group. */
+  isPaused = false;
   readonly #options: QueueCoreOptions;
   readonly #effects: QueueEffects;
+  readonly #outbox: Outbox;
   readonly #partitions = new Map<string, PartitionState>();
   /** In the order of their turns: a leader that gets credit moves to the end. */
-  readonly #leaders = new Map<BrokerId, Leader>();
+  readonly #leaders = new Map<BrokerId, LeaderStream>();
   #byLeader = new Map<BrokerId, PartitionState[]>();
   #assigned: readonly PartitionState[] = [];
-  #nextId = 1;
-  #wakeAtMs = Number.POSITIVE_INFINITY;
+  #wakeAtMs = NEVER;
+  #fullSinceMs: number | undefined;
+  #recoveredAtMs = 0;
 
   constructor(options: QueueCoreOptions, effects: QueueEffects) {
     this.#options = options;
     this.#effects = effects;
-    this.locks = new Locks(options.maxProcessingMs, effects);
+    this.locks = new Locks(options, effects);
+    this.#outbox = new Outbox(this.locks, options);
   }
 
   /** Replaces the partitions to fetch from. Records that are held can still be acknowledged. */
-  assign(partitions: readonly LedPartition[]): void {
-    this.#assigned = partitions.map(({ leader, partition, topic, topicId }) => {
+  assign(
+    partitions: readonly QueuePartition[],
+    leaderOf: (partition: QueuePartition) => BrokerId,
+    nowMs: number,
+  ): void {
+    this.#assigned = partitions.map(({ partition, topic, topicId }) => {
       const key = partitionKey(topicId, partition);
       const state = this.#partitions.get(key) ?? {
         topic,
         topicId,
         partition,
-        leader,
+        leader: NONE,
         failure: undefined,
       };
-      if (state.leader !== leader) state.failure = undefined;
-      state.leader = leader;
       this.#partitions.set(key, state);
       return state;
     });
+    const moved = new Set<QueuePartition>();
+    for (const state of this.#partitions.values()) {
+      const leader = leaderOf(state);
+      if (leader === state.leader) continue;
+      state.leader = leader;
+      state.failure = undefined;
+      moved.add(state);
+      if (leader !== NONE && !this.#leaders.has(leader))
+        this.#leaders.set(leader, new LeaderStream(leader));
+    }
     this.#byLeader = groupBy(this.#assigned, ({ leader }) => leader);
-    for (const brokerId of this.#byLeader.keys()) {
-      if (brokerId === NONE || this.#leaders.has(brokerId)) continue;
-      this.#leaders.set(brokerId, {
-        brokerId,
-        fetched: [],
-        fetch: undefined,
-        hasBacklog: true,
-        failure: undefined,
-        acknowledges: new Map(),
-        calls: [],
-      });
+    if (moved.size === 0) return;
+    for (const record of this.locks.open()) {
+      if (!record.terms.keepsLocks || !moved.has(record.place)) continue;
+      record.expiresAtMs = Math.max(record.expiresAtMs, nowMs + RECOVERY_MS);
+      this.locks.reclaim(record, nowMs);
     }
   }
 
-  /** Sends what is due, and returns when to step again. `wanted` includes the waiting records. */
-  step(wanted: number, nowMs: number): number {
-    this.#wakeAtMs = Number.POSITIVE_INFINITY;
+  /**
+   * The process could neither send nor read until now, so silence says nothing about a broker. Closing
+   * a stream for it would give up locks that are still valid.
+   */
+  onBlocked(nowMs: number): void {
+    this.#recoveredAtMs = nowMs + RECOVERY_MS;
+    for (const record of this.locks.open()) {
+      if (record.state === "begun")
+        record.expiresAtMs = Math.max(record.expiresAtMs, this.#recoveredAtMs);
+    }
+  }
+
+  /** Sends what is due, and returns when to step again. `takersCount` is undefined if nothing reads. */
+  step(takersCount: number | undefined, nowMs: number): number {
+    const { locks } = this;
+    this.#wakeAtMs = NEVER;
     for (const leader of this.#leaders.values()) this.#checkDeadlines(leader, nowMs);
-    // Renewals go in calls of their own, because a group may forbid them.
-    this.#acknowledgeAll(this.locks.advance(nowMs), true, nowMs);
-    this.#acknowledgeAll(this.locks.takeOutcomes(), false, nowMs);
-    const isIsolated = this.#isBefore(this.locks.isolatedUntilMs(), nowMs);
-    this.#fetchAll(isIsolated ? 0 : wanted - this.locks.waitingCount, nowMs);
+    const parcels = this.#outbox.take(this.#readyAtMs, nowMs);
+    for (const [brokerId, own] of groupBy(parcels, (parcel) => parcel.brokerId)) {
+      this.#leaders.get(brokerId)?.acknowledge(own);
+    }
+    const isShut = takersCount === undefined || this.#isBefore(locks.isolatedUntilMs(), nowMs);
+    this.#fetchAll(
+      isShut ? 0 : Math.max(0, takersCount + locks.aheadCount - locks.waitingCount),
+      nowMs,
+    );
     for (const leader of this.#leaders.values()) {
-      const { brokerId, calls } = leader;
+      const calls = leader.takeCalls();
       if (calls.length === 0) continue;
-      leader.calls = [];
-      this.#effects.send(brokerId, calls);
+      this.#effects.send(leader.brokerId, calls);
       this.#isBefore(nowMs + STALL_MS, nowMs);
     }
-    return Math.min(this.#wakeAtMs, this.locks.dueAtMs);
+    return Math.min(this.#wakeAtMs, locks.dueAtMs, this.#outbox.dueAtMs);
   }
 
   onResponse(brokerId: BrokerId, response: ShareResponse, nowMs: number): Acquired[] {
     const leader = this.#leaders.get(brokerId);
     if (leader === undefined) return [];
     leader.failure = undefined;
-    const acknowledge = leader.acknowledges.get(response.correlationId);
-    if (acknowledge !== undefined) {
+    leader.servesWorkers = response.servesWorkers;
+    const parcels = leader.acknowledges.get(response.correlationId);
+    if (parcels !== undefined) {
       leader.acknowledges.delete(response.correlationId);
-      this.#onAcknowledged(leader, acknowledge, response, nowMs);
+      this.#onAcknowledged(parcels, response, nowMs);
       return [];
     }
+    leader.isInterrupted = false;
     const { fetch } = leader;
     if (fetch?.id !== response.correlationId) return [];
     leader.fetch = undefined;
+    const times = { lockedMs: response.servesWorkers ? fetch.sentMs : nowMs, nowMs };
     const acquired = response.partitions.map((result) => ({
       batches: result.batches,
-      records: this.#onFetched(brokerId, result, response, nowMs),
+      records: this.#onFetched(brokerId, result, response, times),
     }));
-    for (const state of leader.fetched) {
+    for (const state of fetch.partitions) {
       if (state.failure !== undefined && state.failure.retryAtMs <= nowMs)
         state.failure = undefined;
     }
     const count = acquired.reduce((sum, { records }) => sum + records.length, 0);
-    leader.hasBacklog = count >= fetch.credit;
+    if (fetch.credit > 0) leader.hasBacklog = count >= fetch.credit || response.readyCount > 0;
+    this.isPaused = response.paused;
     return acquired.filter(({ records }) => records.length > 0);
   }
 
-  /** The broker releases the stream's records. Outcomes in flight may have been stored. */
+  /** Outcomes in flight may have been stored, and locks may have gone to the next leader. */
   onStreamEnd(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
     const leader = this.#leaders.get(brokerId);
     if (leader === undefined) return;
-    this.#reset(leader, error);
-    leader.failure = failureAfter(leader.failure, error, nowMs);
+    this.#reset(leader, error, nowMs);
+    this.#doubtLocks(brokerId, undefined, error, nowMs);
     if (isDenied(error) || FATAL.has(error.code)) this.#effects.onFatal(error);
     else this.#effects.refreshMetadata();
   }
 
   /** Closes every stream, and ends every record with `error`. */
-  close(error: OttlaError): void {
-    this.assign([]);
-    for (const leader of this.#leaders.values()) this.#reset(leader, error);
+  close(error: OttlaError, nowMs: number): void {
+    this.assign([], () => NONE, nowMs);
+    for (const leader of this.#leaders.values()) this.#reset(leader, error, nowMs);
+    this.#outbox.lose(() => true, error, nowMs);
   }
 
-  /** Whether a fetch or an outcome has no response yet. */
+  /** Whether an outcome, or a fetch that may acquire records, has no response yet. */
   isBusy(): boolean {
     return (
       this.locks.count > 0 ||
-      [...this.#leaders.values()].some(({ fetch }) => fetch?.isStalled === false)
+      [...this.#leaders.values()].some(
+        ({ fetch }) => fetch?.isStalled === false && fetch.mode !== "watch",
+      )
     );
   }
 
@@ -229,17 +215,38 @@ export class QueueCore {
     });
   }
 
-  #reset(leader: Leader, error: OttlaError): void {
-    this.#effects.closeStream(leader.brokerId);
-    for (const { records } of leader.acknowledges.values()) {
-      for (const record of records) this.locks.end(record, error);
+  readonly #readyAtMs = (brokerId: BrokerId): number =>
+    brokerId === NONE ? NEVER : (this.#leaders.get(brokerId)?.failure?.retryAtMs ?? 0);
+
+  #reset(
+    { acknowledges, brokerId, failure }: LeaderStream,
+    error: OttlaError,
+    nowMs: number,
+  ): void {
+    this.#effects.closeStream(brokerId);
+    const next = new LeaderStream(brokerId);
+    next.failure = failureAfter(failure, error, nowMs);
+    this.#leaders.set(brokerId, next);
+    for (const parcel of [...acknowledges.values()].flat())
+      this.#outbox.onFailed(parcel, error, nowMs);
+  }
+
+  /** The broker has let go of the member's locks, in one partition or in all. */
+  #doubtLocks(
+    brokerId: BrokerId,
+    only: QueuePartition | undefined,
+    error: OttlaError,
+    nowMs: number,
+  ): void {
+    const isMeant = (record: HeldRecord): boolean =>
+      (only ?? record.place) === record.place &&
+      brokerId === (record.terms.keepsLocks ? record.place.leader : record.brokerId);
+    this.#outbox.lose((record) => isMeant(record) && !record.terms.keepsLocks, error, nowMs);
+    for (const record of this.locks.open().filter(isMeant)) {
+      // If its lock is gone, another worker may already run a record that has not begun here.
+      if (record.state === "waiting") this.locks.postpone(record, 0);
+      else this.locks.reclaim(record, nowMs);
     }
-    this.locks.lose(({ brokerId }) => brokerId === leader.brokerId, error);
-    leader.acknowledges.clear();
-    leader.calls = [];
-    leader.fetched = [];
-    leader.fetch = undefined;
-    leader.hasBacklog = true;
   }
 
   /** Whether `atMs` is in the future. If so, the core asks to be woken then. */
@@ -249,15 +256,13 @@ export class QueueCore {
     return true;
   }
 
-  #checkDeadlines(leader: Leader, nowMs: number): void {
-    const { acknowledges, brokerId, fetch } = leader;
-    const [oldest] = acknowledges.values();
-    const never = Number.POSITIVE_INFINITY;
-    const sentMs = Math.min(oldest?.sentMs ?? never, (fetch?.sentMs ?? never) + WAIT_MS);
+  #checkDeadlines(leader: LeaderStream, nowMs: number): void {
+    const { brokerId, fetch } = leader;
     const { requestTimeoutMs } = this.#options;
     const isFormer = this.#assigned.length > 0 && !this.#byLeader.has(brokerId);
     const limitMs = isFormer ? Math.min(FORMER_LEADER_MS, requestTimeoutMs) : requestTimeoutMs;
-    if (!this.#isBefore(sentMs + limitMs, nowMs)) {
+    const atMs = Math.max(leader.owedSinceMs() + limitMs, isFormer ? 0 : this.#recoveredAtMs);
+    if (!this.#isBefore(atMs, nowMs)) {
       const message = `broker ${brokerId} did not answer within ${limitMs} ms`;
       this.onStreamEnd(brokerId, new OttlaError("REQUEST_TIMED_OUT", message), nowMs);
     } else if (fetch !== undefined && !this.#isBefore(fetch.stallAtMs, nowMs)) {
@@ -268,139 +273,121 @@ export class QueueCore {
     }
   }
 
-  #acknowledgeAll(records: readonly HeldRecord[], isRenewal: boolean, nowMs: number): void {
-    if (records.length === 0) return;
-    for (const [id, own] of groupBy(records, ({ brokerId }) => brokerId)) {
-      this.#acknowledge(this.#leaders.get(id) as Leader, own, isRenewal, nowMs);
-    }
-  }
-
-  #acknowledge(leader: Leader, records: HeldRecord[], isRenewal: boolean, nowMs: number): void {
-    const correlationId = this.#newId();
-    leader.acknowledges.set(correlationId, { records, isRenewal, sentMs: nowMs });
-    const partitions = acknowledgementsOf(records, isRenewal);
-    leader.calls.push({ correlationId, acknowledge: { partitions } });
-  }
-
-  #onAcknowledged(
-    leader: Leader,
-    { isRenewal, records, sentMs }: Acknowledge,
-    response: ShareResponse,
-    nowMs: number,
-  ): void {
+  #onAcknowledged(parcels: readonly Parcel[], response: ShareResponse, nowMs: number): void {
     const errors = new Map<QueuePartition | undefined, OttlaError>();
     for (const { error, partition, topicId } of response.partitions) {
       if (error === null) continue;
       errors.set(this.#partitions.get(partitionKey(topicId, partition)), errorFrom(error));
     }
-    for (const [place, own] of groupBy(records, (record) => record.place)) {
-      const error = errors.get(place);
-      const isNotHeld = error?.code === "INVALID_RECORD_STATE";
-      for (const record of own) {
-        if (isRenewal && !isOpen(record)) continue;
-        // One lost lock makes the broker refuse the whole partition, so each record is sent alone.
-        if (isNotHeld && own.length > 1) this.#acknowledge(leader, [record], isRenewal, nowMs);
-        // A group may forbid renewals, so a refused one leaves the lock until it expires.
-        else if (!isRenewal || isLeaderLost(error)) this.locks.end(record, error);
-        else if (error === undefined) this.locks.renewed(record, response.lockDurationMs, sentMs);
-      }
+    for (const parcel of parcels) {
+      const error = errors.get(parcel.place);
+      if (error === undefined) this.#outbox.onConfirmed(parcel, response);
+      else this.#outbox.onRefused(parcel, error, response, nowMs);
+      if (error?.retriable === true) this.#effects.refreshMetadata();
     }
   }
 
   #onFetched(
     brokerId: BrokerId,
     result: SharePartitionResultMessage,
-    { deliveryCountLimit, keepsDelays: keepsDelay, lockDurationMs }: ShareResponse,
-    nowMs: number,
+    response: ShareResponse,
+    { lockedMs, nowMs }: { readonly lockedMs: number; readonly nowMs: number },
   ): HeldRecord[] {
     const place = this.#partitions.get(partitionKey(result.topicId, result.partition));
     if (place === undefined) return [];
     if (result.error !== null) {
       const error = errorFrom(result.error, `${place.topic}-${place.partition}: `);
       if (place.leader === brokerId) place.failure = failureAfter(place.failure, error, nowMs);
-      if (isLeaderLost(error)) {
-        this.locks.lose((record) => record.place === place && record.brokerId === brokerId, error);
-      }
+      if (isLeaderLost(error)) this.#doubtLocks(brokerId, place, error, nowMs);
       if (isDenied(error)) this.#effects.onFatal(error);
       else this.#effects.refreshMetadata();
     }
+    const {
+      deliveryCountLimit,
+      keepsDelays,
+      keepsLocks,
+      lockDurationMs,
+      lockGraceMs,
+      servesWorkers,
+    } = response;
+    const terms = { keepsDelays, keepsLocks, lockDurationMs, lockGraceMs, servesWorkers };
     const records: HeldRecord[] = [];
-    for (const { deliveryCount, firstOffset, lastOffset } of result.acquired) {
+    for (const { deliveryCount, firstOffset, isolated, lastOffset, suspect } of result.acquired) {
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
+      // An older broker does not know why the earlier deliveries failed.
+      const isIsolated = servesWorkers ? isolated : isLastDelivery && deliveryCount > 1;
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
-        const acquisition = { place, offset, deliveryCount, isLastDelivery, keepsDelay, brokerId };
-        records.push(this.locks.acquire(acquisition, lockDurationMs, nowMs));
+        const acquisition = {
+          place,
+          offset,
+          deliveryCount,
+          isLastDelivery,
+          isSuspect: suspect,
+          isIsolated,
+          terms,
+          brokerId,
+        };
+        records.push(this.locks.acquire(acquisition, lockedMs, nowMs));
       }
     }
     return records;
   }
 
   #fetchAll(missing: number, nowMs: number): void {
+    this.#fullSinceMs = missing > 0 ? undefined : (this.#fullSinceMs ?? nowMs);
+    const skipIsolated = this.locks.holdsIsolated;
     let free = missing;
-    const ready: [Leader, PartitionState[]][] = [];
+    const backlogs: [LeaderStream, PartitionState[]][] = [];
     for (const leader of this.#leaders.values()) {
       const { fetch } = leader;
+      if (fetch?.mode === "take") {
+        free -= fetch.isStalled ? 0 : fetch.credit;
+        continue;
+      }
       const partitions = (this.#byLeader.get(leader.brokerId) ?? []).filter(
         ({ failure }) => !this.#isBefore(failure?.retryAtMs, nowMs),
       );
-      if (fetch === undefined) {
-        const isResting = this.#isBefore(leader.failure?.retryAtMs, nowMs);
-        if (!isResting && partitions.length > 0) ready.push([leader, partitions]);
-      } else if (!fetch.isWaiting) free -= fetch.isStalled ? 0 : fetch.credit;
-      else if (!fetch.isStopped && (missing <= 0 || !isSame(partitions, leader.fetched))) {
-        fetch.isStopped = true;
-        leader.calls.push({ correlationId: fetch.id, stopFetch: true });
+      if (partitions.length === 0) leader.stopFetch();
+      else if (fetch?.mode === "wait") {
+        if (missing === 0 || !leader.fetches(partitions)) leader.stopFetch();
+      } else if (this.#isAvailable(leader, nowMs)) {
+        if (leader.hasBacklog && missing > 0) backlogs.push([leader, partitions]);
+        else
+          this.#watch(leader, { mode: "watch", credit: missing, partitions, skipIsolated }, nowMs);
       }
     }
-    if (missing <= 0) return;
-    let sharing = ready.filter(([leader]) => leader.hasBacklog).length;
-    for (const [leader, partitions] of ready) {
-      if (!leader.hasBacklog) this.#fetch(leader, partitions, 1, nowMs);
-      else if (free > 0) {
-        const credit = Math.ceil(free / sharing--);
-        free -= credit;
-        this.#fetch(leader, partitions, credit, nowMs);
-      }
+    for (const [index, [leader, partitions]] of backlogs.entries()) {
+      if (free <= 0) break;
+      const credit = Math.ceil(free / (backlogs.length - index));
+      free -= credit;
+      leader.startFetch({ mode: "take", credit, partitions, skipIsolated }, nowMs);
+      this.#leaders.delete(leader.brokerId);
+      this.#leaders.set(leader.brokerId, leader);
     }
   }
 
-  #fetch(leader: Leader, partitions: PartitionState[], credit: number, nowMs: number): void {
-    const id = this.#newId();
-    const isWaiting = !leader.hasBacklog;
-    const maxWaitMs = isWaiting ? WAIT_MS : 0;
-    const stallAtMs = nowMs + maxWaitMs + STALL_MS;
-    const flags = { isWaiting, isStalled: false, isStopped: false };
-    leader.fetch = { id, credit, sentMs: nowMs, stallAtMs, ...flags };
-    const changed = isSame(partitions, leader.fetched) ? [] : partitions;
-    leader.fetched = partitions;
-    leader.calls.push({
-      correlationId: id,
-      fetch: {
-        partitions: changed.map(({ partition, topicId }) => ({ topicId, partition })),
-        maxRecords: credit,
-        maxWaitMs,
-      },
-    });
-    this.#leaders.delete(leader.brokerId);
-    this.#leaders.set(leader.brokerId, leader);
+  /** A silent leader's watch is not replaced again and again, because it would never time out. */
+  #isAvailable({ failure, fetch, isInterrupted }: LeaderStream, nowMs: number): boolean {
+    return (
+      !isInterrupted && fetch?.isStalled !== true && !this.#isBefore(failure?.retryAtMs, nowMs)
+    );
   }
 
-  #newId(): number {
-    this.#nextId = (this.#nextId % 0xffff_ffff) + 1;
-    return this.#nextId;
+  /** A full member watches without credit, so that it learns at once when its locks move. */
+  #watch(leader: LeaderStream, plan: FetchPlan, nowMs: number): void {
+    const { fetch } = leader;
+    const isFull = plan.credit === 0;
+    if (!leader.servesWorkers) {
+      if (!isFull) leader.startFetch({ ...plan, mode: "wait", credit: 1 }, nowMs);
+      return;
+    }
+    const isCurrent =
+      fetch === undefined
+        ? isFull && this.locks.count === 0
+        : (fetch.credit === 0) === isFull &&
+          fetch.skipIsolated === plan.skipIsolated &&
+          leader.fetches(plan.partitions);
+    if (isCurrent || this.#isBefore((this.#fullSinceMs ?? -NEVER) + FULL_MS, nowMs)) return;
+    leader.startFetch(plan, nowMs);
   }
-}
-
-function failureAfter(last: Failure | undefined, error: OttlaError, nowMs: number): Failure {
-  const sinceMs = last?.sinceMs ?? nowMs;
-  return { error, sinceMs, retryAtMs: nowMs + retryDelayMs(nowMs - sinceMs, RETRY) };
-}
-
-/** Locks live in the leader's memory, so they end with its leadership. */
-function isLeaderLost(error: OttlaError | undefined): boolean {
-  return error?.code === "NOT_LEADER_OR_FOLLOWER" || error?.code === "FENCED_LEADER_EPOCH";
-}
-
-function isSame(left: readonly PartitionState[], right: readonly PartitionState[]): boolean {
-  return left.length === right.length && left.every((each, index) => each === right[index]);
 }

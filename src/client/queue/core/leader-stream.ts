@@ -1,0 +1,135 @@
+/** One member's stream to one leader: the calls to send, and those that have no response yet. */
+import type { BrokerId } from "../../../core/model/ids.ts";
+import type { ShareCallMessage } from "../../cluster/messages.ts";
+import type { Failure } from "./failure.ts";
+import { type QueuePartition, rangesOf } from "./held-record.ts";
+import type { Parcel } from "./outbox.ts";
+
+/** How long a fetch waits at an idle leader. Its response shows that the leader is alive. */
+const WAIT_MS = 1_000;
+/** A fetch that is this late gives its credit to other leaders, and makes the client check metadata. */
+export const STALL_MS = 500;
+const OPENING = { partitions: [], maxRecords: 0, maxWaitMs: 0, watch: false, skipIsolated: false };
+
+export interface PartitionState extends QueuePartition {
+  leader: BrokerId;
+  failure: Failure | undefined;
+}
+
+export interface FetchPlan {
+  /**
+   * "take" acquires what is ready. "watch" waits until records are ready, and acquires none. "wait"
+   * waits and acquires, for a broker that has no watches.
+   */
+  readonly mode: "take" | "watch" | "wait";
+  readonly credit: number;
+  readonly partitions: readonly PartitionState[];
+  readonly skipIsolated: boolean;
+}
+
+export interface Fetch extends FetchPlan {
+  readonly id: number;
+  readonly sentMs: number;
+  /** When the fetch counts as stalled, and later when metadata is checked again. */
+  stallAtMs: number;
+  isStalled: boolean;
+}
+
+export class LeaderStream {
+  readonly brokerId: BrokerId;
+  /** In the order in which they were sent. */
+  readonly acknowledges = new Map<number, readonly Parcel[]>();
+  fetch: Fetch | undefined;
+  /** Whether a fetch was stopped or replaced, and the broker has not responded to any since. */
+  isInterrupted = false;
+  /** Whether the last fetch used all its credit, or found records ready. */
+  hasBacklog = true;
+  /** False until the broker has said so on this stream. */
+  servesWorkers = false;
+  failure: Failure | undefined;
+  /** The partitions of the last fetch. Undefined if the stream is not open. */
+  #fetched: readonly PartitionState[] | undefined;
+  readonly #calls: ShareCallMessage[] = [];
+  #lastId = 0;
+
+  constructor(brokerId: BrokerId) {
+    this.brokerId = brokerId;
+  }
+
+  /** Since when the broker owes a response. Infinity if it owes none. */
+  owedSinceMs(): number {
+    const [oldest] = this.acknowledges.values();
+    const never = Number.POSITIVE_INFINITY;
+    return Math.min(oldest?.[0]?.sentMs ?? never, (this.fetch?.sentMs ?? never) + WAIT_MS);
+  }
+
+  fetches(partitions: readonly PartitionState[]): boolean {
+    const fetched = this.#fetched;
+    return (
+      fetched?.length === partitions.length && fetched.every((each, at) => each === partitions[at])
+    );
+  }
+
+  /** Replaces a watch that is in flight. */
+  startFetch(plan: FetchPlan, nowMs: number): void {
+    const { credit, mode, partitions, skipIsolated } = plan;
+    const id = this.#newId();
+    const maxWaitMs = mode === "take" ? 0 : WAIT_MS;
+    const stallAtMs = nowMs + maxWaitMs + STALL_MS;
+    const changed = this.fetches(partitions) ? [] : partitions;
+    this.isInterrupted = this.fetch !== undefined;
+    this.fetch = { id, sentMs: nowMs, stallAtMs, isStalled: false, ...plan };
+    this.#fetched = partitions;
+    this.#calls.push({
+      correlationId: id,
+      fetch: {
+        partitions: changed.map(({ partition, topicId }) => ({ topicId, partition })),
+        maxRecords: credit,
+        maxWaitMs,
+        watch: mode === "watch",
+        skipIsolated,
+      },
+    });
+  }
+
+  stopFetch(): void {
+    if (this.fetch === undefined || this.isInterrupted) return;
+    this.isInterrupted = true;
+    this.#calls.push({ correlationId: this.fetch.id, stopFetch: true });
+  }
+
+  /** A call names each partition once. It has one kind, because only outcomes wait for a commit. */
+  acknowledge(parcels: readonly Parcel[]): void {
+    if (this.#fetched === undefined) {
+      this.#fetched = [];
+      this.#calls.push({ correlationId: this.#newId(), fetch: OPENING });
+    }
+    const calls: Parcel[][] = [];
+    for (const parcel of parcels) {
+      const last = calls.at(-1);
+      const fits = last?.every(({ kind, place }) => kind === parcel.kind && place !== parcel.place);
+      if (fits === true) last?.push(parcel);
+      else calls.push([parcel]);
+    }
+    for (const call of calls) {
+      const correlationId = this.#newId();
+      const partitions = call.map(({ id, kind, place: { partition, topicId }, records }) => ({
+        topicId,
+        partition,
+        ranges: rangesOf(records, kind),
+        id,
+      }));
+      this.acknowledges.set(correlationId, call);
+      this.#calls.push({ correlationId, acknowledge: { partitions } });
+    }
+  }
+
+  takeCalls(): ShareCallMessage[] {
+    return this.#calls.splice(0);
+  }
+
+  #newId(): number {
+    this.#lastId = (this.#lastId % 0xffff_ffff) + 1;
+    return this.#lastId;
+  }
+}

@@ -1,0 +1,145 @@
+/** Finds what stops a queue consumer or its queue, for `status()`, and reports each finding once. */
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Timer } from "../../ports/clock.ts";
+import { type ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
+import type { TopicPartition } from "../consumer/types.ts";
+import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
+import { type HeldRecord, recordName } from "./core/held-record.ts";
+import type { QueueDriver } from "./driver.ts";
+import type { ResolvedQueueOptions } from "./options.ts";
+
+export interface QueueStatus extends ClientStatus {
+  /** The partitions that this member fetches from. Other members may fetch from them too. */
+  readonly assignment: readonly TopicPartition[];
+  /** Records that this member has acquired and whose outcome is not confirmed. */
+  readonly heldRecords: number;
+  /** Jobs that a handler, a loop or a deserializer is working on. */
+  readonly runningJobs: number;
+  /** How long the oldest of them has run, in ms; 0 if there is none. */
+  readonly oldestRunningMs: number;
+  /** Whether an operator has paused the queue. */
+  readonly paused: boolean;
+  /** What delays jobs and may be intended, such as a slow job or a pause. It leaves `healthy` true. */
+  readonly warnings: readonly string[];
+}
+
+interface Finding {
+  /** It stays the same for as long as its cause lasts. */
+  readonly text: string;
+  readonly isProblem: boolean;
+  readonly record?: HeldRecord;
+}
+
+type Driver = Pick<
+  QueueDriver<unknown, unknown>,
+  "assignment" | "core" | "failure" | "membership" | "missingTopics" | "stopping"
+>;
+
+const CHECK_MS = 1_000;
+
+export class QueueHealth {
+  /** The records whose handlers have not returned. */
+  readonly running = new Set<HeldRecord>();
+  readonly #cluster: ClusterClient;
+  readonly #driver: Driver;
+  readonly #options: ResolvedQueueOptions;
+  /** In how many checks in a row each finding was made. */
+  #seen = new Map<string, number>();
+  #timer: Timer | undefined;
+
+  constructor(cluster: ClusterClient, driver: Driver, options: ResolvedQueueOptions) {
+    this.#cluster = cluster;
+    this.#driver = driver;
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#timer ??= this.#cluster.environment.timers.every(CHECK_MS, () => this.#report());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  status(options: StatusOptions | undefined): QueueStatus {
+    const { assignment, core, failure, missingTopics } = this.#driver;
+    const client = this.#cluster.status(options);
+    const nowMs = this.#cluster.nowMs();
+    const jobs = this.#jobs();
+    const findings = this.#findings(jobs, options);
+    const texts = (wanted: boolean): string[] =>
+      findings.filter(({ isProblem }) => isProblem === wanted).map(({ text }) => text);
+    // The driver has events of its own for missing topics and for its failure.
+    const problems = [
+      ...missingTopics.map((topic) => `topic ${topic} does not exist`),
+      ...texts(true),
+    ];
+    if (failure !== undefined) problems.push(`the queue consumer has stopped: ${failure.message}`);
+    return {
+      ...withProblems(client, problems),
+      assignment: assignment.map(({ partition, topic }) => ({ topic, partition })),
+      heldRecords: core.locks.count,
+      runningJobs: jobs.length,
+      oldestRunningMs: Math.round(
+        jobs.reduce((most, { sinceMs }) => Math.max(most, nowMs - sinceMs), 0),
+      ),
+      paused: core.isPaused,
+      warnings: texts(false),
+    };
+  }
+
+  #jobs(): HeldRecord[] {
+    const open = this.#driver.core.locks
+      .open()
+      .filter(({ isAhead, state }) => !isAhead && state !== "delayed");
+    return [...new Set([...this.running, ...open])];
+  }
+
+  #findings(jobs: readonly HeldRecord[], options?: StatusOptions): Finding[] {
+    const { core, membership, stopping } = this.#driver;
+    const { groupId, maxProcessingMs, slowProcessingMs } = this.#options;
+    const nowMs = this.#cluster.nowMs();
+    const sinceMs = nowMs - unhealthyAfterMs(options);
+    const findings: Finding[] = core.problems(sinceMs).map((text) => ({ text, isProblem: true }));
+    const { failure } = membership;
+    if (!stopping.aborted && failure !== undefined && failure.sinceMs < sinceMs) {
+      findings.push({ text: `heartbeats fail: ${failure.error.message}`, isProblem: true });
+    }
+    if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
+    if (stopping.aborted && jobs.length > 0) {
+      findings.push({
+        text: "the queue consumer is stopping, and waits for its running jobs",
+        isProblem: false,
+      });
+    }
+    for (const record of jobs) {
+      if (record.sinceMs + maxProcessingMs < sinceMs) {
+        const text = `the handler of ${recordName(record)} hangs: it has not returned after maxProcessingMs (${maxProcessingMs} ms)`;
+        findings.push({ text, isProblem: true, record });
+      } else if (record.sinceMs + slowProcessingMs < nowMs) {
+        const text = `${recordName(record)} has run for longer than slowProcessingMs (${slowProcessingMs} ms)`;
+        findings.push({ text, isProblem: false, record });
+      }
+    }
+    return findings;
+  }
+
+  /** Reports a finding at its second check, because one check may fall into an ordinary election. */
+  #report(): void {
+    const seen = new Map<string, number>();
+    for (const { record, text } of this.#findings(this.#jobs())) {
+      const count = (this.#seen.get(text) ?? 0) + 1;
+      seen.set(text, count);
+      if (count !== 2) continue;
+      const where = record && {
+        topic: record.place.topic,
+        partition: record.place.partition,
+        offset: record.offset,
+      };
+      const error = new OttlaError(record ? "SLOW_HANDLER" : "QUEUE_STALLED", text);
+      this.#cluster.observer.emit("error", { operation: "stall", error, ...where });
+    }
+    this.#seen = seen;
+  }
+}

@@ -1,0 +1,100 @@
+/** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
+import { expect, test } from "vitest";
+import { Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import { type Simulation, simulate } from "../../src/simulation/index.ts";
+
+const topic = "jobs";
+const small = { brokers: 1, topics: [{ name: topic, partitions: 1 }] };
+const MINUTE_MS = 60_000;
+
+async function workerOf(sim: Simulation, length: number, options: object = {}) {
+  const jobs = Array.from({ length }, () => ({ value: "job" }));
+  await new Producer(sim.clientOptions).sendBatch(topic, jobs);
+  const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+  const queue = new QueueConsumer({ ...sim.clientOptions, ...group, ...options });
+  const stalls: string[] = [];
+  queue.on("error", ({ error, operation }) => operation === "stall" && stalls.push(String(error)));
+  return { queue, stalls };
+}
+
+test("a job of 20 minutes is reported, and outlasts a close with default options", async () => {
+  await simulate(small, async (sim) => {
+    const { queue, stalls } = await workerOf(sim, 1);
+    const signals: AbortSignal[] = [];
+    let finish = (): void => undefined;
+    const run = queue.run({
+      eachMessage: ({ signal }) => {
+        signals.push(signal);
+        return new Promise<void>((resolve) => {
+          finish = resolve;
+        });
+      },
+    });
+    await sim.until(() => signals.length > 0);
+    await sim.skip(10 * MINUTE_MS);
+    await sim.runFor(5_000);
+    const slow = [expect.stringMatching(/offset 0 has run for longer than slowProcessingMs/)];
+    expect(queue.status()).toMatchObject({ healthy: true, runningJobs: 1, warnings: slow });
+    expect(stalls).toEqual(slow);
+    void queue.close();
+    await sim.skip(10 * MINUTE_MS);
+    await sim.runFor(5_000);
+    finish();
+    await run;
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect(partitions).toMatchObject([{ waiting: 0, active: 0 }]);
+  });
+});
+
+test("a timeout gets the backoff, and hung handlers are reported and replaced up to a limit", async () => {
+  await simulate(small, async (sim) => {
+    const { queue, stalls } = await workerOf(sim, 3, { maxProcessingMs: 1_000 });
+    const offsets: number[] = [];
+    const finishers: ((value?: unknown) => void)[] = [];
+    const run = queue.run({
+      retry: { backoff: () => 60 * MINUTE_MS },
+      eachMessage: ({ offset }) =>
+        offsets.push(offset) && new Promise((finish) => finishers.push(finish)),
+    });
+    await sim.until(() => stalls.length === 2);
+    expect(offsets).toEqual([0, 1]);
+    expect(queue.status().problems).toEqual(Array(2).fill(expect.stringContaining("hangs")));
+    finishers[0]?.();
+    await sim.until(() => offsets.includes(2));
+    await Promise.all([queue.close(), run]);
+  });
+});
+
+test("jobs go back without an attempt if the handler before them blocked the event loop", async () => {
+  await simulate(small, async (sim) => {
+    const { environment } = sim.clientOptions;
+    let blockedMs = 0;
+    const monotonicMs = () => environment.clock.monotonicMs() + blockedMs;
+    const clock = { monotonicMs, wallMs: () => environment.clock.wallMs() };
+    const { queue } = await workerOf(sim, 3, { environment: { ...environment, clock } });
+    const runs = new Map<number, number>();
+    void queue.run({
+      concurrency: 3,
+      eachMessage: ({ deliveryCount }) => {
+        runs.set(environment.clock.monotonicMs(), deliveryCount);
+        blockedMs += 20_000;
+      },
+    });
+    await sim.until(() => blockedMs === 60_000);
+    expect([...runs.values()]).toEqual([1, 1, 1]);
+  });
+});
+
+test("a pause shows in the status while it lasts", async () => {
+  await simulate(small, async (sim) => {
+    const { queue, stalls } = await workerOf(sim, 1);
+    const queues = new QueueAdmin(sim.clientOptions);
+    await new Promise((eachMessage) => void queue.run({ eachMessage }));
+    await queues.pause(topic);
+    await sim.until(() => /paused/.test(stalls.join()) && queue.status().healthy);
+    expect(queue.status()).toMatchObject({ paused: true, warnings: ["queue jobs is paused"] });
+    await queues.resume(topic);
+    await sim.until(() => !queue.status().paused);
+  });
+});

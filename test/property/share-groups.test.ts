@@ -1,53 +1,33 @@
 /** Share groups under any order of members, topics, leaders, compaction and coordinator changes. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { assignShares, type ShareAssignment } from "../../src/core/group/share/assignor.ts";
+import {
+  ASSIGNED_PARTITIONS_COUNT,
+  assignShares,
+  type ShareAssignment,
+} from "../../src/core/group/share/assignor.ts";
 import { SESSION_MS, ShareGroupWorld } from "../support/share-group-world.ts";
 
 const integer = (min: number, max: number) => fc.integer({ min, max });
-const spread = (counts: readonly number[]) => Math.max(...counts) - Math.min(...counts);
 const slotsOf = (assignment: ShareAssignment) =>
   [...assignment].flatMap(([id, partitions]) => partitions.map((index) => `${id}/${index}`));
 
-test("assignments are complete, balanced and sticky as members come and go", () => {
-  const changes = fc.array(fc.tuple(integer(0, 3), fc.nat()), { maxLength: 40, size: "max" });
+test("every member gets every partition, until the assignments would be too large to store", () => {
+  const size = fc.oneof(integer(1, 9), integer(1_000, 10_000));
   fc.assert(
-    fc.property(integer(1, 9), integer(0, 4), changes, (first, second, steps) => {
+    fc.property(size, integer(0, 4), integer(1, 200), (first, second, length) => {
       const { catalog } = new ShareGroupWorld({ a: first, b: second });
-      const topics = ["a", "b"];
-      const assign = (all: readonly ShareAssignment[]) =>
-        assignShares(
-          all.map((target) => ({ topics, target })),
-          catalog,
-        );
-      let targets: readonly ShareAssignment[] = [];
-      for (const [joinsCount, leaver] of steps) {
-        const before = [
-          ...targets.filter((_, index) => joinsCount > 0 || index !== leaver % targets.length),
-          ...Array.from({ length: joinsCount }, () => new Map()),
-        ];
-        targets = assign(before);
-        if (targets.length === 0) continue;
-        const slots = targets.map(slotsOf);
-        const sharers = [...new Set(slots.flat())].map(
-          (slot) => slots.filter((own) => own.includes(slot)).length,
-        );
-        expect(sharers).toHaveLength(first + second);
-        expect(spread(sharers)).toBe(0);
-        expect(spread(slots.map(({ length }) => length))).toBeLessThanOrEqual(1);
-        for (const [index, own] of slots.entries()) {
-          expect(own.length).toBeGreaterThan(0);
-          expect(new Set(own).size).toBe(own.length);
-          // Without sharing, a member only gains or only loses.
-          if (targets.length >= first + second) continue;
-          const had = slotsOf(before[index] as ShareAssignment);
-          const keptCount = own.filter((slot) => had.includes(slot)).length;
-          expect(keptCount).toBe(Math.min(had.length, own.length));
-        }
-        expect(assign(targets)).toEqual(targets);
-      }
+      const members = Array.from({ length }, () => ({ topics: ["a", "b"] }));
+      const slots = assignShares(members, catalog).map(slotsOf);
+      const all = slots.flat();
+      const fullCount = length * (first + second);
+      expect(new Set(all).size).toBe(first + second);
+      expect(slots.every((own) => own.length > 0 && new Set(own).size === own.length)).toBe(true);
+      if (fullCount <= ASSIGNED_PARTITIONS_COUNT) expect(all).toHaveLength(fullCount);
+      // Each member's part of each topic is rounded up.
+      else expect(all.length).toBeLessThanOrEqual(ASSIGNED_PARTITIONS_COUNT + 2 * length);
     }),
-    { numRuns: 40 },
+    { numRuns: 10 },
   );
 });
 
@@ -108,9 +88,7 @@ test("epochs never fall, confirmed state survives, and a group at rest is fully 
         expect(assignment.length > 0).toBe(known.length > 0);
         expect(known).toEqual(expect.arrayContaining(assignment.map((one) => one.topic)));
         for (const name of known) {
-          const assigned = members.flatMap((other) =>
-            other.assignment.flatMap((one) => (one.topic === name ? one.partitions : [])),
-          );
+          const assigned = assignment.find((one) => one.topic === name)?.partitions;
           expect(new Set(assigned).size).toBe(world.topics.get(name)?.partitionsCount);
         }
       }

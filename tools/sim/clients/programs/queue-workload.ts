@@ -1,7 +1,8 @@
 /**
  * A job queue beside the other clients: the SDK's producer and several `QueueConsumer`s on a topic of
- * their own. Workers accept, release, reject, outlast their locks, crash, freeze and leave. If the
- * run has those features, jobs are also scheduled and sent in transactions.
+ * their own. Jobs have mixed lengths. Workers accept, release, postpone, reject, outlast their locks,
+ * crash, freeze and leave. If the run has those features, jobs are also scheduled and sent in
+ * transactions.
  */
 
 import { Admin, Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
@@ -285,7 +286,13 @@ export class QueueWorkload {
           history.write({ p, type: "info", f: "settle", of, error: errorCode(thrown) }),
       );
     };
-    await sleep(prng.chance(1, 40) ? 1.5 * lockDurationMs : prng.between(0, 40));
+    const longestMs = prng.chance(1, 8) ? lockDurationMs / 2 : 40;
+    await sleep(prng.chance(1, 40) ? 1.5 * lockDurationMs : prng.between(0, longestMs));
+    if (prng.chance(1, 20)) {
+      // The history has no line for this, because the next delivery has the same count.
+      void message.postpone({ delayMs: prng.between(0, 500) });
+      return;
+    }
     if (value.startsWith(POISON) || prng.chance(1, 20)) throw new Error("the job failed");
     if (prng.chance(1, 10)) {
       const delayMs = prng.between(0, 3_000);

@@ -17,6 +17,7 @@ import { idleMemory, memorySlope, startup } from "./workloads/footprint.ts";
 import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
 import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
+import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/real-jobs.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { reassignment } from "./workloads/reassignment.ts";
@@ -42,7 +43,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -52,7 +53,10 @@ const program = new Command("bench")
     "scheduled records for the row pending, which compares them with a tenth",
     "10000000",
   )
-  .option("--baseline <directory>", "with rows or clients: compare with this built copy of Ottla")
+  .option(
+    "--baseline <directory>",
+    "with rows, clients or bullmq: compare with this built copy of Ottla",
+  )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
   .option("--rounds <n>", "with rows: samples per cluster (default: 2)")
@@ -97,7 +101,10 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   remote: () => remote(Number(options.scale)),
   "small-backups": () => smallBackups(runs, Number(options.scale)),
   groups: () => groups(runs),
-  bullmq: () => jobs(runs, Number(options.scale)),
+  bullmq: () => jobs(runs, Number(options.scale), options.baseline),
+  "mixed-jobs": () => mixedLengths(runs, Number(options.scale)),
+  "job-bytes": () => bytesPerJob(),
+  "job-restarts": () => rollingRestarts(),
   keys: () => orderPerKey(runs, Number(options.scale)),
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),

@@ -8,7 +8,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { peersHome } from "../../peers/toolchain.ts";
-import { BATCH_JOBS, type OpenQueue, PAYLOAD } from "./load.ts";
+import {
+  BATCH_JOBS,
+  MIXED,
+  type MixedJob,
+  type OpenMixed,
+  type OpenQueue,
+  PAYLOAD,
+} from "./load.ts";
 
 const BULLMQ_VERSION = "5.81.6";
 const HOST = "127.0.0.1";
@@ -21,7 +28,7 @@ interface BullMq {
   ) => { addBulk(jobs: readonly object[]): Promise<unknown>; close(): Promise<void> };
   readonly Worker: new (
     name: string,
-    handler: () => Promise<void>,
+    handler: (job: { readonly data: MixedJob }) => Promise<void>,
     options: object,
   ) => { on(event: "completed", listener: () => void): void; close(): Promise<void> };
 }
@@ -29,6 +36,7 @@ interface BullMq {
 export interface BullMqPeer extends AsyncDisposable {
   readonly versions: string;
   readonly open: OpenQueue;
+  readonly openMixed: OpenMixed;
 }
 
 export async function startBullMq(): Promise<BullMqPeer> {
@@ -70,6 +78,23 @@ export async function startBullMq(): Promise<BullMqPeer> {
         addBatch: () => queue.addBulk(Array.from({ length: BATCH_JOBS }, () => job)),
         [Symbol.asyncDispose]: async () => {
           await Promise.all([worker.close(), queue.close()]);
+        },
+      };
+    },
+    openMixed: async (work, onDone) => {
+      const { attempts, backoffMs: delay, concurrency, workers: length } = MIXED;
+      const name = `jobs-${++queuesCount}`;
+      const queue = new Queue(name, { connection });
+      const workers = Array.from(
+        { length },
+        () => new Worker(name, ({ data }) => work(data), { connection, concurrency }),
+      );
+      for (const worker of workers) worker.on("completed", onDone);
+      const opts = { removeOnComplete: true, attempts, backoff: { type: "fixed", delay } };
+      return {
+        add: (jobs) => queue.addBulk(jobs.map((data) => ({ name: "job", data, opts }))),
+        [Symbol.asyncDispose]: async () => {
+          await Promise.all([...workers, queue].map((each) => each.close()));
         },
       };
     },

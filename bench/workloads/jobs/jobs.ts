@@ -1,10 +1,13 @@
 /** Jobs per second against BullMQ, and what `orderBy: "key"` gains on one partition. */
+import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Admin, Consumer, Producer, QueueConsumer } from "../../../src/client/index.ts";
+import { pathToFileURL } from "node:url";
+import type * as Sdk from "../../../src/client/index.ts";
+import { Admin, Consumer, Producer } from "../../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import type { Figure } from "../../report.ts";
 import { startBullMq } from "./bullmq.ts";
-import { BATCH_JOBS, jobsPerSecond, type OpenQueue, PAYLOAD } from "./load.ts";
+import { BATCH_JOBS, jobsPerSecond, type OpenQueue, PAYLOAD, ratios } from "./load.ts";
 
 /** Each queue is measured at both, and its better rate counts. */
 const CONCURRENCIES = [100, 1_000];
@@ -15,7 +18,19 @@ const KEY_CONCURRENCY = 64;
 /** About five seconds of work for one handler. */
 const RECORDS_PER_HANDLER = 500;
 
-export async function jobs(runs: number, scale: number): Promise<Figure[]> {
+/** The SDK and the brokers of one build. */
+type Build = Pick<typeof Sdk, "Admin" | "Producer" | "QueueConsumer"> & {
+  readonly startCluster: typeof startCluster;
+};
+
+async function loadBuild(root: string): Promise<Build> {
+  const load = (name: string) =>
+    import(pathToFileURL(resolve(root, "dist", name, "index.js")).href);
+  return { ...(await load("client")), ...(await load("testing")) };
+}
+
+/** `baseline` is the directory of another built Ottla. */
+export async function jobs(runs: number, scale: number, baseline?: string): Promise<Figure[]> {
   const best = async (open: OpenQueue): Promise<number> => {
     const rates: number[] = [];
     for (const each of CONCURRENCIES) {
@@ -23,38 +38,55 @@ export async function jobs(runs: number, scale: number): Promise<Figure[]> {
     }
     return Math.max(...rates);
   };
-  const ottla = async (brokers: number): Promise<number> => {
-    await using cluster = await startCluster({ brokers });
-    return await best(ottlaQueue(cluster, brokers));
+  const ottla = async (brokers: number, root = "."): Promise<number> => {
+    const build = await loadBuild(root);
+    await using cluster = await build.startCluster({ brokers });
+    return await best(ottlaQueue(build, cluster, brokers));
   };
+  const baselineOne: number[] = [];
+  const baselineThree: number[] = [];
   const theirs: number[] = [];
   const one: number[] = [];
   const three: number[] = [];
   let note = "";
   for (let run = 0; run < runs; run++) {
     one.push(await ottla(1));
+    if (baseline !== undefined) {
+      baselineOne.push(await ottla(1, baseline));
+      baselineThree.push(await ottla(3, baseline));
+    }
     three.push(await ottla(3));
     await using peer = await startBullMq();
     theirs.push(await best(peer.open));
     note = peer.versions;
   }
   const unit = "jobs/s";
-  return [
+  const figures = [
     { name: "BullMQ, one Redis with appendfsync always", unit, values: theirs, note },
     { name: "QueueConsumer, one broker", unit, values: one },
     { name: "QueueConsumer, three brokers and replicas", unit, values: three },
     { name: "one broker / BullMQ", unit: "x", values: ratios(one, theirs) },
     { name: "three brokers / BullMQ", unit: "x", values: ratios(three, theirs) },
   ];
+  if (baseline === undefined) return figures;
+  return [
+    ...figures,
+    { name: "one broker / baseline", unit: "x", values: ratios(one, baselineOne) },
+    { name: "three brokers / baseline", unit: "x", values: ratios(three, baselineThree) },
+  ];
 }
 
-function ottlaQueue({ bootstrapServers }: Cluster, replicationFactor: number): OpenQueue {
+function ottlaQueue(
+  build: Build,
+  { bootstrapServers }: Cluster,
+  replicationFactor: number,
+): OpenQueue {
   return async (concurrency, onDone) => {
     const topic = `jobs-${concurrency}`;
-    await using admin = new Admin({ bootstrapServers });
+    await using admin = new build.Admin({ bootstrapServers });
     await admin.createTopics([{ name: topic, partitions: 1, replicationFactor }]);
-    const producer = new Producer({ bootstrapServers });
-    const worker = new QueueConsumer({
+    const producer = new build.Producer({ bootstrapServers });
+    const worker = new build.QueueConsumer({
       bootstrapServers,
       groupId: topic,
       topics: [topic],
@@ -127,8 +159,4 @@ export async function orderPerKey(runs: number, scale: number): Promise<Figure[]
     { name: `order per key, concurrency ${KEY_CONCURRENCY}`, unit: "records/s", values: many },
     { name: `concurrency ${KEY_CONCURRENCY} / 1`, unit: "x", values: ratios(many, one) },
   ];
-}
-
-function ratios(above: readonly number[], below: readonly number[]): number[] {
-  return above.map((value, run) => value / (below[run] as number));
 }

@@ -1,4 +1,7 @@
-/** The load that both job queues get: one process adds jobs in batches, and works on them meanwhile. */
+/** The loads that both job queues get: one process adds jobs in batches, and works on them meanwhile. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { Prng } from "../../../src/core/base/prng.ts";
+import { eventually } from "../../../tools/support/eventually.ts";
 
 export const BATCH_JOBS = 1_000;
 const BATCHES_IN_FLIGHT = 4;
@@ -43,4 +46,60 @@ export async function jobsPerSecond(
   };
   await sample(Math.ceil(batchesCount / 5));
   return await sample(batchesCount);
+}
+
+export interface MixedJob {
+  readonly id: number;
+  readonly durationMs: number;
+  readonly failsOnce: boolean;
+}
+
+export const MIXED = { workers: 4, concurrency: 16, attempts: 3, backoffMs: 1_000 } as const;
+
+export interface MixedQueue extends AsyncDisposable {
+  add(jobs: readonly MixedJob[]): Promise<unknown>;
+}
+
+/** Starts a queue with the workers and retries of `MIXED`. */
+export type OpenMixed = (
+  work: (job: MixedJob) => Promise<void>,
+  onDone: () => void,
+) => Promise<MixedQueue>;
+
+/** Always the same jobs. Their lengths are log-uniform from 10 ms to 5 s, and a tenth fail once. */
+export function mixedJobs(length: number): MixedJob[] {
+  const prng = new Prng(1);
+  return Array.from({ length }, (_, id) => ({
+    id,
+    durationMs: Math.round(10 * 500 ** (prng.between(0, 1_000) / 1_000)),
+    failsOnce: id % 10 === 0,
+  }));
+}
+
+/** Seconds from the addition of the jobs to the last completion, after a warm-up. */
+export async function mixedSeconds(open: OpenMixed, jobs: readonly MixedJob[]): Promise<number> {
+  const failed = new Set<number>();
+  let [leftCount, endMs] = [0, 0];
+  const work = async ({ durationMs, failsOnce, id }: MixedJob): Promise<void> => {
+    await sleep(durationMs);
+    if (!failsOnce || failed.has(id)) return;
+    failed.add(id);
+    throw new Error("the first attempt fails");
+  };
+  await using queue = await open(work, () => {
+    if (--leftCount === 0) endMs = performance.now();
+  });
+  const sample = async (added: readonly MixedJob[]): Promise<number> => {
+    leftCount = added.length;
+    const startMs = performance.now();
+    await queue.add(added);
+    await eventually("the jobs finish", () => leftCount <= 0, SAMPLE_MS);
+    return (endMs - startMs) / 1_000;
+  };
+  await sample(mixedJobs(500).map(({ id }) => ({ id, durationMs: 200, failsOnce: false })));
+  return await sample(jobs);
+}
+
+export function ratios(above: readonly number[], below: readonly number[]): number[] {
+  return above.map((value, run) => value / (below[run] as number));
 }

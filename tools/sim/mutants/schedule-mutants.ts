@@ -2,19 +2,22 @@
 import type { Mutant } from "./mutant.ts";
 
 const lane = "src/server/broker/schedule/lane.ts";
+const state = "src/server/broker/schedule/core/lane-state.ts";
+const due = "src/server/broker/schedule/core/due-records.ts";
+const claim = "src/server/broker/schedule/core/claim.ts";
 
 export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     name: "successor-resends-under-another-producer",
-    file: lane,
-    find: "const isRestored = home !== this.#owner.leader.name.topicId;",
+    file: state,
+    find: "const isRestored = home !== this.#home;",
     replace: "const isRestored = home !== undefined;",
     scenario: "schedule-failover",
     seeds: "cluster",
   },
   {
     name: "successor-forgets-the-claim",
-    file: lane,
+    file: state,
     find: 'this.#claim = hasClaim ? "unsent" : "none";',
     replace: 'this.#claim = "none";',
     scenario: "schedule-claimed-only",
@@ -38,7 +41,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "claim-overtakes-a-cancellation",
-    file: lane,
+    file: due,
     find: " && writes.isSeen(record.key, indexOffset)",
     replace: "",
     scenario: "schedule-cancel-race",
@@ -46,7 +49,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "claim-ignores-an-open-transaction",
-    file: lane,
+    file: due,
     find: " || entry.holds > 0",
     replace: "",
     scenario: "schedule-transactions",
@@ -55,14 +58,14 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
     name: "deleted-topic-keeps-its-schedules",
     file: lane,
-    find: "if (partition === undefined) return await this.#drop();",
-    replace: "if (partition === undefined) return undefined;",
+    find: "return await this.#drop();",
+    replace: "return undefined;",
     scenario: "schedule-lost-targets",
     seeds: "cluster",
   },
   {
     name: "cron-fires-for-each-missed-time",
-    file: lane,
+    file: claim,
     find: "calendar.next(cron, timeZone, nowMs)",
     replace: "calendar.next(cron, timeZone, timing.dueMs)",
     scenario: "schedule-cron-outage",
@@ -86,15 +89,15 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lane-keeps-a-refused-sequence",
-    file: lane,
-    find: "      await this.#reclaim(claim);\n",
-    replace: "",
+    file: state,
+    find: "return confirmedEpoch === sentEpoch;",
+    replace: "return false;",
     scenario: "schedule-target-loses-data",
     seeds: "cluster",
   },
   {
     name: "restored-claim-keeps-its-producer",
-    file: lane,
+    file: state,
     find: "producerId: producerId + RETIRED_PRODUCER_IDS",
     replace: "producerId",
     scenario: "restored-schedules",

@@ -134,7 +134,7 @@ export class Scheduler implements LaneOwner, LeaderListener {
       pendingCount += count;
       const worst = schedules[limit - 1];
       const most = schedules.length + limit;
-      const first = this.#lanes.get(lane)?.lowerBound ?? FIRST_PLACE;
+      const first = this.#lanes.get(lane)?.state.lowerBound ?? FIRST_PLACE;
       await this.index.scan(lane, compareDue(from, first) > 0 ? from : first, (record) => {
         if (worst !== undefined && compareDue(record, worst) > 0) return false;
         const { content, dueMs, key, offset, timing } = record;

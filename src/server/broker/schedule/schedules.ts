@@ -283,7 +283,7 @@ export class Schedules implements ScheduleApi {
       const nowMs = this.#broker.now().earliestMs;
       if (scheduler.loadingMs > 0) add(SCHEDULED_TOPIC, 0, scheduler.loadingMs);
       for (const lane of scheduler.lanes()) {
-        add(lane.target.topic, index.counts.get(lane.name) ?? 0, nowMs - lane.oldestDueMs);
+        add(lane.target.topic, index.counts.get(lane.name) ?? 0, nowMs - lane.state.oldestDueMs);
       }
     }
     for (const [topic, { count, overdueMs }] of topics) {

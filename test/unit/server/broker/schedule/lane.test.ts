@@ -1,0 +1,153 @@
+/** The decisions that make a lane deliver each record once. */
+import { describe, expect, test } from "vitest";
+import { utf8 } from "../../../../../src/core/base/bytes.ts";
+import { draftClaim } from "../../../../../src/server/broker/schedule/core/claim.ts";
+import {
+  DueRecords,
+  type PendingRecord,
+} from "../../../../../src/server/broker/schedule/core/due-records.ts";
+import { LAST_PLACE } from "../../../../../src/server/broker/schedule/core/index-draft.ts";
+import {
+  isSequenceGap,
+  LaneState,
+  type LaneView,
+  mayReclaim,
+} from "../../../../../src/server/broker/schedule/core/lane-state.ts";
+import { RecentWrites } from "../../../../../src/server/broker/schedule/core/recent-writes.ts";
+import {
+  encodeContent,
+  type Timing,
+  unpack,
+} from "../../../../../src/server/broker/schedule/core/records.ts";
+
+const LANE = "t id 0 home";
+const at = (nowMs: number, more: Partial<LaneView> = {}): LaneView => ({
+  nowMs,
+  monotonicMs: nowMs,
+  target: "online",
+  ...more,
+});
+const place = (dueMs: number) => ({ dueMs, offset: dueMs });
+
+function record(dueMs: number, timing: Partial<Timing> = {}, bytes = 1): PendingRecord {
+  const content = encodeContent({
+    key: utf8(`k${dueMs}`),
+    value: new Uint8Array(bytes),
+    headers: [],
+  });
+  return { key: `rt ${dueMs}`, content, timing: { lane: LANE, dueMs, ...timing }, ...place(dueMs) };
+}
+
+describe("a lane", () => {
+  test("sends its predecessor's claim until it is acknowledged, and only then claims again", () => {
+    const lane = new LaneState("home", true);
+    lane.onAdded(place(5));
+    expect(lane.beginStep(at(10))).toBe("resend");
+    lane.onStepFailed(10);
+    expect(lane.beginStep(at(5_000, { target: "offline" }))).toBe("resend");
+    lane.onSent(5_000);
+    expect(lane.beginStep(at(5_000, { target: "offline" }))).toBe("await leader");
+    expect(lane.beginStep(at(5_000))).toBe("deliver");
+    expect(lane.beginStep(at(5_000, { target: "missing" }))).toBe("drop");
+  });
+
+  test("clears a delivered claim after a second without work, and then sleeps until a record is due", () => {
+    const lane = new LaneState("home", true);
+    lane.onSent(0);
+    expect([lane.beginStep(at(999)), lane.beginStep(at(1_000))]).toEqual(["rest", "clear claim"]);
+    lane.onClaimCleared();
+    expect(lane.waitMs(at(2_000))).toBe(Number.POSITIVE_INFINITY);
+    lane.onAdded(place(9_000));
+    expect(lane.waitMs(at(2_000))).toBe(7_000);
+  });
+
+  test("uses up sequences only for appended claims, and wraps them as Kafka does", () => {
+    const lane = new LaneState("home", false);
+    lane.onProducerId(7);
+    lane.newClaim(5, 0);
+    lane.onClaimed(lane.newClaim(2 ** 31 - 1, 0));
+    expect(lane.newClaim(3, 0).sequence).toBe(2 ** 31 - 1);
+    lane.onClaimed(lane.newClaim(3, 0));
+    expect(lane.newClaim(1, 0)).toMatchObject({ producerId: 7, sequence: 2 });
+  });
+
+  test("resends under the stored producer id, which only a restore changes", () => {
+    const stored = { home: "home", producerId: 7, sequence: 3, recordsCount: 1, dueMs: 0 };
+    expect(new LaneState("home", true).resend(stored)).toEqual(stored);
+    expect(new LaneState("new", true).resend(stored)).toEqual({
+      ...stored,
+      producerId: 2 ** 52 + 7,
+    });
+  });
+
+  test("takes a new producer id only for a gap that the target's current leader reports", () => {
+    expect([isSequenceGap("UNKNOWN_PRODUCER_ID"), isSequenceGap("REQUEST_TIMED_OUT")]).toEqual([
+      true,
+      false,
+    ]);
+    expect([4, 5, undefined].map((epoch) => mayReclaim(4, epoch))).toEqual([true, false, false]);
+  });
+
+  test("forgets neither a record that arrives during a read, nor those of a read that fails", () => {
+    const lane = new LaneState("home", false);
+    lane.onAdded(place(5));
+    lane.beginRead();
+    lane.onAdded(place(8));
+    lane.endRead(LAST_PLACE, "complete");
+    expect(lane.beginRead()).toEqual(place(8));
+    lane.onStepFailed(10);
+    expect(lane.beginRead()).toEqual(place(8));
+  });
+});
+
+describe("a claim", () => {
+  const alone = { writes: new RecentWrites(0), indexOffset: 10, entries: undefined };
+
+  test.each([
+    ["a record that is not due", [record(5), record(6)], "complete"],
+    ["the target's size limit", [record(1, {}, 2_000), record(2)], "full"],
+  ])("ends at %s", (_title, records, outcome) => {
+    const due = new DueRecords(5, 1_000);
+    expect(records.map((each) => due.offer(each))).toEqual([true, false]);
+    expect(due.take(alone)).toEqual({
+      free: [records[0]],
+      next: place(records[1]!.dueMs),
+      outcome,
+    });
+  });
+
+  test("skips ids that are being written, are in a transaction or were replaced", () => {
+    const due = new DueRecords(5);
+    for (const dueMs of [1, 2, 3, 4]) due.offer(record(dueMs));
+    const writes = new RecentWrites(0);
+    writes.begin("rt 1");
+    const entries = new Map([
+      ["rt 1", { offset: 1, holds: 0 }],
+      ["rt 2", { offset: 2, holds: 1 }],
+      ["rt 3", { offset: 9, holds: 0 }],
+      ["rt 4", { offset: 4, holds: 0 }],
+    ]);
+    expect(due.take({ ...alone, writes, entries })).toMatchObject({
+      free: [{ key: "rt 4" }],
+      next: place(1),
+    });
+  });
+
+  test("ends each record, counts a next occurrence from now, and leaves out what the target refuses", () => {
+    const { changes, dueTimes, refusals } = draftClaim(
+      [record(1), record(2, { cron: "c" }), record(3, {}, 2_000)],
+      {
+        topic: "t",
+        config: { cleanupPolicy: ["delete"], maxMessageBytes: 1_000 },
+        nowMs: 500,
+        calendar: { next: (_cron, _zone, afterMs) => afterMs + 60 },
+      },
+    );
+    expect(changes.map(([, value]) => value && unpack<Timing>(value).head.dueMs)).toEqual([
+      null,
+      560,
+      null,
+    ]);
+    expect([dueTimes, refusals.map(({ code }) => code)]).toEqual([[1, 2], ["MESSAGE_TOO_LARGE"]]);
+  });
+});

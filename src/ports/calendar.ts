@@ -1,6 +1,11 @@
 /** Evaluates cron expressions. The answer depends only on the arguments. */
 export interface Calendar {
   /**
+   * For a new schedule: throws INVALID_RECORD if the expression or the zone is ambiguous. Returns the
+   * expression in a form that brokers of every release can read.
+   */
+  check(cron: string, timeZone: string): string;
+  /**
    * The first matching time after `afterMs`, or undefined if there is none. Throws INVALID_RECORD for
    * a bad expression or an unknown time zone.
    */

@@ -1,0 +1,40 @@
+/** The cron expressions and time zones that a new schedule may have. */
+import { expect, test } from "vitest";
+import { cronerCalendar } from "../../../src/adapters/cron/croner-calendar.ts";
+
+test.each([
+  ["0/5 * * * *", "0-59/5 * * * *"],
+  ["5/20 1,3/30\t2/6 2/10 feb/3 1/2", "5-59/20 1,3-59/30 2-23/6 2-31/10 feb-12/3 1-7/2"],
+  ["@weekdays", "0 0 * * 1-5"],
+])("%s means %s", (cron, plain) => {
+  expect(cronerCalendar.check(cron, "UTC")).toBe(plain);
+  expect(cronerCalendar.next(cron, "UTC", 2e12)).toBe(cronerCalendar.next(plain, "UTC", 2e12));
+});
+
+test.each([
+  ["H * * * *", "UTC", /give a number/],
+  ["* * * *", "UTC", /five fields/],
+  ["0 0 * * 2/2", "UTC", /list the weekdays/],
+  ["0 0 *,1 * 1", "UTC", /\* in a list/],
+  ["@daily", "BST", /"BST" is an ambiguous abbreviation.*Europe\/London/],
+  ["@daily", "ist", /Asia\/Kolkata/],
+  ["@daily", "EST", /America\/New_York/],
+  ["@daily", "CEST", /Europe\/Berlin/],
+])("refuses %s in %s", (cron, timeZone, reason) => {
+  expect(() => cronerCalendar.check(cron, timeZone)).toThrow(reason);
+});
+
+test.each(["UTC", "GMT", "CET", "Japan", "Egypt", "EST5EDT", "europe/london"])(
+  "accepts %s",
+  (zone) => {
+    expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(
+      2e12,
+    );
+  },
+);
+
+test("a stored schedule keeps the meaning of its abbreviation", () => {
+  expect(cronerCalendar.next("@daily", "BST", 2e12)).toBe(
+    cronerCalendar.next("@daily", "Asia/Dhaka", 2e12),
+  );
+});

@@ -141,13 +141,13 @@ it("stays in its group through retries that outlast maxPollIntervalMs", async ()
   const before = consumer.groupMetadata();
   const calls: unknown[] = [];
   const running = consumer.run({
-    retry: { attempts: 5, ...FOREVER },
+    retry: { attempts: 3, backoff: () => 2_200 },
     deadLetter: { topic: "slow.dlq" },
     eachMessage: failing(calls),
     onError,
   });
   await eventually("the next record is handled", () => calls.includes("2"));
-  expect([calls.length, consumer.groupMetadata()]).toEqual([7, before]);
+  expect([calls.length, consumer.groupMetadata()]).toEqual([5, before]);
   await consumer.close();
   await running;
 });

@@ -7,7 +7,7 @@ export interface Backoff {
   readonly backoff: ((attempts: number, error: unknown) => number) | undefined;
 }
 
-/** Each backoff is shortened by up to this share, so that consumers do not retry in step. */
+/** Each backoff varies by up to this share, so that consumers do not retry in step. */
 const JITTER = 0.2;
 export const LONGEST_DELAY_MS = 0x7fff_ffff;
 
@@ -16,17 +16,15 @@ export function backoffMsOf(
   { backoff, backoffMs, maxBackoffMs }: Backoff,
   failure: { readonly attempts: number; readonly error: unknown },
   random: { below(bound: number): number },
-  limitMs = LONGEST_DELAY_MS,
 ): number {
   const { attempts, error } = failure;
   if (backoff !== undefined) {
-    return Math.min(
-      checkedDelayMs("the result of retry.backoff", backoff(attempts, error)),
-      limitMs,
-    );
+    return checkedDelayMs("the result of retry.backoff", backoff(attempts, error));
   }
-  const fullMs = Math.min(backoffMs * 2 ** Math.min(attempts - 1, 31), maxBackoffMs, limitMs);
-  return fullMs - random.below(Math.floor(fullMs * JITTER) + 1);
+  const fullMs = Math.min(backoffMs * 2 ** Math.min(attempts - 1, 31), maxBackoffMs);
+  const spreadMs = Math.floor(fullMs * JITTER);
+  const leastMs = Math.max(fullMs - spreadMs, backoffMs);
+  return Math.min(leastMs + random.below(spreadMs + 1), maxBackoffMs);
 }
 
 /** Rounds up. Throws INVALID_ARGUMENT. */

@@ -174,7 +174,6 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       iterators: this.#iterators,
       deadLetters: this.#deadLetters,
       settings: this.#settings,
-      maxPollIntervalMs: group?.core.maxPollIntervalMs ?? Number.POSITIVE_INFINITY,
       isClosing: () => this.#ending,
     });
     this.#transformer =

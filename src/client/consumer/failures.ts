@@ -36,6 +36,18 @@ export function moveTo(parts: FailureParts, state: PartitionState, offset: Offse
   parts.driver.touch();
 }
 
+/** A stalled partition gives up its fetched batches, which would fill the buffer that others need. */
+export function setStalled(
+  { driver }: FailureParts,
+  state: PartitionState,
+  stalled: boolean,
+): void {
+  if (state.stalled === stalled) return;
+  state.stalled = stalled;
+  if (stalled) driver.core.rewind(state);
+  driver.touch();
+}
+
 /** The failures of one run or iteration. */
 export class Failures {
   readonly #parts: FailureParts;

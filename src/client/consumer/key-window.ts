@@ -8,7 +8,7 @@ import type { ChangeSignal } from "../change-signal.ts";
 import { type Job, KeyScheduler, type WindowLimits } from "./core/key-scheduler.ts";
 import type { DeserializationError, Message, RecordSource } from "./core/messages.ts";
 import type { PartitionState, PendingWindow } from "./core/partition-state.ts";
-import { type FailureParts, isAssigned } from "./failures.ts";
+import { type FailureParts, isAssigned, setStalled } from "./failures.ts";
 
 export interface Pending<Key, Value> {
   readonly state: PartitionState;
@@ -161,6 +161,7 @@ export class KeyWindow<Key, Value> implements PendingWindow {
   #onShrunk(wasFull: boolean): void {
     // The reader may be waiting for space in this window.
     if (wasFull && !this.isFull) this.#parts.change.notify();
+    if (this.#state !== undefined && !this.isFull) setStalled(this.#parts, this.#state, false);
     if (this.#state === undefined || this.size > 0) return;
     this.#state.window = undefined;
     this.#state = undefined;

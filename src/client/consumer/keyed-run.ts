@@ -2,13 +2,16 @@
  * `run` with `orderBy: "key"`. One reader moves messages into a window for each partition, and the
  * windows take turns at starting handlers.
  */
+
 import type { Job, WindowLimits } from "./core/key-scheduler.ts";
 import { DeserializationError, type Message, type RecordSource } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
 import { Cursor } from "./cursor.ts";
 import { rawKeys } from "./decoding.ts";
+import { setStalled } from "./failures.ts";
 import type { Thrown } from "./group/driver.ts";
+import type { HandlerSlots } from "./handler-slots.ts";
 import type { Iterators } from "./iterators.ts";
 import { KeyWindow, type Pending } from "./key-window.ts";
 import type { MessageReader } from "./message-reader.ts";
@@ -20,7 +23,7 @@ export interface KeyedRunParts<Key, Value> extends RetryParts {
 }
 
 export interface KeyedRunSettings<Key, Value> extends RetryPolicy {
-  readonly concurrency: number;
+  readonly slots: HandlerSlots;
   readonly window: WindowLimits;
   readonly handler: (message: Message<Key, Value>) => unknown;
   readonly taskOf: (state: PartitionState, message: Pending<Key, Value>["message"]) => Task;
@@ -29,13 +32,17 @@ export interface KeyedRunSettings<Key, Value> extends RetryPolicy {
 /** A job is interrupted if a pause, a rebalance, a seek or the end of the run stopped its retries. */
 type Outcome = "finished" | "interrupted" | Thrown;
 
+/** Bounds the memory of a run over many partitions in which every message fails. */
+const BACKOFFS_COUNT = 50_000;
+
 export class KeyedRun<Key, Value> {
   readonly #parts: KeyedRunParts<Key, Value>;
   readonly #settings: KeyedRunSettings<Key, Value>;
   readonly #windows = new Map<string, KeyWindow<Key, Value>>();
   /** Windows that may have a job to start, in the order of their turns. */
   readonly #turns = new Set<KeyWindow<Key, Value>>();
-  #runningCount = 0;
+  /** Jobs that run or are in backoff. */
+  #startedCount = 0;
   #phase: "reading" | "finishing" | "ended" = "reading";
   #readerWantsHandler = false;
 
@@ -54,7 +61,7 @@ export class KeyedRun<Key, Value> {
     } finally {
       reader.closeCursor(cursor);
       this.#phase = "finishing";
-      while (this.#runningCount > 0) await change.next;
+      while (this.#startedCount > 0) await change.next;
       this.#phase = "ended";
       for (const window of this.#windows.values()) window.close();
       change.notify();
@@ -62,9 +69,10 @@ export class KeyedRun<Key, Value> {
     }
   }
 
-  /** Reading only for a free handler keeps windows small, and at most `concurrency` of them active. */
+  /** Reading only for a free handler keeps windows small. */
   #hasFreeHandler(): boolean {
-    this.#readerWantsHandler = this.#runningCount >= this.#settings.concurrency;
+    const { hasFree, waitingCount } = this.#settings.slots;
+    this.#readerWantsHandler = !hasFree || waitingCount >= BACKOFFS_COUNT;
     return !this.#readerWantsHandler;
   }
 
@@ -111,6 +119,9 @@ export class KeyedRun<Key, Value> {
 
   #schedule(window: KeyWindow<Key, Value>): void {
     window.refresh();
+    const full = window.isFull ? window.oldest?.state : undefined;
+    if (full !== undefined && this.#settings.slots.hasWaiters(full))
+      setStalled(this.#parts, full, true);
     if (window.canStart) this.#turns.add(window);
     else if (window.isIdle && this.#windows.get(window.name) === window) {
       this.#windows.delete(window.name);
@@ -118,10 +129,10 @@ export class KeyedRun<Key, Value> {
   }
 
   #startHandlers(): void {
-    const { concurrency, failures } = this.#settings;
+    const { failures, slots } = this.#settings;
     // A window that is added again goes to the end of this iteration.
     for (const window of this.#turns) {
-      if (this.#runningCount >= concurrency || this.#isStopping()) break;
+      if (!slots.hasFree || this.#isStopping()) break;
       this.#turns.delete(window);
       const job = window.start();
       if (job === undefined) continue;
@@ -141,7 +152,8 @@ export class KeyedRun<Key, Value> {
     const { change, cluster, deliveries, group } = this.#parts;
     const { sources, state } = job.item;
     const delivery = deliveries.beginKeyed(state, sources, cluster.nowMs());
-    this.#runningCount++;
+    this.#startedCount++;
+    this.#settings.slots.take();
     group?.pulled();
     try {
       const outcome = await this.#process(window, job, delivery);
@@ -156,8 +168,9 @@ export class KeyedRun<Key, Value> {
       // The job stays unfinished, so no commit passes it.
       this.#settings.failures.fail(error);
     }
-    deliveries.endKeyed(delivery);
-    this.#runningCount--;
+    deliveries.end(delivery);
+    this.#startedCount--;
+    this.#settings.slots.release();
     this.#schedule(window);
     this.#startHandlers();
     // A revocation, or the end of the run, may be waiting for this handler.
@@ -185,6 +198,7 @@ export class KeyedRun<Key, Value> {
     let outcome: Outcome = "interrupted";
     const retries = new Retries(this.#parts, this.#settings, delivery, taskOf(state, message), {
       hasMoved: () => window.isObsolete(job),
+      rest: (waitMs) => this.#rest(window, job, delivery, waitMs),
       // The job is still in its window.
       putBack: () => undefined,
       report: (_, last) => {
@@ -192,6 +206,27 @@ export class KeyedRun<Key, Value> {
       },
     });
     return (await retries.recover(error)) ? "finished" : outcome;
+  }
+
+  /** The job keeps its key and its place in the window, but neither a handler nor a delivery. */
+  async #rest(
+    window: KeyWindow<Key, Value>,
+    job: Job<Pending<Key, Value>>,
+    delivery: Delivery,
+    waitMs: number,
+  ): Promise<boolean> {
+    const { deliveries } = this.#parts;
+    const { slots } = this.#settings;
+    deliveries.end(delivery);
+    slots.release();
+    const taken = slots.takeAfter(waitMs, job.item.state, () => window.isObsolete(job));
+    this.#schedule(window);
+    // A handler that throws at once gets here from within `#startHandlers`.
+    await Promise.resolve();
+    this.#startHandlers();
+    const isDue = await taken;
+    deliveries.reopen(delivery);
+    return isDue;
   }
 
   #report(window: KeyWindow<Key, Value>, job: Job<Pending<Key, Value>>, { error }: Thrown): void {

@@ -73,8 +73,10 @@ export class MessageReader<Key, Value> {
    * lost and reassigned.
    */
   readonly #claims = new Set<string>();
+  readonly #reserved = new Set<string>();
   readonly #isBusy = ({ partition, topic, window }: PartitionState): boolean =>
     window?.isFull === true ||
+    (this.#reserved.size > 0 && this.#reserved.has(nameOf(topic, partition))) ||
     (this.#claims.size > 0 && this.#claims.has(nameOf(topic, partition)));
   readonly #closing = new AbortController();
   #closed = false;
@@ -120,6 +122,16 @@ export class MessageReader<Key, Value> {
     if (this.#driver.core.state(claim.topic, claim.partition) !== claim) return;
     this.#driver.core.rewind(claim);
     this.#driver.touch();
+  }
+
+  /** Keeps every cursor from the partition, also if it is reassigned, until the returned function is called. */
+  reserve({ partition, topic }: PartitionState): () => void {
+    const name = nameOf(topic, partition);
+    this.#reserved.add(name);
+    return () => {
+      this.#reserved.delete(name);
+      this.#options.change.notify();
+    };
   }
 
   takeMessage(cursor: Cursor<Key, Value>, delivery: Delivery): Message<Key, Value> | undefined {

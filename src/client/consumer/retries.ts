@@ -3,7 +3,6 @@
  * reports it. The delivery stays unacknowledged throughout, so no commit passes the record.
  */
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { invalid } from "./arguments.ts";
 import { backoffMsOf } from "./backoff.ts";
@@ -21,8 +20,6 @@ export interface RetryParts extends FailureParts {
   readonly group: GroupDriver | undefined;
   readonly change: ChangeSignal;
   readonly deadLetters: DeadLetters;
-  /** Infinity without a group. */
-  readonly maxPollIntervalMs: number;
   readonly isClosing: () => boolean;
 }
 
@@ -49,6 +46,20 @@ export interface Redelivery {
   report(records: Records, error: unknown): void;
 }
 
+/** Lets other messages run during a backoff. Resolves false if the backoff was interrupted. */
+export type Rest = (waitMs: number) => Promise<boolean>;
+
+/** Whether a pause, a rebalance or the end of the run forbids another handler call in the partition. */
+export function isInterrupted(
+  parts: RetryParts,
+  state: PartitionState,
+  signal: AbortSignal,
+): boolean {
+  return (
+    state.held || state.paused || signal.aborted || parts.isClosing() || !isAssigned(parts, state)
+  );
+}
+
 /** Redelivers by moving the partition's position back. */
 export function rewinding(
   parts: FailureParts,
@@ -68,7 +79,7 @@ export class Retries {
   readonly #policy: RetryPolicy;
   readonly #delivery: Delivery;
   readonly #task: Task;
-  readonly #redelivery: Redelivery;
+  readonly #redelivery: Redelivery & { readonly rest: Rest };
   /** The first record that is neither processed nor a dead letter. */
   #offset: number;
 
@@ -77,7 +88,7 @@ export class Retries {
     policy: RetryPolicy,
     delivery: Delivery,
     task: Task,
-    redelivery: Redelivery,
+    redelivery: Redelivery & { readonly rest: Rest },
   ) {
     this.#parts = parts;
     this.#policy = policy;
@@ -92,17 +103,13 @@ export class Retries {
    * Rejects with what the application's callbacks throw.
    */
   async recover(error: unknown): Promise<boolean> {
-    const delivery = this.#delivery;
     // A `commit()` may have acknowledged the delivery while its handler ran.
-    delivery.state = this.#task.state;
-    delivery.failed = true;
+    this.#delivery.state = this.#task.state;
     try {
       return await this.#settle(this.#task, { error });
     } catch (thrown) {
       this.#putBack();
       throw thrown;
-    } finally {
-      delivery.failed = false;
     }
   }
 
@@ -112,8 +119,8 @@ export class Retries {
     let failure = first;
     let attempts = 1;
     while (failure !== undefined && attempts < retry.attempts && this.#mayRetry(failure.error)) {
-      await this.#backOff(attempts, failure.error);
-      if (this.#isInterrupted()) return this.#putBack();
+      const isDue = await this.#backOff(attempts, failure.error);
+      if (!isDue || this.#isInterrupted()) return this.#putBack();
       failure = await this.#attempt(task);
       attempts++;
     }
@@ -175,25 +182,11 @@ export class Retries {
     return true;
   }
 
-  async #backOff(attempts: number, error: unknown): Promise<void> {
-    const { change, cluster, maxPollIntervalMs } = this.#parts;
-    const { random, timers } = cluster.environment;
-    const waitMs = backoffMsOf(
-      this.#policy.retry,
-      { attempts, error },
-      random,
-      maxPollIntervalMs / 2,
-    );
-    let isDue = false;
-    const timer = timers.after(waitMs, () => {
-      isDue = true;
-      change.notify();
-    });
+  #backOff(attempts: number, error: unknown): Promise<boolean> {
+    const { random } = this.#parts.cluster.environment;
+    const waitMs = backoffMsOf(this.#policy.retry, { attempts, error }, random);
     this.#keepAlive();
-    while (!isDue && !this.#isInterrupted()) {
-      await abortable(change.next, this.#policy.failures.signal).catch(() => undefined);
-    }
-    timer.cancel();
+    return this.#redelivery.rest(waitMs);
   }
 
   /**
@@ -208,8 +201,8 @@ export class Retries {
   }
 
   #isInterrupted(): boolean {
-    const { held, paused } = this.#task.state;
-    return held || paused || this.#isStopping() || this.#redelivery.hasMoved();
+    const { signal } = this.#policy.failures;
+    return isInterrupted(this.#parts, this.#task.state, signal) || this.#redelivery.hasMoved();
   }
 
   #isStopping(): boolean {

@@ -147,10 +147,21 @@ export function retryOptions(options: RetryOptions): ResolvedRetry {
   checkCall("retry", options, RETRY_KEYS);
   checkOptional("retry.retryIf", options.retryIf, "function");
   checkOptional("retry.backoff", options.backoff, "function");
+  const backoffMs = integerOption("retry.backoffMs", options.backoffMs, 300, MILLISECONDS);
+  const usualMaxMs = Math.min(Math.max(30_000, 100 * backoffMs), MILLISECONDS.max);
+  const maxBackoffMs = integerOption(
+    "retry.maxBackoffMs",
+    options.maxBackoffMs,
+    usualMaxMs,
+    MILLISECONDS,
+  );
+  if (maxBackoffMs < (options.backoffMs ?? 0)) {
+    warnOnce(`retry.backoffMs of ${backoffMs} is cut to retry.maxBackoffMs of ${maxBackoffMs}`);
+  }
   return {
     attempts: integerOption("retry.attempts", options.attempts, 3, { min: 1 }),
-    backoffMs: integerOption("retry.backoffMs", options.backoffMs, 300, MILLISECONDS),
-    maxBackoffMs: integerOption("retry.maxBackoffMs", options.maxBackoffMs, 30_000, MILLISECONDS),
+    backoffMs,
+    maxBackoffMs,
     backoff: options.backoff ?? undefined,
     retryIf: options.retryIf ?? (() => true),
   };

@@ -1,4 +1,5 @@
 /** `Consumer.run`: calls the application's handler for each message or batch, in one or more workers. */
+
 import { OttlaError } from "../../core/model/errors.ts";
 import { type CallSettings, invalid } from "./arguments.ts";
 import type { WindowLimits } from "./core/key-scheduler.ts";
@@ -6,10 +7,12 @@ import { DeserializationError, type Message } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import { Cursor } from "./cursor.ts";
 import { Failures } from "./failures.ts";
+import { HandlerSlots } from "./handler-slots.ts";
 import type { Item, Iterators } from "./iterators.ts";
 import { KeyedRun } from "./keyed-run.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
-import { Retries, type RetryParts, rewinding, type Task } from "./retries.ts";
+import { PartitionRetries } from "./partition-retries.ts";
+import type { RetryParts, Task } from "./retries.ts";
 import { type ResolvedRunOptions, runOptions } from "./run-options.ts";
 import type { RunOptions } from "./types.ts";
 
@@ -25,6 +28,7 @@ export interface RunnerParts<Key, Value> extends RetryParts {
 /** One call of `run`. */
 interface Run<Key, Value> extends ResolvedRunOptions {
   readonly failures: Failures;
+  readonly slots: HandlerSlots;
   readonly isBatched: boolean;
   /** Gets batches if `isBatched`, otherwise messages. */
   readonly handler: (item: Message<Key, Value> | MessageBatch<Key, Value>) => unknown;
@@ -72,7 +76,8 @@ export class Runner<Key, Value> {
     const { eachBatch, eachMessage, onError, signal } = options;
     const failures = new Failures(this.#parts, onError, signal);
     const handler = (eachMessage ?? eachBatch) as Run<Key, Value>["handler"];
-    const run = { ...resolved, failures, handler, isBatched: handler !== eachMessage };
+    const slots = new HandlerSlots(this.#parts, resolved.concurrency, failures.signal);
+    const run = { ...resolved, failures, slots, handler, isBatched: handler !== eachMessage };
     if (run.window !== undefined) await this.#runKeyed(run, run.window);
     else if (run.concurrency === 1) await this.#worker(undefined, run);
     else await this.#runConcurrently(run);
@@ -109,39 +114,49 @@ export class Runner<Key, Value> {
 
   /** Without a cursor of its own, a worker uses the shared one. */
   async #worker(cursor: Cursor<Key, Value> | undefined, run: Run<Key, Value>): Promise<void> {
+    const retries = new PartitionRetries(this.#parts, run);
     try {
-      await untilAborted(this.#work(cursor, run), run.failures.signal);
+      await untilAborted(this.#work(cursor, run, retries), run.failures.signal);
     } catch (error) {
       // The other workers stop after their current message.
       run.failures.fail(error);
     } finally {
       if (cursor !== undefined) this.#parts.reader.closeCursor(cursor);
     }
+    await retries.ended();
   }
 
-  async #work(cursor: Cursor<Key, Value> | undefined, run: Run<Key, Value>): Promise<void> {
+  async #work(
+    cursor: Cursor<Key, Value> | undefined,
+    run: Run<Key, Value>,
+    retries: PartitionRetries,
+  ): Promise<void> {
     const { driver, iterators } = this.#parts;
-    const { failures, handler, isBatched } = run;
+    const { failures, handler, isBatched, slots } = run;
     const limits = isBatched ? run.limits : undefined;
     const { signal } = failures;
     const { delivery, items } = iterators.open({ cursor, limits, signal, yieldsErrors: true });
     for await (const item of items) {
       const state = delivery.state ?? driver.core.state(item.topic, item.partition);
+      if (slots.hasFree) slots.take();
+      else if (state === undefined || !(await retries.takeSlot(state, delivery))) continue;
+      delivery.waiting = false;
       // A handler may modify its batch, so a retry needs the original list.
       const kept = "messages" in item ? { ...item, messages: [...item.messages] } : item;
       let error: unknown = item;
       if (!(item instanceof DeserializationError)) {
         try {
           await handler(item);
+          // A `commit()` in another partition's retry must not cover the next message.
+          delivery.waiting = true;
+          slots.release();
           continue;
         } catch (thrown) {
           error = thrown;
         }
       }
-      if (state === undefined) continue;
-      const task = this.#task(state, kept, run);
-      const redelivery = rewinding(this.#parts, failures, state);
-      await new Retries(this.#parts, run, delivery, task, redelivery).recover(error);
+      if (state === undefined) slots.release();
+      else await retries.recover(delivery, this.#task(state, kept, run), error);
     }
   }
 

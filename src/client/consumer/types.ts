@@ -116,9 +116,9 @@ export type ErrorHandler = (failure: MessageFailure) => void;
 export interface RetryOptions {
   /** Handler calls per message, including the first. Default 3. */
   readonly attempts?: number | undefined;
-  /** Wait before the second attempt, in ms. It doubles with each attempt. Default 300. */
+  /** Least wait before the second attempt, in ms. It doubles with each attempt. Default 300. */
   readonly backoffMs?: number | undefined;
-  /** The longest wait, in ms. Half of `maxPollIntervalMs` also limits it. Default 30,000. */
+  /** The longest wait, in ms. Default: 100 times `backoffMs`, and at least 30,000. */
   readonly maxBackoffMs?: number | undefined;
   /** Returns the wait in ms after this many failed attempts. It replaces `backoffMs` and `maxBackoffMs`. */
   readonly backoff?: ((attempts: number, error: unknown) => number) | undefined;

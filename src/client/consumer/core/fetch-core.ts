@@ -370,7 +370,8 @@ export class FetchCore {
       if (state.failed) continue;
       wakeAtMs = Math.min(wakeAtMs, this.#expireReadReplica(state, nowMs));
       const wantsLookup = state.start !== undefined && state.lookup === 0;
-      const isWanted = !state.paused && !state.held && state.resumeBytes === undefined;
+      const isWanted =
+        !state.paused && !state.held && !state.stalled && state.resumeBytes === undefined;
       const wantsFetch = state.start === undefined && state.handle === 0 && isWanted;
       if (state.leaderSuspect) metadataWanted = true;
       if (state.lookup !== 0) {

@@ -52,6 +52,8 @@ export class PartitionState {
   paused = false;
   /** Set while the group assigns or revokes the partition. Nothing is fetched or delivered. */
   held = false;
+  /** Set while a backoff keeps the partition from being read. Nothing is fetched. */
+  stalled = false;
   /** Set while the partition has unfinished messages in a keyed run. A seek clears it. */
   window: PendingWindow | undefined;
   /** Bytes of this partition's batches in the fetch buffer. */

@@ -18,15 +18,15 @@ export class Delivery {
   epochBefore: LeaderEpoch = NONE;
   /** The stored batches that the messages came from. */
   sources: readonly RecordSource[] = [];
-  /** True while a failed message is retried. A `commit()` does not acknowledge it then. */
-  failed = false;
+  /** True while the message waits for a backoff or a free handler, which the poll interval does not limit. */
+  waiting = false;
   /** When the message was delivered. */
   sinceMs = 0;
   /** False once the iteration has ended. */
   open = true;
   /**
-   * True for a worker of a concurrent run. Progress by other workers does not extend its poll
-   * interval. A `commit()` without offsets does not acknowledge it, because the calling handler can
+   * True for a retry, and for a worker of a concurrent run. Progress by others does not extend its
+   * poll interval. A `commit()` without offsets does not acknowledge it, because the calling handler can
    * only vouch for its own message.
    */
   readonly concurrent: boolean;
@@ -68,7 +68,7 @@ export class Deliveries {
     return { delivery, inherited: [...this.#abandoned] };
   }
 
-  /** Registers a running handler of a keyed run, until `endKeyed`. */
+  /** Registers a running handler of a keyed run, until `end`. */
   beginKeyed(state: PartitionState, sources: readonly RecordSource[], nowMs: number): Delivery {
     const delivery = new Delivery(true, true);
     delivery.state = state;
@@ -78,7 +78,22 @@ export class Deliveries {
     return delivery;
   }
 
-  endKeyed(delivery: Delivery): void {
+  /** Moves an iterator's message into a delivery of its own, until `end`. The iterator can then go on. */
+  detach(original: Delivery): Delivery {
+    const { epochBefore, from, sinceMs, sources, state } = original;
+    const delivery = Object.assign(new Delivery(true), {
+      epochBefore,
+      from,
+      sinceMs,
+      sources,
+      state,
+    });
+    original.state = undefined;
+    this.#active.add(delivery);
+    return delivery;
+  }
+
+  end(delivery: Delivery): void {
     if (!this.#active.delete(delivery)) this.acknowledge([delivery]);
   }
 
@@ -109,19 +124,20 @@ export class Deliveries {
     for (const delivery of this.#all()) if (delivery.state === state) delivery.state = undefined;
   }
 
-  /** Acknowledges all deliveries for an explicit `commit()`, except concurrent and failed ones. */
+  /** Acknowledges all deliveries for an explicit `commit()`, except concurrent and waiting ones. */
   clear(): void {
     this.#abandoned = [];
     for (const delivery of this.#active) {
-      if (!delivery.concurrent && !delivery.failed) delivery.state = undefined;
+      if (!delivery.concurrent && !delivery.waiting) delivery.state = undefined;
     }
   }
 
   /** Returns when the oldest delivery of a concurrent worker began; undefined if there is none. */
   concurrentSinceMs(): number | undefined {
     let sinceMs: number | undefined;
-    for (const { concurrent, sinceMs: since, state } of this.#active) {
-      if (concurrent && state !== undefined) sinceMs = Math.min(sinceMs ?? since, since);
+    for (const { concurrent, sinceMs: since, state, waiting } of this.#active) {
+      if (concurrent && !waiting && state !== undefined)
+        sinceMs = Math.min(sinceMs ?? since, since);
     }
     return sinceMs;
   }
@@ -153,7 +169,9 @@ export class Deliveries {
     let next: number | undefined;
     for (const delivery of this.#active) {
       if (delivery.state !== state) continue;
-      if (delivery.sinceMs > sinceMs) next = Math.min(next ?? delivery.sinceMs, delivery.sinceMs);
+      // However long it has waited, the message is about to be put back. `clear` must not get it first.
+      const beganMs = delivery.waiting ? sinceMs + 1 : delivery.sinceMs;
+      if (beganMs > sinceMs) next = Math.min(next ?? beganMs, beganMs);
       else {
         this.#active.delete(delivery);
         this.#abandoned.push(delivery);

@@ -3,6 +3,7 @@
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { Offset, PartitionIndex } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
+import type { Caller } from "../caller.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 
 export interface ProduceOne {
@@ -22,6 +23,8 @@ export interface ProduceOne {
   readonly followsRefusal?: boolean;
   /** Required with a transactional batch, and ignored with any other. */
   readonly transaction?: ProduceTransaction;
+  /** Set by `CallerApi`. Absent from the batches that brokers write. */
+  readonly caller?: Caller;
   /** For `__scheduled`, set by the guard: why the caller may not write to a record's target. */
   readonly writeRefusal?: (topic: string) => ItemError | undefined;
   /** For `__scheduled`, set by the broker: turns the validated batch into the one to store. */

@@ -2,6 +2,7 @@
  * Checks a client's batch for `__scheduled`, and rewrites its records to the stored form. The batch
  * keeps its producer, sequence and number of records, so idempotence and transactions work unchanged.
  */
+
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import { base64Url } from "../../../core/base/bytes.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
@@ -10,6 +11,7 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../../core/
 import { OttlaError } from "../../../core/model/errors.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { partitionOfSchedule } from "../../../core/model/schedules.ts";
 import { type Batch, withRecordsSection } from "../../../core/record/batch.ts";
 import { RecordCursor } from "../../../core/record/record-cursor.ts";
@@ -18,6 +20,7 @@ import { BatchBuilder } from "../../../core/record/records.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
 import { openBatch } from "../../storage/open-batch.ts";
+import type { Caller } from "../caller.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 import { SCHEMAS_TOPIC } from "../schema-log.ts";
 import {
@@ -27,6 +30,7 @@ import {
   deliveredBytes,
   encodeContent,
   laneName,
+  type Owner,
   pack,
   recordKey,
   type Timing,
@@ -40,6 +44,7 @@ export interface AdmissionOptions {
   readonly barrier: Pick<MetadataBarrier, "pass">;
   /** The time from which delays count. */
   readonly nowMs: number;
+  readonly caller: Caller | undefined;
   readonly writeRefusal: ((topic: string) => ItemError | undefined) | undefined;
   /** Gets the key of each record that has an id. */
   readonly onNamed: (key: string) => void;
@@ -47,6 +52,7 @@ export interface AdmissionOptions {
 
 /** Leaves room for the batch's header. */
 const STORED_BYTES = LIMITS.batchBytes - 1_024;
+const CLIENT_ID_CHARACTERS = 1_024;
 
 /** Admits one batch. */
 export class Admission {
@@ -155,14 +161,24 @@ export class Admission {
     const refused = targetRefusal(topic, topicConfig(topic), size);
     if (refused !== undefined) throw refused;
     const lane = laneName({ topic, topicId: target.id, partition, home: replica.topicId });
+    const byKey = (key !== null && request.partition === undefined) || undefined;
+    const isCurrent = this.#options.image().metadataVersion >= JOBS_METADATA_VERSION;
+    const added = isCurrent ? { owner: ownerOf(this.#options.caller, request), byKey } : undefined;
     if (when.type === "at")
-      return [logKey, pack({ lane, dueMs: when.dueMs } satisfies Timing, content)];
+      return [logKey, pack({ lane, dueMs: when.dueMs, ...added } satisfies Timing, content)];
     const { cron, timeZone } = when;
     const dueMs = this.#ports.calendar.next(cron, timeZone, nowMs);
     if (dueMs === undefined)
       throw refusal(`the cron expression ${JSON.stringify(cron)} matches no future time`);
-    return [logKey, pack({ lane, dueMs, cron, timeZone } satisfies Timing, content)];
+    return [logKey, pack({ lane, dueMs, cron, timeZone, ...added } satisfies Timing, content)];
   }
+}
+
+function ownerOf(caller: Caller | undefined, { when }: ScheduleRequest): Owner | undefined {
+  if (caller === undefined) return undefined;
+  const { clientId, host, principal } = caller;
+  if (when.type !== "cron") return { principal, host };
+  return { principal, host, clientId: clientId.slice(0, CLIENT_ID_CHARACTERS) };
 }
 
 function refusalOfRecord(batchIndex: number, thrown: unknown): unknown {

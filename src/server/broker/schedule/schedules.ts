@@ -135,6 +135,7 @@ export class Schedules implements ScheduleApi {
       return await new Admission(this.#ports, {
         replica: name,
         nowMs: this.#broker.now().latestMs,
+        caller: one.caller,
         writeRefusal: one.writeRefusal,
         onNamed: (key) => {
           keys.push(key);

@@ -34,11 +34,38 @@ export interface LaneTarget {
   readonly home: TopicId;
 }
 
+/** The client that scheduled a record, as ACLs and quotas identify it. */
+export interface Owner {
+  readonly principal: string;
+  readonly host: string;
+  /** Only of a recurring record. Any other was charged to its quota when it was sent. */
+  readonly clientId?: string;
+}
+
+/** A stored record's hold on a deduplication id of its topic. */
+export interface Reservation {
+  readonly id: string;
+  readonly untilMs: number;
+  /** Rises with each record of the partition, so it tells two reservations of one id apart. */
+  readonly serial: number;
+  /** Identifies the send, if the client gave one. */
+  readonly token?: string | undefined;
+}
+
+/** Below metadata.version 11, only `lane`, `dueMs`, `cron` and `timeZone` are written. */
 export interface Timing {
+  /** A lane has written the record again. It must be the first field, for `isFirstOfKey`. */
+  readonly moved?: true;
   readonly lane: string;
   readonly dueMs: number;
   readonly cron?: string;
   readonly timeZone?: string;
+  /** When a recurring record was last claimed. No later run may be due at or before it. */
+  readonly ranMs?: number | undefined;
+  readonly owner?: Owner | undefined;
+  /** The partition was chosen by the record's key. */
+  readonly byKey?: true | undefined;
+  readonly reservation?: Reservation | undefined;
 }
 
 export interface Claim {
@@ -81,9 +108,12 @@ export const bindingKey = (lane: string): string => `b${lane}`;
 export const isRecordKey = (key: string): boolean => key.startsWith("r");
 export const idOfKey = (key: string): string => key.slice(key.indexOf(" ") + 1);
 
-/** A generated id is written once, so nothing precedes that record. */
+/** The `m` of `{"moved"`, after the length. */
+const MOVED = { at: 6, byte: 0x6d } as const;
+
+/** A client writes a generated id once, so nothing precedes that record. */
 export function isFirstOfKey([key, value]: Change): boolean {
-  return value !== null && isGeneratedId(idOfKey(key));
+  return value !== null && value[MOVED.at] !== MOVED.byte && isGeneratedId(idOfKey(key));
 }
 
 export function pack(head: object, body: Uint8Array = EMPTY_BYTES): Uint8Array {

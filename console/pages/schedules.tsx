@@ -1,10 +1,11 @@
 /** The scheduled records that have not been delivered. */
+
 import type { VNode } from "preact";
 import { path, send } from "../lib/api.ts";
 import { cluster, ottla } from "../lib/cluster.ts";
 import type { CancelResult, Schedule, SchedulePage, TopicPage } from "../lib/contract.ts";
 import { count, dateTime, duration, printable, size } from "../lib/format.ts";
-import { useApi } from "../lib/resource.ts";
+import { type Resource, useApi } from "../lib/resource.ts";
 import { hrefWith, param, queryString, setParams, topicHref } from "../lib/router.ts";
 import { Button } from "../ui/button.tsx";
 import { Command } from "../ui/code.tsx";
@@ -12,6 +13,7 @@ import { ActionDialog } from "../ui/dialog.tsx";
 import { Select } from "../ui/fields.tsx";
 import { Card, Page } from "../ui/layout.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
+import { Badge, Notice } from "../ui/status.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Produce } from "./records/produce.tsx";
 
@@ -24,7 +26,18 @@ const SUMMARY = "A scheduled record waits in the cluster, and appears in its top
 /** A topic's name has no slash, so the first one ends it. */
 const itemOf = ({ topic, scheduleId }: Schedule): string => `${topic}/${scheduleId}`;
 
-function dueIn({ deliverAt }: Schedule): string {
+const toneOf = ({ reason }: { reason: string }) => (reason === "throttled" ? "warn" : "bad");
+
+function dueIn({ deliverAt, stopped }: Schedule): VNode | string {
+  if (stopped !== null) {
+    return (
+      <span title={stopped.message}>
+        <Badge tone={toneOf(stopped)}>
+          {stopped.reason === "throttled" ? "Throttled" : "Stopped"}
+        </Badge>
+      </span>
+    );
+  }
   const leftMs = deliverAt - Date.now();
   return leftMs < 1000 ? "Due" : duration(leftMs);
 }
@@ -67,6 +80,11 @@ const COLUMNS: readonly Column<Schedule>[] = [
         </span>
       ),
   },
+  {
+    title: "Owner",
+    wideOnly: true,
+    cell: ({ owner }) => (owner === null ? <span class="soft">None</span> : printable(owner)),
+  },
   { title: "Size", number: true, wideOnly: true, cell: ({ sizeBytes }) => size(sizeBytes) },
   {
     title: "Actions",
@@ -108,10 +126,7 @@ export function SchedulesPage(): VNode {
       summary={SUMMARY}
       actions={<Button kind="primary" icon="plus" label="Schedule a record" href={create} />}
     >
-      <Card>
-        <TopicFilter topic={topic} />
-        <List topic={topic} />
-      </Card>
+      <Schedules topic={topic} />
       <Command line={ottla("schedule list", topic === undefined ? [] : [topic])} />
       {dialog === "schedule" && <Produce topic={topic ?? ""} scheduled />}
       {dialog === "cancel" && itemTopic && itemId && (
@@ -137,9 +152,48 @@ function TopicFilter({ topic = "" }: { topic: string | undefined }): VNode {
   );
 }
 
-function List({ topic }: { topic: string | undefined }): VNode {
+function Schedules({ topic }: { topic: string | undefined }): VNode {
   const cursor = param("cursor");
   const resource = useApi<SchedulePage>("/schedules", { topic, cursor, limit: PAGE_SIZE });
+  return (
+    <>
+      {resource.value && <Stops page={resource.value} />}
+      <Card>
+        <TopicFilter topic={topic} />
+        <List resource={resource} cursor={cursor} />
+      </Card>
+    </>
+  );
+}
+
+/** The sums cover deliveries that are held up. A listed record may have another reason, or not be due yet. */
+function Stops({ page }: { page: SchedulePage }): VNode | null {
+  const lines = new Map(
+    page.stopped.map((each) => [each.message, `${count(each.count, "record")} for ${each.topic}`]),
+  );
+  for (const { scheduleId, stopped, topic } of page.schedules) {
+    if (stopped && !lines.has(stopped.message))
+      lines.set(stopped.message, `${scheduleId} for ${topic}`);
+  }
+  if (lines.size === 0) return null;
+  return (
+    <Notice tone="warn">
+      {[...lines].map(([message, what]) => (
+        <div key={message}>
+          <strong>{printable(what)}</strong> cannot be delivered: {printable(message)}.
+        </div>
+      ))}
+    </Notice>
+  );
+}
+
+function List({
+  resource,
+  cursor,
+}: {
+  resource: Resource<SchedulePage>;
+  cursor: string | undefined;
+}): VNode {
   return (
     <Loaded resource={resource}>
       {(page) =>

@@ -12,6 +12,7 @@ const TOPIC = "orders";
 const QUIET: Readonly<Record<string, string>> = {
   ottla_consumergroup_series_dropped: "only where there are too many groups",
   ottla_scheduled_records: "only with scheduled records; see schedules.test.ts",
+  ottla_scheduled_stopped_records: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_delivered_total: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_dropped_total: "only with scheduled records; see schedules.test.ts",

@@ -65,7 +65,12 @@ const command = (words: string, input?: string) =>
   );
 
 test("listing creates no topic", async () => {
-  expect(await admin.listSchedules()).toEqual({ schedules: [], total: 0, cursor: null });
+  expect(await admin.listSchedules()).toEqual({
+    schedules: [],
+    total: 0,
+    stopped: [],
+    cursor: null,
+  });
   expect(await admin.listTopics()).toEqual([]);
 });
 

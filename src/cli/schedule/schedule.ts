@@ -1,6 +1,6 @@
 /** `ottla schedule ...`: lists, creates and cancels scheduled records. */
 import { type Command, Option } from "commander";
-import type { Admin, ScheduleListing } from "../../client/index.ts";
+import type { Admin, ScheduleListing, StoppedSchedules } from "../../client/index.ts";
 import { SCHEDULE_LIMITS } from "../../core/model/schedules.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { integer, partitionNumber } from "../arguments.ts";
@@ -62,19 +62,31 @@ Examples:
 async function list(admin: Admin, topic: string | undefined, options: ListOptions): Promise<void> {
   const found: ScheduleListing[] = [];
   let total = 0;
+  let stops: readonly StoppedSchedules[] = [];
   let cursor: string | undefined;
   do {
     const limit = Math.min(options.limit - found.length, SCHEDULE_LIMITS.listedCount);
     const page = await admin.listSchedules({ topic, limit, cursor });
     found.push(...page.schedules);
     total = page.total;
+    stops = page.stopped;
     cursor = page.cursor ?? undefined;
   } while (cursor !== undefined && found.length < options.limit);
   if (options.output === "json") for (const each of found) await writeJson(each);
   else if (found.length === 0) note("no scheduled records");
   else {
     const rows = found.map(
-      ({ cron, deliverAt, partition, scheduleId, sizeBytes, timeZone, topic: name }) => {
+      ({
+        cron,
+        deliverAt,
+        owner,
+        partition,
+        scheduleId,
+        sizeBytes,
+        stopped,
+        timeZone,
+        topic: name,
+      }) => {
         const recurs = cron === null ? "-" : printable(`${cron} (${timeZone})`);
         return [
           new Date(deliverAt).toISOString(),
@@ -83,10 +95,17 @@ async function list(admin: Admin, topic: string | undefined, options: ListOption
           printable(scheduleId),
           recurs,
           sizeBytes,
+          printable(owner ?? "-"),
+          stopped === null ? "-" : printable(stopped.message),
         ];
       },
     );
-    await writeLine(formatTable(["DUE", "TOPIC", "PARTITION", "ID", "CRON", "BYTES"], rows));
+    await writeLine(
+      formatTable(["DUE", "TOPIC", "PARTITION", "ID", "CRON", "BYTES", "OWNER", "STOPPED"], rows),
+    );
+  }
+  for (const { count, message, reason, topic: name } of stops) {
+    note(`${count} stopped for ${name} (${reason}): ${printable(message)}`);
   }
   if (total > found.length) note(`${found.length} of ${total} records; --limit shows more`);
 }

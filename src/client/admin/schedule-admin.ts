@@ -2,8 +2,11 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import {
+  mergeStops,
   partitionOfSchedule,
   SCHEDULE_LIMITS,
+  type ScheduleStop,
+  type StoppedSchedules,
   scheduleIdProblem,
 } from "../../core/model/schedules.ts";
 import { invalidArgument } from "../arguments.ts";
@@ -37,6 +40,10 @@ export interface ScheduleListing extends ScheduleName {
   readonly timeZone: string | null;
   /** Of its key, value and headers. */
   readonly sizeBytes: number;
+  /** The principal whose rights and quota apply. Null if it was stored below metadata.version 11. */
+  readonly owner: string | null;
+  /** What prevents its delivery, or would if it were due now. */
+  readonly stopped: ScheduleStop | null;
 }
 
 export interface ListSchedulesOptions extends CallOptions {
@@ -53,6 +60,8 @@ export interface SchedulePage {
   readonly schedules: readonly ScheduleListing[];
   /** On all pages. */
   readonly total: number;
+  /** The deliveries that are held up, on all pages. */
+  readonly stopped: readonly StoppedSchedules[];
   /** Null on the last page. */
   readonly cursor: string | null;
 }
@@ -119,8 +128,13 @@ export async function listSchedules(
       cron: each.cron || null,
       timeZone: each.timeZone || null,
       sizeBytes: each.sizeBytes,
+      owner: each.owner || null,
+      stopped:
+        each.stopped &&
+        ({ reason: each.stopped.reason, message: each.stopped.message } as ScheduleStop),
     })),
     total,
+    stopped: mergeStops(lists.flatMap(({ stopped }) => stopped as readonly StoppedSchedules[])),
     cursor: last === undefined ? null : `${last.each.dueMs}.${last.home}.${last.each.offset + 1}`,
   };
 }

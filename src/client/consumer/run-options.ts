@@ -144,6 +144,11 @@ export function batchLimits({ maxBytes, maxMessages, maxWaitMs }: BatchSizeOptio
 
 export function retryOptions(options: RetryOptions): ResolvedRetry {
   checkObject("retry", options, "an object such as { attempts: 3 }");
+  // Ignoring BullMQ's form of a backoff would retry far too early.
+  for (const [name, value] of Object.entries(options)) {
+    if (!/^(?:delay|delayMs|type)$/.test(name) || value === undefined || value === null) continue;
+    throw invalid(`retry.${name}`, "set", "backoffMs, with an equal maxBackoffMs for a fixed wait");
+  }
   checkCall("retry", options, RETRY_KEYS);
   checkOptional("retry.retryIf", options.retryIf, "function");
   checkOptional("retry.backoff", options.backoff, "function");

@@ -731,6 +731,10 @@ export const GAUGES = {
     help: "Pending scheduled records for a topic.",
     labels: ["topic"],
   },
+  ottla_scheduled_stopped_records: {
+    help: "Scheduled records for a topic whose delivery is held up. The reason is `unauthorized`, `throttled` or `unavailable`.",
+    labels: ["topic", "reason"],
+  },
   ottla_scheduled_overdue_seconds: {
     help: "How long the oldest undelivered record for a topic has been due. For the topic `__scheduled`, how long a new leader has waited for its index.",
     labels: ["topic"],

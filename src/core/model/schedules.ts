@@ -73,4 +73,37 @@ export interface PendingSchedule extends DuePlace {
   readonly cron: string;
   readonly timeZone: string;
   readonly sizeBytes: number;
+  /** "" if it was stored without one. */
+  readonly owner: string;
+  readonly stopped: ScheduleStop | null;
+}
+
+export const STOP_REASONS = [
+  "unauthorized",
+  "throttled",
+  "unavailable",
+  "refused",
+  "transaction",
+] as const;
+
+/** Why a scheduled record cannot be delivered. */
+export interface ScheduleStop {
+  readonly reason: (typeof STOP_REASONS)[number];
+  readonly message: string;
+}
+
+/** The records for a topic that wait for one reason. The message is that of one of them. */
+export interface StoppedSchedules extends ScheduleStop {
+  readonly topic: string;
+  readonly count: number;
+}
+
+/** Returns one sum for each topic and reason. */
+export function mergeStops(stops: readonly StoppedSchedules[]): StoppedSchedules[] {
+  const sums = new Map<string, StoppedSchedules>();
+  for (const { count, message, reason, topic } of stops) {
+    const name = `${topic} ${reason}`;
+    sums.set(name, { topic, reason, message, count: count + (sums.get(name)?.count ?? 0) });
+  }
+  return [...sums.values()];
 }

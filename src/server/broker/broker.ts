@@ -222,6 +222,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     });
     lifecycle.onHandover = () => this.#shares.handOver();
     this.#schedules = new Schedules(ports, {
+      access: this.#guard.owners,
       lifecycle,
       barrier,
       partitions: this.#partitions,

@@ -18,3 +18,8 @@ test.each([
     range,
   );
 });
+
+test("BullMQ's form of a backoff is refused", () => {
+  const options = { attempts: 3, delay: 60_000 };
+  expect(() => retryOptions(options)).toThrow(/retry.delay.*backoffMs/);
+});

@@ -1,6 +1,7 @@
 /** Every mutant. */
 
 import { ACL_MUTANTS } from "./acl-mutants.ts";
+import { BACKOFF_MUTANTS } from "./backoff-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
@@ -46,5 +47,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACL_MUTANTS,
   ...JOB_MUTANTS,
   ...SCHEDULE_MUTANTS,
+  ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,
 ];

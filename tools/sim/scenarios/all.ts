@@ -1,6 +1,7 @@
 /** Every scenario, in the order in which they run. */
 
 import { ACL_SCENARIOS } from "./clients/acls.ts";
+import { BACKOFF_SCENARIOS } from "./clients/consumer-backoff.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
   idleProducer,
@@ -10,6 +11,7 @@ import {
 import { kafkaListener } from "./clients/kafka-listener.ts";
 import { producerIdBlocks } from "./clients/producer-id-blocks.ts";
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
+import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
 import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
 import { sdkProducer } from "./clients/sdk-producer.ts";
 import { crashLoop } from "./controller/crash-loop.ts";
@@ -175,5 +177,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,
   ...SCHEDULE_SCENARIOS,
+  ...SCHEDULE_ROUTING_SCENARIOS,
+  ...BACKOFF_SCENARIOS,
   ...STREAMS_SCENARIOS,
 ];

@@ -177,7 +177,7 @@ class Run implements Play {
       ? new QueueWorkload(cluster, this.#own("queue"), features)
       : undefined;
     this.#schedules = features.has("schedules")
-      ? new ScheduleWorkload(cluster, this.#own("schedules"), features.has("transactions"))
+      ? new ScheduleWorkload(cluster, this.#own("schedules"), features)
       : undefined;
     this.#jobs = features.has("jobs") ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
     this.#backups = features.has("backups")

@@ -56,7 +56,7 @@ async function list(
   const limit = request.limit || listedCount;
   if (limit > listedCount) throw invalid("limit", limit, `it must be 1 to ${listedCount}`);
   requireLevel(broker);
-  const { pendingCount, schedules } = await broker.listSchedules({
+  const { pendingCount, schedules, stopped } = await broker.listSchedules({
     partition: request.partition ?? 0,
     topic: request.topic ? checkName("topic", request.topic) : undefined,
     from: {
@@ -65,7 +65,7 @@ async function list(
     },
     limit,
   });
-  return { schedules: [...schedules], pendingCount };
+  return { schedules: [...schedules], pendingCount, stopped: [...stopped] };
 }
 
 async function cancel(

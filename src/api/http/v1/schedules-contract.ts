@@ -1,9 +1,10 @@
 /** The requests and responses of the routes for scheduled records. The console imports their types. */
 import { z } from "zod";
-import { SCHEDULE_LIMITS } from "../../../core/model/schedules.ts";
+import { SCHEDULE_LIMITS, STOP_REASONS } from "../../../core/model/schedules.ts";
 import { whole } from "./contract.ts";
 
 const int = z.int();
+const stop = { reason: z.enum(STOP_REASONS), message: z.string() };
 
 export const SchedulesQuery = z.strictObject({
   topic: z.string().min(1).optional().describe("Default: every topic that the caller may describe"),
@@ -19,12 +20,20 @@ export const Schedule = z.object({
   cron: z.string().nullable(),
   timeZone: z.string().nullable(),
   sizeBytes: int,
+  owner: z.string().nullable().describe("The principal whose rights and quota apply"),
+  stopped: z
+    .object(stop)
+    .nullable()
+    .describe("What prevents its delivery, or would if it were due now"),
 });
 export type Schedule = z.infer<typeof Schedule>;
 
 export const SchedulePage = z.object({
   schedules: z.array(Schedule).describe("The earliest first"),
   total: int.describe("Pending records on all pages"),
+  stopped: z
+    .array(z.object({ topic: z.string(), count: int, ...stop }))
+    .describe("The deliveries that are held up, on all pages"),
   cursor: z.string().nullable().describe("Null on the last page"),
 });
 export type SchedulePage = z.infer<typeof SchedulePage>;

@@ -12,6 +12,8 @@ import type { ListenerApi } from "../broker-api.ts";
 import type { Caller } from "../caller.ts";
 import { CallerApi } from "../caller-api.ts";
 import { QuotaMeter } from "../quota/quota-meter.ts";
+import type { OwnerAccess } from "../schedule/core/owners.ts";
+import type { Owner } from "../schedule/core/records.ts";
 import { type Audit, AuditLog, NO_AUDIT } from "./audit.ts";
 import { Authorizer, type AuthorizerOptions } from "./authorizer.ts";
 import { Rights } from "./rights.ts";
@@ -43,6 +45,17 @@ const COUNTED_TYPES = ["topic", "group", "transactional-id", "subject", "cluster
 
 export class Guard {
   readonly audit: Audit;
+  /** The rights and quotas of the clients on whose behalf the broker delivers scheduled records. */
+  readonly owners: OwnerAccess = {
+    mayWrite: (owner, topic, audits) => {
+      const rights = new Rights(callerOf(owner), audits ? this.audit : NO_AUDIT, this.#authorizer);
+      return rights.refusal("DeliverSchedule", "write", "topic", topic) === undefined;
+    },
+    charge: ({ clientId, principal }, bytes) => {
+      if (clientId === undefined) return 0;
+      return this.#quotas?.record({ principal, clientId }, "producer_byte_rate", bytes) ?? 0;
+    },
+  };
   readonly #options: GuardOptions;
   readonly #authorizer: Authorizer | undefined;
   readonly #log: AuditLog | undefined;
@@ -90,4 +103,8 @@ export class Guard {
   close(): void {
     this.#log?.flush();
   }
+}
+
+function callerOf({ clientId = "", host, principal }: Owner): Caller {
+  return { principal, protocol: "internal", listenerName: "", clientAddress: host, host, clientId };
 }

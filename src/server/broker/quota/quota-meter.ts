@@ -24,6 +24,8 @@ export const BUCKETS_COUNT = 10_000;
 export const THROTTLE_CHECK_MS = 1_000;
 const SWEEP_MS = 1_000;
 
+type Client = Pick<Caller, "principal" | "clientId"> & Partial<Pick<Caller, "protocol">>;
+
 export class QuotaMeter {
   readonly #ports: Pick<Ports, "clock" | "meter" | "timers">;
   readonly #quotas: () => ClientQuotas;
@@ -54,7 +56,7 @@ export class QuotaMeter {
   }
 
   /** Counts bytes, which may be 0. Returns how long the caller must wait to be within its quota. */
-  record(caller: Caller, key: ByteRateKey, bytes: number): number {
+  record(caller: Client, key: ByteRateKey, bytes: number): number {
     const quota = this.#find(caller, key);
     if (quota === undefined) return 0;
     const nowMs = this.#ports.clock.monotonicMs();
@@ -134,7 +136,7 @@ export class QuotaMeter {
     };
   }
 
-  #find(caller: Caller, key: ByteRateKey): AppliedQuota | undefined {
+  #find(caller: Client, key: ByteRateKey): AppliedQuota | undefined {
     const quotas = this.#quotas();
     if (quotas.size === 0 || caller.protocol === "internal") return undefined;
     if (this.#table?.of !== quotas) this.#table = { of: quotas, table: new QuotaTable(quotas) };

@@ -2,9 +2,14 @@
  * Delivers the records of one partition of `__scheduled` to one target partition. It performs the
  * steps that `LaneState` decides.
  */
+
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
-import type { MetadataImage, PartitionImage } from "../../../core/metadata/image.ts";
+import {
+  type MetadataImage,
+  type PartitionImage,
+  topicByName,
+} from "../../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import {
   type BrokerId,
@@ -13,14 +18,14 @@ import {
   type ProducerId,
   type TopicId,
 } from "../../../core/model/ids.ts";
-import type { DuePlace } from "../../../core/model/schedules.ts";
+import type { DuePlace, ScheduleStop } from "../../../core/model/schedules.ts";
 import type { DeadLetters } from "../../../core/replica/share-messages.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 import { draftClaim } from "./core/claim.ts";
-import { DueRecords, type PendingRecord } from "./core/due-records.ts";
+import { DueRecords, type PendingRecord, type Taken } from "./core/due-records.ts";
 import { LAST_PLACE } from "./core/index-draft.ts";
 import {
   isSequenceGap,
@@ -30,6 +35,7 @@ import {
   mayReclaim,
   PACE_MS,
 } from "./core/lane-state.ts";
+import { chargeRuns, type OwnerAccess, OwnerGate } from "./core/owners.ts";
 import type { RecentWrites } from "./core/recent-writes.ts";
 import {
   type Binding,
@@ -40,9 +46,11 @@ import {
   claimKey,
   type LaneTarget,
   laneTarget,
+  type Owner,
   type Packed,
   pack,
 } from "./core/records.ts";
+import { parkedOwner, type RouteOptions, route } from "./core/routing.ts";
 import type { TimeBounds } from "./core/steady-clock.ts";
 import type { ScheduleIndex } from "./schedule-index.ts";
 
@@ -51,6 +59,7 @@ export interface BrokerServices {
   readonly image: () => MetadataImage;
   readonly topicConfig: (topic: string) => TopicConfig;
   readonly barrier: Pick<MetadataBarrier, "pass">;
+  readonly access: OwnerAccess;
   readonly newProducerId: () => Promise<ProducerId>;
   readonly send: (
     leader: BrokerId,
@@ -61,7 +70,7 @@ export interface BrokerServices {
   readonly isHeld: () => boolean;
 }
 
-export interface LaneOwner {
+export interface LaneHost {
   readonly leader: LeaderReplica;
   readonly index: ScheduleIndex;
   readonly writes: RecentWrites;
@@ -71,31 +80,53 @@ export interface LaneOwner {
   committed(endOffset: Offset): Promise<void>;
   indexed(endOffset: Offset): Promise<void>;
   inTurn<Result>(target: BrokerId, work: () => Promise<Result>): Promise<Result>;
+  lane(name: string): Lane | undefined;
+  lanes(): Iterable<Lane>;
   remove(lane: string): void;
 }
 
 export class Lane {
   readonly target: LaneTarget;
   readonly #ports: Ports;
-  readonly #owner: LaneOwner;
+  readonly #host: LaneHost;
   readonly name: string;
   /** The target's id in this cluster. Undefined until a restored lane is bound. */
   #topicId: TopicId | undefined;
   readonly #state: LaneState;
+  /** Only a parking lane has one. */
+  readonly #gate: OwnerGate | undefined;
   #timer: Timer | undefined;
   #isRunning = false;
 
-  constructor(ports: Ports, owner: LaneOwner, name: string, hasClaim: boolean) {
+  constructor(ports: Ports, host: LaneHost, name: string, hasClaim: boolean) {
     this.#ports = ports;
-    this.#owner = owner;
+    this.#host = host;
     this.name = name;
     this.target = laneTarget(name);
-    this.#state = new LaneState(owner.leader.name.topicId, hasClaim);
-    if (this.target.home === owner.leader.name.topicId) this.#topicId = this.target.topicId;
+    const owner = parkedOwner(name);
+    this.#gate = owner && new OwnerGate(host.broker.access, owner, this.target.topic);
+    this.#state = new LaneState({
+      home: host.leader.name.topicId,
+      hasClaim,
+      isParking: owner !== undefined,
+      partitionsCount: this.#partitionsCount(),
+    });
+    if (this.target.home === host.leader.name.topicId) this.#topicId = this.target.topicId;
   }
 
-  get state(): Pick<LaneState, "lowerBound" | "oldestDueMs"> {
+  get state(): Pick<LaneState, "lowerBound" | "oldestDueMs" | "isEmpty" | "unsentCount"> {
     return this.#state;
+  }
+
+  /** What holds up the lane's records. */
+  get stop(): ScheduleStop | undefined {
+    const { name, underMinIsr } = this.#host.leader;
+    const message = underMinIsr
+      ? `${name.topic}-${name.partition} has too few in-sync replicas`
+      : this.#state.failure;
+    return (
+      this.#blocker() ?? (message === undefined ? undefined : { reason: "unavailable", message })
+    );
   }
 
   onAdded(place: DuePlace): void {
@@ -112,7 +143,7 @@ export class Lane {
 
   /** Derives the next step's time from the lane's state, after every change of it. */
   #arm(): void {
-    if (this.#isRunning || this.#owner.closed) return;
+    if (this.#isRunning || this.#host.closed) return;
     this.#timer?.cancel();
     const waitMs = this.#state.waitMs(this.#view());
     if (waitMs === Number.POSITIVE_INFINITY) return;
@@ -125,104 +156,135 @@ export class Lane {
     });
   }
 
+  #blocker(): ScheduleStop | undefined {
+    if (this.#partition()?.leader === NONE) return this.#noLeader();
+    return this.#gate?.stop(this.#ports.clock.monotonicMs());
+  }
+
   #view(): LaneView {
-    const leader = this.#partition()?.leader;
     return {
       monotonicMs: this.#ports.clock.monotonicMs(),
-      nowMs: this.#owner.broker.now().earliestMs,
-      target: leader === undefined ? "missing" : leader === NONE ? "offline" : "online",
+      nowMs: this.#host.broker.now().earliestMs,
+      target: this.#partition() === undefined ? "missing" : this.#blocker() ? "blocked" : "open",
+      partitionsCount: this.#partitionsCount(),
     };
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true;
     try {
-      if ((await this.#step()) === "ended") {
-        this.#owner.remove(this.name);
+      if ((await this.#step()) === "ended" && this.#state.isEmpty) {
+        this.#host.remove(this.name);
         return;
       }
       this.#state.onStepDone();
     } catch (thrown) {
-      if (!this.#owner.closed) this.#onFailure(toOttlaError(thrown));
+      if (!this.#host.closed) this.#onFailure(toOttlaError(thrown));
     }
     this.#isRunning = false;
     this.#arm();
   }
 
   async #step(): Promise<"ended" | undefined> {
-    const owner = this.#owner;
+    const host = this.#host;
     this.#topicId ??= await this.#bind();
+    if (this.#state.sweepFrom !== undefined) await this.#sweep(this.#state.sweepFrom);
     const leader = this.#partition()?.leader ?? NONE;
     const step = this.#state.beginStep(this.#view());
     if (step === "drop") return await this.#drop();
-    if (step === "deliver") await owner.inTurn(leader, () => this.#deliver());
-    else if (step === "resend") await owner.inTurn(leader, () => this.#resend());
+    if (step === "end") return "ended";
+    if (step === "deliver") await host.inTurn(leader, () => this.#deliver());
+    else if (step === "resend") await host.inTurn(leader, () => this.#resend());
     else if (step === "clear claim") {
-      owner.append([[claimKey(this.name), null]]);
+      host.append([[claimKey(this.name), null]]);
       this.#state.onClaimCleared();
-    } else if (step === "await leader") {
+    } else if (step === "wait") {
       // The records stay pending, so they can still be cancelled. The alert needs the first one's time.
       await this.#take(Number.NEGATIVE_INFINITY, () => undefined);
-      if (this.#state.lowerBound.dueMs <= owner.broker.now().earliestMs) throw this.#noLeader();
+      const stop = this.#blocker();
+      if (stop && this.#state.lowerBound.dueMs <= host.broker.now().earliestMs) throw errorOf(stop);
     }
     return undefined;
   }
 
   #partition(): PartitionImage | undefined {
-    return this.#owner.broker.image().topics.get(this.#topicId ?? "")?.partitions[
+    return this.#host.broker.image().topics.get(this.#topicId ?? "")?.partitions[
       this.target.partition
     ];
   }
 
+  #partitionsCount(): number {
+    return topicByName(this.#host.broker.image(), this.target.topic)?.partitions.length ?? 0;
+  }
+
   /** After a restore, the lane's topic is the one that first has its name. The log remembers which. */
   async #bind(): Promise<TopicId> {
-    const { broker, index, leader } = this.#owner;
+    const { broker, index, leader } = this.#host;
     const key = bindingKey(this.name);
     const home = leader.name.topicId;
     const known = (await index.get<Binding>(key))?.head;
     if (known?.home === home) return known.topicId;
     const topicId = broker.image().topicIds.get(this.target.topic) ?? "";
-    await this.#owner.indexed(
-      this.#owner.append([[key, pack({ home, topicId } satisfies Binding)]]),
-    );
+    await this.#host.indexed(this.#host.append([[key, pack({ home, topicId } satisfies Binding)]]));
     return topicId;
   }
 
-  /**
-   * Reads the records that are due at `untilMs`, and calls `claim` with those that no client is
-   * changing. `claim` must append in the same turn, so that no cancellation gets between.
-   */
-  async #take<Result>(
+  /** Calls `claim` with the records that are due at `untilMs`, and moves past them. */
+  #take<Result>(
     untilMs: number,
     claim: (records: readonly PendingRecord[]) => Result,
   ): Promise<Result> {
-    const { index, writes } = this.#owner;
-    await this.#owner.indexed(writes.floor);
-    const { hasHolds, offset: indexOffset } = index;
     const due = new DueRecords(untilMs, this.#partition() && this.#config().maxMessageBytes);
-    await index.scan(this.name, this.#state.beginRead(), (record) => due.offer(record));
+    return this.#read(this.#state.beginRead(), due, ({ free, next, outcome }) => {
+      const result = claim(free);
+      this.#state.endRead(next, outcome);
+      return result;
+    });
+  }
+
+  /** `use` must append in the same turn, so that no cancellation gets between. */
+  async #read<Result>(
+    from: DuePlace,
+    due: DueRecords,
+    use: (taken: Taken) => Result,
+  ): Promise<Result> {
+    const { index, writes } = this.#host;
+    await this.#host.indexed(writes.floor);
+    const { hasHolds, offset: indexOffset } = index;
+    await index.scan(this.name, from, (record) => due.offer(record));
     const entries = hasHolds ? await index.entries(due.keys) : undefined;
-    const { free, next, outcome } = due.take({ writes, indexOffset, entries });
-    const result = claim(free);
-    this.#state.endRead(next, outcome);
-    return result;
+    return use(due.take({ writes, indexOffset, entries }));
+  }
+
+  /**
+   * Moves a page of records to their keys' new partitions, so that they are in order with later
+   * records there. A record that the sweep misses moves when it is due.
+   */
+  async #sweep(from: DuePlace): Promise<void> {
+    const page = new DueRecords(LAST_PLACE.dueMs - 1);
+    const endOffset = await this.#read(from, page, ({ free }) => {
+      const { moves } = this.#route(free);
+      return moves.length === 0 ? 0 : this.#host.append(moves);
+    });
+    await this.#host.indexed(endOffset);
+    this.#state.onSwept(from, page.end);
   }
 
   #config(): TopicConfig {
-    return this.#owner.broker.topicConfig(this.target.topic);
+    return this.#host.broker.topicConfig(this.target.topic);
   }
 
   async #deliver(): Promise<void> {
-    const owner = this.#owner;
-    if (!this.#state.hasProducer) this.#state.onProducerId(await owner.broker.newProducerId());
-    const nowMs = owner.broker.now().earliestMs;
+    const host = this.#host;
+    if (!this.#state.hasProducer) this.#state.onProducerId(await host.broker.newProducerId());
+    const nowMs = host.broker.now().earliestMs;
     const claimed = await this.#take(nowMs, (records) => this.#appendClaim(records, nowMs));
     if (claimed === undefined) return;
     try {
-      await owner.committed(claimed.endOffset);
+      await host.committed(claimed.endOffset);
       if (claimed.claim === undefined) return;
       await this.#send(claimed.claim);
-      const sentMs = owner.broker.now().earliestMs;
+      const sentMs = host.broker.now().earliestMs;
       for (const dueMs of claimed.dueTimes) {
         this.#ports.meter.observe(
           "ottla_scheduled_lateness_seconds",
@@ -232,28 +294,65 @@ export class Lane {
       }
     } finally {
       // The next step reads the index, and must not find these records there again.
-      await owner.indexed(claimed.endOffset);
+      await host.indexed(claimed.endOffset);
     }
   }
 
   #appendClaim(records: readonly PendingRecord[], nowMs: number) {
     if (records.length === 0) return undefined;
     const { calendar } = this.#ports;
-    const options = { topic: this.target.topic, config: this.#config(), nowMs, calendar };
-    const { body, changes, dueTimes, refusals } = draftClaim(records, options);
+    const { metadataVersion } = this.#host.broker.image();
+    const { moves, staying } = this.#admit(records);
+    const options = {
+      topic: this.target.topic,
+      config: this.#config(),
+      nowMs,
+      metadataVersion,
+      calendar,
+    };
+    const { body, changes, dueTimes, refusals } = draftClaim(staying, options);
     const [dueMs] = dueTimes;
     const claim =
       dueMs === undefined
         ? undefined
         : { head: this.#state.newClaim(dueTimes.length, dueMs), body };
-    const endOffset = this.#append(changes, claim);
+    const endOffset = this.#append([...moves, ...changes], claim);
     if (refusals[0] !== undefined) this.#onDropped("refused", refusals.length, refusals[0].message);
     return { claim, dueTimes, endOffset };
   }
 
+  /** Applies the owners' rights and quotas. A shared lane parks what must wait, and a parking lane throws. */
+  #admit(records: readonly PendingRecord[]) {
+    if (this.#gate === undefined) {
+      const routed = this.#route(records, (owner, lane) => this.#mustPark(owner, lane));
+      chargeRuns(this.#host.broker.access, routed.staying);
+      return routed;
+    }
+    const routed = this.#route(records);
+    const stop = this.#gate.pass(routed.staying, this.#ports.clock.monotonicMs());
+    if (stop !== undefined) throw errorOf(stop);
+    return routed;
+  }
+
+  #mustPark(owner: Owner, parkingLane: string): boolean {
+    const { access } = this.#host.broker;
+    if (!access.mayWrite(owner, this.target.topic, true)) return true;
+    // A record must not overtake its owner's parked ones.
+    return access.charge(owner, 0) > 0 || this.#host.lane(parkingLane)?.state.isEmpty === false;
+  }
+
+  #route(records: readonly PendingRecord[], mustPark?: RouteOptions["mustPark"]) {
+    const ids = { topicId: this.#topicId as TopicId, home: this.#host.leader.name.topicId };
+    return route(records, {
+      target: { ...this.target, ...ids },
+      partitionsCount: this.#partitionsCount(),
+      mustPark,
+    });
+  }
+
   #append(changes: readonly Change[], claim: Packed<Claim> | undefined): Offset {
-    if (claim === undefined) return this.#owner.append(changes);
-    const endOffset = this.#owner.append([
+    if (claim === undefined) return this.#host.append(changes);
+    const endOffset = this.#host.append([
       ...changes,
       [claimKey(this.name), pack(claim.head, claim.body)],
     ]);
@@ -263,7 +362,7 @@ export class Lane {
 
   /** The batch is read again for each attempt, so a target that is down holds no memory. */
   async #resend(): Promise<void> {
-    const claim = await this.#owner.index.get<Claim>(claimKey(this.name));
+    const claim = await this.#host.index.get<Claim>(claimKey(this.name));
     if (claim === undefined)
       throw new OttlaError("CORRUPT_MESSAGE", "the index lacks the lane's claim");
     await this.#send({ head: this.#state.resend(claim.head), body: claim.body });
@@ -271,11 +370,11 @@ export class Lane {
 
   async #send(claim: Packed<Claim>): Promise<void> {
     const { clock, codecs, meter, timers } = this.#ports;
-    const { broker } = this.#owner;
+    const { broker } = this.#host;
     const { partition, topic } = this.target;
     while (broker.isHeld()) await timers.sleep(PACE_MS);
     const before = this.#partition();
-    if (before === undefined || before.leader === NONE) throw this.#noLeader();
+    if (before === undefined || before.leader === NONE) throw errorOf(this.#noLeader());
     const batch = batchOfClaim(claim, Math.floor(clock.wallMs()), codecs.crc32c);
     const topicId = this.#topicId as TopicId;
     const { error } = await broker.send(before.leader, { topic, topicId, partition, batch });
@@ -293,16 +392,16 @@ export class Lane {
 
   /** The target has lost this producer's earlier batches, so the batch needs a new one. */
   async #reclaim({ body, head }: Packed<Claim>): Promise<void> {
-    this.#state.onProducerId(await this.#owner.broker.newProducerId());
+    this.#state.onProducerId(await this.#host.broker.newProducerId());
     const fresh = this.#state.newClaim(head.recordsCount, head.dueMs);
-    await this.#owner.indexed(this.#append([], { head: fresh, body }));
+    await this.#host.indexed(this.#append([], { head: fresh, body }));
   }
 
   /** Removes the records of a deleted topic, whether or not they are due. */
   async #drop(): Promise<"ended" | undefined> {
-    const owner = this.#owner;
+    const host = this.#host;
     // An earlier leader's metadata may have been newer than this one's.
-    if (!(await owner.broker.barrier.pass())) {
+    if (!(await host.broker.barrier.pass())) {
       throw new OttlaError(
         "LEADER_NOT_AVAILABLE",
         "the topic is not known, and the controller does not answer",
@@ -310,21 +409,21 @@ export class Lane {
     }
     if (this.#partition() !== undefined) return undefined;
     const key = claimKey(this.name);
-    const unsent = this.#state.claim === "unsent" ? await owner.index.get<Claim>(key) : undefined;
+    const unsent = this.#state.claim === "unsent" ? await host.index.get<Claim>(key) : undefined;
     const endOffset = await this.#take(LAST_PLACE.dueMs - 1, (records) => {
       const keys = [
         ...records.map((record) => record.key),
         ...(this.#state.claim === "none" ? [] : [key]),
       ];
       if (keys.length === 0) return 0;
-      const end = owner.append(keys.map((each) => [each, null]));
+      const end = host.append(keys.map((each) => [each, null]));
       this.#state.onClaimCleared();
       const count = records.length + (unsent?.head.recordsCount ?? 0);
       if (count > 0) this.#onDropped("deleted", count, "the topic was deleted");
       return end;
     });
-    await owner.indexed(endOffset);
-    return this.#state.isEmpty ? "ended" : undefined;
+    await host.indexed(endOffset);
+    return "ended";
   }
 
   #onDropped(reason: "deleted" | "refused", recordsCount: number, cause: string): void {
@@ -334,7 +433,9 @@ export class Lane {
   }
 
   #onFailure({ code, message }: OttlaError): void {
-    if (!this.#state.onStepFailed(this.#ports.clock.monotonicMs())) return;
+    // `stop` asks for a blocker itself, and must not repeat it once it has gone.
+    const cause = this.#blocker() === undefined ? message : undefined;
+    if (!this.#state.onStepFailed(this.#ports.clock.monotonicMs(), cause)) return;
     const { partition, topic } = this.target;
     this.#ports.logger.warn("scheduled records cannot be delivered; retrying", {
       topic,
@@ -344,8 +445,16 @@ export class Lane {
     });
   }
 
-  #noLeader(): OttlaError {
+  #noLeader(): ScheduleStop {
     const { partition, topic } = this.target;
-    return new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
+    return { reason: "unavailable", message: `${topic}-${partition} has no leader` };
   }
+}
+
+function errorOf({ message, reason }: ScheduleStop): OttlaError {
+  if (reason === "unauthorized") return new OttlaError("TOPIC_AUTHORIZATION_FAILED", message);
+  return new OttlaError(
+    reason === "throttled" ? "THROTTLING_QUOTA_EXCEEDED" : "LEADER_NOT_AVAILABLE",
+    message,
+  );
 }

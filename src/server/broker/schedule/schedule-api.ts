@@ -1,6 +1,6 @@
 /** The operations on scheduled records, other than writing them. */
 import type { PartitionIndex } from "../../../core/model/ids.ts";
-import type { DuePlace, PendingSchedule } from "../../../core/model/schedules.ts";
+import type { DuePlace, PendingSchedule, StoppedSchedules } from "../../../core/model/schedules.ts";
 
 export interface ListSchedules {
   /** Of `__scheduled`. */
@@ -19,6 +19,7 @@ export interface ScheduleList {
   readonly schedules: readonly PendingSchedule[];
   /** On all pages. */
   readonly pendingCount: number;
+  readonly stopped: readonly StoppedSchedules[];
 }
 
 export interface CancelSchedule {

@@ -2,7 +2,7 @@
 
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, Offset } from "../../../core/model/ids.ts";
-import { compareDue, type DuePlace, type PendingSchedule } from "../../../core/model/schedules.ts";
+import type { DuePlace } from "../../../core/model/schedules.ts";
 import { readBatchHeader } from "../../../core/record/batch.ts";
 import { BatchBuilder } from "../../../core/record/records.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -11,8 +11,9 @@ import type { LeaderListener } from "../../replication/readable-replica.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import { type Entry, FIRST_PLACE } from "./core/index-draft.ts";
 import type { RecentWrites } from "./core/recent-writes.ts";
-import { type Change, idOfKey, laneTarget, recordKey } from "./core/records.ts";
-import { type BrokerServices, Lane, type LaneOwner } from "./lane.ts";
+import { type Change, recordKey } from "./core/records.ts";
+import { type BrokerServices, Lane, type LaneHost } from "./lane.ts";
+import { listPending } from "./listing.ts";
 import type { CancelSchedule, ListSchedules, ScheduleList } from "./schedule-api.ts";
 import type { ScheduleIndex } from "./schedule-index.ts";
 
@@ -28,7 +29,7 @@ const NO_PRODUCER = { codec: "none", producerId: -1, producerEpoch: -1, baseSequ
 const SENDS_PER_BROKER_COUNT = 8;
 const WAIT_MS = 5_000;
 
-export class Scheduler implements LaneOwner, LeaderListener {
+export class Scheduler implements LaneHost, LeaderListener {
   readonly leader: LeaderReplica;
   readonly index: ScheduleIndex;
   readonly writes: RecentWrites;
@@ -60,6 +61,10 @@ export class Scheduler implements LaneOwner, LeaderListener {
   /** How long this leader has been waiting for its index, or 0. */
   get loadingMs(): number {
     return this.#isLoaded ? 0 : this.#ports.clock.monotonicMs() - this.#startedMs;
+  }
+
+  lane(name: string): Lane | undefined {
+    return this.#lanes.get(name);
   }
 
   lanes(): Iterable<Lane> {
@@ -124,38 +129,9 @@ export class Scheduler implements LaneOwner, LeaderListener {
     this.#lanes.delete(lane);
   }
 
-  async list({ from, isVisible, limit, topic }: ListSchedules): Promise<ScheduleList> {
+  async list(request: ListSchedules): Promise<ScheduleList> {
     await this.#current(this.leader.highWatermark);
-    let schedules: PendingSchedule[] = [];
-    let pendingCount = 0;
-    for (const [lane, count] of [...this.index.counts]) {
-      const { partition, topic: name } = laneTarget(lane);
-      if ((topic !== undefined && name !== topic) || isVisible?.(name) === false) continue;
-      pendingCount += count;
-      const worst = schedules[limit - 1];
-      const most = schedules.length + limit;
-      const first = this.#lanes.get(lane)?.state.lowerBound ?? FIRST_PLACE;
-      await this.index.scan(lane, compareDue(from, first) > 0 ? from : first, (record) => {
-        if (worst !== undefined && compareDue(record, worst) > 0) return false;
-        const { content, dueMs, key, offset, timing } = record;
-        const { cron = "", timeZone = "" } = timing;
-        const sizeBytes = content.length;
-        return (
-          schedules.push({
-            topic: name,
-            partition,
-            id: idOfKey(key),
-            dueMs,
-            offset,
-            cron,
-            timeZone,
-            sizeBytes,
-          }) < most
-        );
-      });
-      schedules = schedules.sort(compareDue).slice(0, limit);
-    }
-    return { schedules, pendingCount };
+    return await listPending(this, request);
   }
 
   async cancel({ id, topic }: CancelSchedule): Promise<boolean> {

@@ -2,11 +2,12 @@
  * A broker's part in scheduled records. It keeps an index for each local replica of `__scheduled`, and a
  * scheduler for each that leads. Until that topic exists, it has no timer and touches no file.
  */
+
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex, partitionKey } from "../../../core/model/ids.ts";
 import { isScheduledTopic, SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
-import { partitionOfSchedule } from "../../../core/model/schedules.ts";
+import { mergeStops, partitionOfSchedule } from "../../../core/model/schedules.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -20,12 +21,13 @@ import { Admission } from "./admission.ts";
 import { RecentWrites } from "./core/recent-writes.ts";
 import { SteadyClock } from "./core/steady-clock.ts";
 import type { BrokerServices } from "./lane.ts";
+import { stoppedLanes } from "./listing.ts";
 import type { CancelSchedule, ListSchedules, ScheduleApi, ScheduleList } from "./schedule-api.ts";
 import { ScheduleIndex } from "./schedule-index.ts";
 import { Scheduler } from "./scheduler.ts";
 
 export interface SchedulesOptions
-  extends Pick<BrokerServices, "barrier" | "newProducerId" | "send"> {
+  extends Pick<BrokerServices, "access" | "barrier" | "newProducerId" | "send"> {
   readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader" | "logs" | "replicas">;
   readonly partitions: Partitions;
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
@@ -77,6 +79,7 @@ export class Schedules implements ScheduleApi {
     this.#ports = ports;
     this.#options = options;
     this.#broker = {
+      access: options.access,
       barrier,
       newProducerId,
       send,
@@ -286,6 +289,12 @@ export class Schedules implements ScheduleApi {
       for (const lane of scheduler.lanes()) {
         add(lane.target.topic, index.counts.get(lane.name) ?? 0, nowMs - lane.state.oldestDueMs);
       }
+    }
+    const stops = [...this.#replicas.values()].flatMap(({ scheduler }) =>
+      scheduler === undefined ? [] : stoppedLanes(scheduler),
+    );
+    for (const { count, reason, topic } of mergeStops(stops)) {
+      set("ottla_scheduled_stopped_records", { topic, reason }, count);
     }
     for (const [topic, { count, overdueMs }] of topics) {
       set("ottla_scheduled_records", { topic }, count);

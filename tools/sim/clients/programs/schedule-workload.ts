@@ -1,6 +1,8 @@
 /** Clients that schedule and cancel records, also in transactions, on a topic of their own. */
+
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
+import { ANONYMOUS } from "../../../../src/server/broker/caller.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { HistoryWriter } from "../../../history/format.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -8,6 +10,7 @@ import type { WaitUntil } from "../../final-steps/final-step.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
 import type { TopicConfigs } from "../workload-plan.ts";
+import { topicAcl } from "./acl-users.ts";
 
 const TOPIC = "reminders";
 const DELAY_MAX_MS = 3_000;
@@ -24,7 +27,7 @@ export class ScheduleWorkload {
   #count = 0;
   #isSwept = false;
 
-  constructor(cluster: Cluster, prng: Prng, hasTransactions: boolean) {
+  constructor(cluster: Cluster, prng: Prng, features: ReadonlySet<string>) {
     this.#cluster = cluster;
     this.#prng = prng;
     this.#ledger = new ScheduleLedger(cluster, TOPIC);
@@ -35,7 +38,10 @@ export class ScheduleWorkload {
     this.#writers = [
       machine("scheduler", (instance) => this.#schedule(instance)),
       machine("canceller", (instance) => this.#cancel(instance)),
-      ...(hasTransactions
+      ...(features.has("acls")
+        ? [machine("schedule-rights", (instance) => this.#flipRight(instance))]
+        : []),
+      ...(features.has("transactions")
         ? [machine("schedule-transactor", (instance) => this.#transact(instance))]
         : []),
     ];
@@ -131,6 +137,25 @@ export class ScheduleWorkload {
     await producer.close();
   }
 
+  /** The simulated SDK passes no guard, so records are still admitted while their deliveries wait. */
+  async #flipRight(instance: ClientInstance): Promise<void> {
+    for (let mayWrite = true; !instance.ending; mayWrite = !mayWrite) {
+      this.#setRight(mayWrite, instance.prng);
+      await instance.sleep(instance.prng.between(100, 2_000));
+    }
+  }
+
+  #setRight(mayWrite: boolean, prng: Prng): void {
+    const acls = [topicAcl(ANONYMOUS, "write", TOPIC)];
+    const { node, running } = prng.pick(this.#cluster.brokers);
+    node.incarnation?.later(0, "network", "change the right of the schedules' owner", () => {
+      const changed = mayWrite
+        ? running?.api.controller("create-acls", { acls }, 2_000)
+        : running?.api.controller("delete-acls", { filters: acls }, 2_000);
+      changed?.catch(() => undefined);
+    });
+  }
+
   /** Cancels each record at about the time when it is due. */
   async #cancel(instance: ClientInstance): Promise<void> {
     const { prng } = instance;
@@ -190,6 +215,8 @@ export class ScheduleWorkload {
         ledger.settle(listed.scheduleId, "open");
         await admin.cancelSchedule(listed).catch(() => undefined);
       }
+      if (page?.stopped.some(({ reason }) => reason === "unauthorized"))
+        this.#setRight(true, instance.prng);
       this.#isSwept = page?.total === 0;
       await instance.sleep(500);
     }

@@ -10,12 +10,12 @@ import { type Fate, ScheduleLedger } from "../../invariants/d-schedules.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
 
-const TARGET = "reminders";
+export const TARGET = "reminders";
 /** Broker 2 leads `__scheduled` and 3 follows it there. Broker 4 leads the target. */
-const [SCHEDULER, SUCCESSOR, TARGET_LEADER] = [2, 3, 4];
+export const [SCHEDULER, SUCCESSOR, TARGET_LEADER] = [2, 3, 4];
 const HOUR_MS = 3_600_000;
 
-class Stage {
+export class Stage {
   readonly ledger: ScheduleLedger;
   readonly options;
   readonly admin: Admin;
@@ -94,13 +94,14 @@ class Stage {
   }
 }
 
-function scheduleScenario(
+export function scheduleScenario(
   name: string,
   title: string,
   emit: (script: Script, stage: Stage) => Promise<void>,
   scheduledConfigs: Record<string, string> = {},
+  brokerConfigs: Record<string, string> = {},
 ): Scenario {
-  const properties = { "log.cleaner.backoff.ms": "500" };
+  const properties = { "log.cleaner.backoff.ms": "500", ...brokerConfigs };
   return scenario(name, title, { ...DEDICATED_CONTROLLER, properties }, async (script) => {
     const stage = new Stage(script);
     const strict = { "min.insync.replicas": "2" };
@@ -219,6 +220,8 @@ const transactions = scheduleScenario(
         stage.ledger.delivered().filter((value) => value.endsWith(`${commits}`)),
         [`other ${commits}`],
       );
+      const { schedules } = await stage.done(stage.admin.listSchedules());
+      script.expectEqual("the reason", schedules[0]?.stopped?.reason, "transaction");
       script.expectEqual("the outcome", await stage.done(outcome), commits);
       await stage.untilDelivered();
     }
@@ -242,6 +245,9 @@ const targets = scheduleScenario(
     const pending = async () =>
       (await stage.done(stage.admin.listSchedules())).schedules.map(({ topic }) => topic);
     script.expectEqual("pending", await pending(), ["offline"]);
+    script.expectEqual("the reason", (await stage.done(stage.admin.listSchedules())).stopped, [
+      { topic: "offline", reason: "unavailable", message: "offline-0 has no leader", count: 1 },
+    ]);
     script.expectEqual("dropped", script.said(/dropped scheduled records/).length, 1);
     script.start(SUCCESSOR);
     await script.untilAtRest();

@@ -1,6 +1,8 @@
 /** Turns due records into the target's batch, and into the changes that end them in the log. */
+
 import type { TopicConfig } from "../../../../config/topic-config.ts";
 import type { OttlaError } from "../../../../core/model/errors.ts";
+import { JOBS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
 import { BatchBuilder } from "../../../../core/record/records.ts";
 import type { PendingRecord } from "./due-records.ts";
 import {
@@ -12,11 +14,14 @@ import {
   pack,
 } from "./records.ts";
 import { targetRefusal } from "./request.ts";
+import { keptAfterClaim } from "./reservations.ts";
+import { sharedLane } from "./routing.ts";
 
 export interface ClaimOptions {
   readonly topic: string;
   readonly config: Pick<TopicConfig, "cleanupPolicy" | "maxMessageBytes">;
   readonly nowMs: number;
+  readonly metadataVersion: number;
   readonly calendar: { next(cron: string, timeZone: string, afterMs: number): number | undefined };
 }
 
@@ -47,6 +52,7 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
       dueTimes.push(record.dueMs);
     } else refusals.push(refused);
     changes.push([record.key, nextOccurrence(record, options)]);
+    if (refused === undefined) changes.push(...keptAfterClaim(record.key, record.timing));
   }
   return { changes, body: builder.section(), dueTimes, refusals };
 }
@@ -54,9 +60,11 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
 /** Counted from now, so times that were missed during an outage fire once. */
 function nextOccurrence(
   { content, timing }: PendingRecord,
-  { calendar, nowMs }: ClaimOptions,
+  { calendar, metadataVersion, nowMs }: ClaimOptions,
 ): Uint8Array | null {
   const { cron, timeZone = "UTC" } = timing;
   const dueMs = cron === undefined ? undefined : calendar.next(cron, timeZone, nowMs);
-  return dueMs === undefined ? null : pack({ ...timing, dueMs }, content);
+  if (dueMs === undefined) return null;
+  const ranMs = metadataVersion >= JOBS_METADATA_VERSION ? nowMs : undefined;
+  return pack({ ...timing, lane: sharedLane(timing.lane), dueMs, ranMs }, content);
 }

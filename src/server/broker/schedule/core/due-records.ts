@@ -45,6 +45,11 @@ export class DueRecords {
     this.#leftBytes = Math.min(BATCH_BYTES, maxMessageBytes * 0.8 - 128);
   }
 
+  /** The first record that `offer` declined. */
+  get end(): DuePlace {
+    return this.#next;
+  }
+
   get keys(): string[] {
     return this.#records.map(({ key }) => key);
   }

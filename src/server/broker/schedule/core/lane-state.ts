@@ -15,14 +15,23 @@ import { earlier } from "./due-records.ts";
 import { FIRST_PLACE, LAST_PLACE } from "./index-draft.ts";
 import type { Claim } from "./records.ts";
 
+export interface LaneStart {
+  readonly home: TopicId;
+  readonly hasClaim: boolean;
+  readonly isParking: boolean;
+  readonly partitionsCount: number;
+}
+
 export interface LaneView {
   readonly monotonicMs: number;
   /** Records up to this time are due. */
   readonly nowMs: number;
-  readonly target: "missing" | "offline" | "online";
+  /** `blocked`: the partition has no leader, or the owner of a parking lane must wait. */
+  readonly target: "missing" | "blocked" | "open";
+  readonly partitionsCount: number;
 }
 
-export type LaneStep = "drop" | "resend" | "clear claim" | "rest" | "await leader" | "deliver";
+export type LaneStep = "drop" | "resend" | "clear claim" | "rest" | "wait" | "end" | "deliver";
 
 /** The least time between two claims that are not full. It bounds the fixed cost of small batches. */
 export const PACE_MS = 25;
@@ -31,6 +40,8 @@ export const LONGEST_SLEEP_MS = 1_000;
 const RETRY_MS = 20;
 /** The next claim replaces a delivered one. A lane that stays idle this long writes a tombstone. */
 const IDLE_MS = 1_000;
+/** An empty parking lane keeps its producer id this long, because its owner may soon be throttled again. */
+const KEPT_MS = 600_000;
 const WARN_AFTER_MS = 10_000;
 const WARN_EVERY_MS = 60_000;
 const SEQUENCE_MODULUS = 0x8000_0000;
@@ -39,20 +50,27 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class LaneState {
   /** The id of `__scheduled`. */
   readonly #home: TopicId;
+  readonly #isParking: boolean;
   /** No pending record lies before this place, except those that the running step has read. */
   #from = LAST_PLACE;
   /** Where the running step began to read. */
   #reading = LAST_PLACE;
   #claim: "unsent" | "sent" | "none";
-  #claimDueMs = NEVER;
+  #unsent: Claim | undefined;
   /** Each leadership takes new ids, so it needs no sequence from an earlier one. */
   #producer: { readonly id: ProducerId; readonly sequence: number } | undefined;
   #sentMs = 0;
   #notBeforeMs = 0;
-  #failure: { readonly sinceMs: number; warnedMs: number } | undefined;
+  #failure: { readonly sinceMs: number; warnedMs: number; cause: string | undefined } | undefined;
   #stalls = 0;
+  /** When the lane last had records. */
+  #steppedMs = 0;
+  #partitionsCount: number;
+  #sweepFrom: DuePlace | undefined;
 
-  constructor(home: TopicId, hasClaim: boolean) {
+  constructor({ hasClaim, home, isParking, partitionsCount }: LaneStart) {
+    this.#isParking = isParking;
+    this.#partitionsCount = partitionsCount;
     this.#home = home;
     this.#claim = hasClaim ? "unsent" : "none";
   }
@@ -60,6 +78,24 @@ export class LaneState {
   /** What the log's claim needs: to be sent, to be cleared, or nothing. */
   get claim(): "unsent" | "sent" | "none" {
     return this.#claim;
+  }
+
+  get unsentCount(): number {
+    return this.#unsent?.recordsCount ?? 0;
+  }
+
+  /** Why the last step failed. */
+  get failure(): string | undefined {
+    return this.#failure?.cause;
+  }
+
+  /** Set while records from this place on may belong to added partitions. */
+  get sweepFrom(): DuePlace | undefined {
+    return this.#sweepFrom;
+  }
+
+  get #endMs(): number {
+    return this.#isParking ? this.#steppedMs + KEPT_MS : NEVER;
   }
 
   get hasProducer(): boolean {
@@ -78,15 +114,22 @@ export class LaneState {
   /** The due time of the oldest record that is not delivered, as far as it is known. */
   get oldestDueMs(): number {
     const { dueMs } = this.lowerBound;
-    return Math.min(this.#claimDueMs, dueMs === FIRST_PLACE.dueMs ? LAST_PLACE.dueMs : dueMs);
+    return Math.min(
+      this.#unsent?.dueMs ?? NEVER,
+      dueMs === FIRST_PLACE.dueMs ? LAST_PLACE.dueMs : dueMs,
+    );
   }
 
   /** Until the next step. Infinity if there is none. */
   waitMs({ monotonicMs, nowMs, target }: LaneView): number {
     const { dueMs } = this.#from;
-    let waitMs = dueMs === LAST_PLACE.dueMs ? NEVER : dueMs - nowMs;
+    let waitMs =
+      dueMs === LAST_PLACE.dueMs
+        ? Math.max(this.#endMs, this.#sentMs + IDLE_MS) - monotonicMs
+        : dueMs - nowMs;
     if (this.#claim === "sent") waitMs = Math.min(waitMs, this.#sentMs + IDLE_MS - monotonicMs);
-    if (this.#claim === "unsent" || target === "missing") waitMs = 0;
+    if (this.#claim === "unsent" || target === "missing" || this.#sweepFrom !== undefined)
+      waitMs = 0;
     return Math.max(0, waitMs, this.#notBeforeMs - monotonicMs);
   }
 
@@ -98,7 +141,9 @@ export class LaneState {
     if (this.#claim === "sent" && this.#from.dueMs > nowMs) {
       return monotonicMs < this.#sentMs + IDLE_MS ? "rest" : "clear claim";
     }
-    return target === "offline" ? "await leader" : "deliver";
+    if (this.isEmpty) return monotonicMs < this.#endMs ? "rest" : "end";
+    this.#steppedMs = monotonicMs;
+    return target === "blocked" ? "wait" : "deliver";
   }
 
   onStepDone(): void {
@@ -106,10 +151,11 @@ export class LaneState {
   }
 
   /** Returns whether to log the failure. */
-  onStepFailed(monotonicMs: number): boolean {
+  onStepFailed(monotonicMs: number, cause: string | undefined): boolean {
     this.#from = this.lowerBound;
     this.#reading = LAST_PLACE;
-    this.#failure ??= { sinceMs: monotonicMs, warnedMs: Number.NEGATIVE_INFINITY };
+    this.#failure ??= { sinceMs: monotonicMs, warnedMs: Number.NEGATIVE_INFINITY, cause };
+    this.#failure.cause = cause;
     const { sinceMs, warnedMs } = this.#failure;
     const lastedMs = monotonicMs - sinceMs;
     this.#notBeforeMs = monotonicMs + Math.min(RETRY_MS + lastedMs / 4, LONGEST_SLEEP_MS);
@@ -125,9 +171,13 @@ export class LaneState {
     return true;
   }
 
-  /** The target may have a new leader, or be deleted. Returns whether the next step may be earlier now. */
-  onMetadata({ target }: LaneView): boolean {
-    if (this.#failure === undefined && target !== "missing") return false;
+  /** The target or the owner's rights may have changed. Returns whether the next step may be earlier now. */
+  onMetadata({ partitionsCount, target }: LaneView): boolean {
+    const hasGrown = partitionsCount > this.#partitionsCount;
+    this.#partitionsCount = partitionsCount;
+    // A copy, by which `onSwept` recognizes a sweep that has started over.
+    if (hasGrown) this.#sweepFrom = { ...this.lowerBound };
+    else if (this.#failure === undefined && target !== "missing") return false;
     this.#notBeforeMs = 0;
     return true;
   }
@@ -148,6 +198,11 @@ export class LaneState {
     else this.#notBeforeMs += Math.min(this.#stalls * PACE_MS, 100);
   }
 
+  onSwept(from: DuePlace, end: DuePlace): void {
+    if (from === this.#sweepFrom)
+      this.#sweepFrom = end.dueMs === LAST_PLACE.dueMs ? undefined : end;
+  }
+
   onProducerId(id: ProducerId): void {
     this.#producer = { id, sequence: 0 };
   }
@@ -159,16 +214,17 @@ export class LaneState {
     return { home: this.#home, producerId, sequence, recordsCount, dueMs };
   }
 
-  onClaimed({ dueMs, producerId, recordsCount, sequence }: Claim): void {
+  onClaimed(claim: Claim): void {
+    const { producerId, recordsCount, sequence } = claim;
     this.#producer = { id: producerId, sequence: (sequence + recordsCount) % SEQUENCE_MODULUS };
     this.#claim = "unsent";
-    this.#claimDueMs = dueMs;
+    this.#unsent = claim;
   }
 
   /** Returns the log's claim as the target would recognize it. */
   resend(stored: Claim): Claim {
-    const { dueMs, home, producerId } = stored;
-    this.#claimDueMs = dueMs;
+    const { home, producerId } = stored;
+    this.#unsent = stored;
     // A restore has changed the producer ids in the target's log, which may hold this batch.
     const isRestored = home !== this.#home;
     return isRestored ? { ...stored, producerId: producerId + RETIRED_PRODUCER_IDS } : stored;
@@ -176,13 +232,13 @@ export class LaneState {
 
   onSent(monotonicMs: number): void {
     this.#claim = "sent";
-    this.#claimDueMs = NEVER;
+    this.#unsent = undefined;
     this.#sentMs = monotonicMs;
   }
 
   onClaimCleared(): void {
     this.#claim = "none";
-    this.#claimDueMs = NEVER;
+    this.#unsent = undefined;
   }
 }
 

@@ -1,4 +1,5 @@
 /** The decisions that make a lane deliver each record once. */
+
 import { describe, expect, test } from "vitest";
 import { utf8 } from "../../../../../src/core/base/bytes.ts";
 import { draftClaim } from "../../../../../src/server/broker/schedule/core/claim.ts";
@@ -9,24 +10,36 @@ import {
 import { LAST_PLACE } from "../../../../../src/server/broker/schedule/core/index-draft.ts";
 import {
   isSequenceGap,
+  type LaneStart,
   LaneState,
   type LaneView,
   mayReclaim,
 } from "../../../../../src/server/broker/schedule/core/lane-state.ts";
+import { OwnerGate } from "../../../../../src/server/broker/schedule/core/owners.ts";
 import { RecentWrites } from "../../../../../src/server/broker/schedule/core/recent-writes.ts";
 import {
   encodeContent,
+  isFirstOfKey,
+  laneTarget,
   type Timing,
   unpack,
 } from "../../../../../src/server/broker/schedule/core/records.ts";
+import {
+  parkedOwner,
+  route,
+  sharedLane,
+} from "../../../../../src/server/broker/schedule/core/routing.ts";
 
 const LANE = "t id 0 home";
 const at = (nowMs: number, more: Partial<LaneView> = {}): LaneView => ({
   nowMs,
   monotonicMs: nowMs,
-  target: "online",
+  target: "open",
+  partitionsCount: 1,
   ...more,
 });
+const laneOf = (more: Partial<LaneStart> = {}) =>
+  new LaneState({ home: "home", hasClaim: false, isParking: false, partitionsCount: 1, ...more });
 const place = (dueMs: number) => ({ dueMs, offset: dueMs });
 
 function record(dueMs: number, timing: Partial<Timing> = {}, bytes = 1): PendingRecord {
@@ -40,19 +53,19 @@ function record(dueMs: number, timing: Partial<Timing> = {}, bytes = 1): Pending
 
 describe("a lane", () => {
   test("sends its predecessor's claim until it is acknowledged, and only then claims again", () => {
-    const lane = new LaneState("home", true);
+    const lane = laneOf({ hasClaim: true });
     lane.onAdded(place(5));
     expect(lane.beginStep(at(10))).toBe("resend");
-    lane.onStepFailed(10);
-    expect(lane.beginStep(at(5_000, { target: "offline" }))).toBe("resend");
+    lane.onStepFailed(10, "down");
+    expect(lane.beginStep(at(5_000, { target: "blocked" }))).toBe("resend");
     lane.onSent(5_000);
-    expect(lane.beginStep(at(5_000, { target: "offline" }))).toBe("await leader");
+    expect(lane.beginStep(at(5_000, { target: "blocked" }))).toBe("wait");
     expect(lane.beginStep(at(5_000))).toBe("deliver");
     expect(lane.beginStep(at(5_000, { target: "missing" }))).toBe("drop");
   });
 
   test("clears a delivered claim after a second without work, and then sleeps until a record is due", () => {
-    const lane = new LaneState("home", true);
+    const lane = laneOf({ hasClaim: true });
     lane.onSent(0);
     expect([lane.beginStep(at(999)), lane.beginStep(at(1_000))]).toEqual(["rest", "clear claim"]);
     lane.onClaimCleared();
@@ -62,7 +75,7 @@ describe("a lane", () => {
   });
 
   test("uses up sequences only for appended claims, and wraps them as Kafka does", () => {
-    const lane = new LaneState("home", false);
+    const lane = laneOf();
     lane.onProducerId(7);
     lane.newClaim(5, 0);
     lane.onClaimed(lane.newClaim(2 ** 31 - 1, 0));
@@ -73,8 +86,8 @@ describe("a lane", () => {
 
   test("resends under the stored producer id, which only a restore changes", () => {
     const stored = { home: "home", producerId: 7, sequence: 3, recordsCount: 1, dueMs: 0 };
-    expect(new LaneState("home", true).resend(stored)).toEqual(stored);
-    expect(new LaneState("new", true).resend(stored)).toEqual({
+    expect(laneOf({ hasClaim: true }).resend(stored)).toEqual(stored);
+    expect(laneOf({ home: "new", hasClaim: true }).resend(stored)).toEqual({
       ...stored,
       producerId: 2 ** 52 + 7,
     });
@@ -89,13 +102,13 @@ describe("a lane", () => {
   });
 
   test("forgets neither a record that arrives during a read, nor those of a read that fails", () => {
-    const lane = new LaneState("home", false);
+    const lane = laneOf();
     lane.onAdded(place(5));
     lane.beginRead();
     lane.onAdded(place(8));
     lane.endRead(LAST_PLACE, "complete");
     expect(lane.beginRead()).toEqual(place(8));
-    lane.onStepFailed(10);
+    lane.onStepFailed(10, "down");
     expect(lane.beginRead()).toEqual(place(8));
   });
 });
@@ -140,6 +153,7 @@ describe("a claim", () => {
         topic: "t",
         config: { cleanupPolicy: ["delete"], maxMessageBytes: 1_000 },
         nowMs: 500,
+        metadataVersion: 11,
         calendar: { next: (_cron, _zone, afterMs) => afterMs + 60 },
       },
     );
@@ -149,5 +163,38 @@ describe("a claim", () => {
       null,
     ]);
     expect([dueTimes, refusals.map(({ code }) => code)]).toEqual([[1, 2], ["MESSAGE_TOO_LARGE"]]);
+  });
+});
+
+describe("parking", () => {
+  const owner = { principal: "User:CN=a {b}", host: "::1", clientId: "\0" };
+
+  test("keeps the due time, and passes records of other owners and of none", () => {
+    const others = [record(2), record(3, { owner: { principal: "User:b", host: "::1" } })];
+    const { moves, staying } = route([record(1, { owner }), ...others], {
+      target: laneTarget(LANE),
+      partitionsCount: 9,
+      mustPark: (each) => each === owner,
+    });
+    const value = moves[0]![1]!;
+    const { dueMs, lane } = unpack<Timing>(value).head;
+    expect([staying, dueMs, parkedOwner(lane), sharedLane(lane)]).toEqual([others, 1, owner, LANE]);
+    expect([isFirstOfKey(["rt @1.x", value]), lane.includes("\0")]).toEqual([false, false]);
+  });
+
+  test("pays once, and gets its turn although the owner stays over its quota", () => {
+    const charges: number[] = [];
+    const charge = (_owner: unknown, bytes: number) => charges.push(bytes) && 500;
+    const gate = new OwnerGate({ mayWrite: () => true, charge }, owner, "t");
+    const reasons = [0, 499, 500].map((nowMs) => gate.pass([record(1)], nowMs)?.reason);
+    expect([reasons, charges.filter(Boolean).length]).toEqual([
+      ["throttled", "throttled", undefined],
+      1,
+    ]);
+  });
+
+  test("ends when its lane has been empty for ten minutes", () => {
+    const lane = laneOf({ isParking: true });
+    expect([lane.waitMs(at(0)), lane.beginStep(at(600_000))]).toEqual([600_000, "end"]);
   });
 });

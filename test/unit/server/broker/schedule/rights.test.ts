@@ -58,3 +58,26 @@ test("an id in the wrong partition is refused with the right one", async () => {
     errors.push((await schedule("ann", "mine", { id }))?.message);
   expect(errors.join()).toMatch(/belongs to partition [12] of __scheduled/);
 });
+
+test("an owner's records wait while it lacks the right, and other owners' records pass them", async () => {
+  const request = { partition: 0, topic: "secret", from: { dueMs: 0, offset: 0 }, limit: 10 };
+  const pending = async () => {
+    await broker.sleep(2_000);
+    const { schedules } = await broker.settle(broker.as("root").listSchedules(request));
+    return schedules.filter(({ owner }) => owner !== "User:root");
+  };
+  for (const user of ["cy", "di"]) {
+    await broker.add([aclOf(user, "write topic secret", "10.0.0.7")]);
+    await schedule(user, "secret", { "delay.ms": "1000" });
+  }
+  await broker.revoke("cy");
+  expect(await pending()).toMatchObject([
+    { owner: "User:cy", stopped: { reason: "unauthorized" } },
+  ]);
+  const hidden = await broker.settle(
+    broker.as("bob").listSchedules({ ...request, topic: undefined }),
+  );
+  expect(hidden.stopped).toEqual([]);
+  await broker.grant("cy", "write topic secret");
+  expect(await pending()).toEqual([]);
+});

@@ -5,6 +5,7 @@
 export { COMPRESSIONS, type Compression } from "../core/model/compression.ts";
 export { type ErrorCode, type ErrorDetails, OttlaError } from "../core/model/errors.ts";
 export type { ScheduleStop, StoppedSchedules } from "../core/model/schedules.ts";
+export type { QueueProblem } from "../core/model/queue-problems.ts";
 export {
   Admin,
   type AdminCloseOptions,
@@ -91,7 +92,11 @@ export type {
   QuotaKey,
   UserDescription,
 } from "./admin/security-admin.ts";
-export type { ShareGroupOffset, ShareGroupOffsetChange } from "./admin/share-offsets.ts";
+export type {
+  ShareGroupDiagnosis,
+  ShareGroupOffset,
+  ShareGroupOffsetChange,
+} from "./admin/share-offsets.ts";
 export type {
   ListTransactionsOptions,
   PartitionProducers,
@@ -188,7 +193,10 @@ export type {
 } from "./producer/transaction/types.ts";
 export { QueueAdmin } from "./queue/admin/queue-admin.ts";
 export type {
+  DeadJob,
   DeadLetterId,
+  DeadLetterPage,
+  DeadLettersOptions,
   QueueDeadLetter,
   QueueDescription,
   QueuePartitionDescription,

@@ -5,6 +5,8 @@ import { quoteValue } from "./secrets.ts";
 import { type ConfigSources, configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
+export const RETENTION_HOLD = "share.retention.hold.ms";
+const DEFAULT_HOLD_MS = 7 * 86_400_000;
 const AUTO_OFFSET_RESET = "share.auto.offset.reset";
 
 export interface MembershipConfig {
@@ -34,6 +36,7 @@ export interface ShareGroupConfig extends MembershipConfig {
   /** "" for none. */
   readonly deadLetterTopic: string;
   readonly copiesDeadRecords: boolean;
+  readonly retentionHoldMs: number;
 }
 
 /** Each part applies while the group is of that type. */
@@ -65,6 +68,7 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       isRenewalEnabled: configBoolean("group", "share.renew.acknowledge.enable", sources),
       autoOffsetReset: parseOffsetReset(text(AUTO_OFFSET_RESET)),
       isolationLevel: text("share.isolation.level") as ShareGroupConfig["isolationLevel"],
+      retentionHoldMs: retentionHoldOf(sources),
       deadLetterTopic: text(DEAD_LETTER_TOPIC),
       copiesDeadRecords: configBoolean(
         "group",
@@ -73,6 +77,13 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       ),
     },
   };
+}
+
+/** A dead-letter topic says that the group must lose no record. Other groups get Kafka's retention. */
+export function retentionHoldOf(sources: ConfigSources): number {
+  if (sources.group?.has(RETENTION_HOLD)) return bounded(RETENTION_HOLD, sources);
+  if (!sources.group?.get(DEAD_LETTER_TOPIC)?.trim()) return 0;
+  return Math.min(DEFAULT_HOLD_MS, boundOf("max", RETENTION_HOLD, sources));
 }
 
 function membershipOf(type: "consumer" | "share", sources: ConfigSources): MembershipConfig {

@@ -5,6 +5,7 @@
  */
 
 import type { ControllerChannel } from "../core/metadata/session-messages.ts";
+import type { QueuesDown, QueuesUp } from "../core/queue/messages.ts";
 import type { RaftStreamMessage } from "../core/raft/messages.ts";
 import type { ReplicationDown, ReplicationUp } from "../core/replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../core/replica/offsets-messages.ts";
@@ -30,6 +31,8 @@ export interface PeerChannels {
   readonly shares: { readonly up: SharesUp; readonly down: SharesDown };
   /** Opened by the active controller for one backup, to make the cut and have it uploaded. */
   readonly backup: { readonly up: BackupUp; readonly down: BackupDown };
+  /** Opened by a coordinator to inspect share partitions, or to a coordinator for their start offsets. */
+  readonly queues: { readonly up: QueuesUp; readonly down: QueuesDown };
   /** One call on behalf of a client. It has its own connections, so that it cannot delay Raft. */
   readonly gateway: { readonly up: GatewayUp; readonly down: GatewayDown };
 }

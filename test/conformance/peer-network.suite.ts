@@ -33,6 +33,7 @@ const REFUSE: PeerHandlers = {
   transactions: (stream) => stream.close(),
   shares: (stream) => stream.close(),
   backup: (stream) => stream.close(),
+  queues: (stream) => stream.close(),
 };
 
 function vote(term: number): RaftStreamMessage {

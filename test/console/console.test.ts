@@ -559,21 +559,25 @@ describe("jobs", () => {
     const again: unknown[] = [];
     const run = queue.run({
       concurrency: 1,
-      eachMessage: async ({ offset, reject, release, value }) => {
+      eachMessage: async ({ key, offset, reject, release, value }) => {
         if (offset === 0) await release({ delayMs: 3_600_000 });
-        else if (offset < values.length) await reject(`${value}: ${MARKUP}`);
+        else if (offset < values.length || key !== null) await reject(`${value}: ${MARKUP}`);
         else again.push(value);
       },
     });
     const counts = (): Promise<string[]> => page.locator(".stats dd").allTextContents();
-    const errors = page.getByLabel("Last errors");
+    const errors = page.getByLabel("List of dead letters");
 
     await open("queues");
+    const listed = page.getByRole("row").filter({ hasText: groupId }).locator("td").last();
+    await expect.poll(() => listed.textContent()).toBe("3");
     await link(groupId).click();
     await expect.poll(counts).toEqual(["0", "0", "1", "3"]);
+    await expect.poll(() => errors.locator("bdi.mono").allTextContents()).toEqual(["c", "b", "a"]);
     await link("Pause").click();
     await submit("Pause");
     await shows(/^Paused$/);
+    await shows("The queue is paused.");
     await errors
       .getByRole("row")
       .filter({ hasText: `b: ${MARKUP}` })
@@ -590,6 +594,16 @@ describe("jobs", () => {
     await link("Resume").click();
     await runShownCommand();
     await expect.poll(() => again).toEqual(["b", "a", "c"]);
+
+    await producer.sendBatch(
+      "mails",
+      Array.from({ length: 21 }, (_, at) => ({ key: MARKUP, value: `job ${at}` })),
+    );
+    await expect.poll(counts).toEqual(["0", "0", "1", "21"]);
+    await page.getByLabel("Older letters").click();
+    await expect
+      .poll(() => errors.locator("bdi.mono").allTextContents())
+      .toEqual([MARKUP, "job 0"]);
     await Promise.all([queue.close(), run]);
   });
 

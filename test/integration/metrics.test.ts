@@ -60,6 +60,8 @@ beforeAll(async () => {
   await cluster.startBroker(3);
   await expect(admin.createTopics([{ name: TOPIC }])).rejects.toThrow();
   // A worker that holds a job.
+  // A queue has a series for its problems only while it has one.
+  await admin.alterGroupConfigs("jobs", { "errors.deadletterqueue.topic.name": "missing" });
   queue = new QueueConsumer({ bootstrapServers, groupId: "jobs", topics: [TOPIC] });
   let job: unknown;
   const taking = queue

@@ -193,6 +193,7 @@ describe("Admin", () => {
     deleteGroupOffsets: ["g", [place], call],
     describeGroupConfigs: ["g", call],
     alterGroupConfigs: ["g", { "share.isolation.level": "read_committed", a: null }, call],
+    diagnoseShareGroup: ["g", call],
     listShareGroupOffsets: ["g", call],
     alterShareGroupOffsets: ["g", [{ ...place, startOffset: 1 }], call],
     deleteShareGroupOffsets: ["g", ["t"], call],

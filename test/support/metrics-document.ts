@@ -32,7 +32,8 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: "Share groups",
-    intro: "A broker counts the partitions that it leads, so these can be summed over brokers.",
+    intro:
+      "A broker counts the partitions that it leads, and reports problems and losses for the groups that it coordinates. These can be summed over brokers.",
     holds: begins("ottla_share_"),
   },
   {

@@ -15,7 +15,7 @@ const within = (folder: string) => (names: string) => names.replace(/\S+/g, `${f
 const [core, server, services] = ["core", "server", "api/services"].map(within);
 
 const COMMON = `${core("base model security")} config`;
-const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition tier")}`;
+const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition queue tier")}`;
 const DATA = `${PURE} ports ${server("scheduling storage")}`;
 const BROKER = `${DATA} ${server("quorum replication controller coordinator tiering broker")}`;
 const PROCESS = `${BROKER} adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
@@ -40,11 +40,12 @@ const LAYERS = {
   "core/group": layer(`${COMMON} ${core("record kafka-wire coordinator")}`),
   "core/transaction": layer(`${COMMON} ${core("kafka-wire coordinator")}`),
   "core/share-partition": layer(COMMON),
+  "core/queue": layer(`${COMMON} ${core("metadata group share-partition")}`),
   "core/tier": layer(`${COMMON} ${core("record metadata replica")}`),
   "core/registry": layer(core("base model")),
-  ports: layer(`${COMMON} ${core("record raft metadata replica tier")}`),
+  ports: layer(`${COMMON} ${core("record raft metadata replica queue tier")}`),
   "server/scheduling": layer("core/model ports"),
-  "server/storage": layer(`${COMMON} ${core("record raft replica")} ports server/scheduling`),
+  "server/storage": layer(`${COMMON} ${core("record raft replica queue")} ports server/scheduling`),
   "server/quorum": layer(DATA),
   "server/replication": layer(DATA),
   "server/controller": layer(`${COMMON} core/metadata ports ${server("scheduling quorum")}`),
@@ -53,7 +54,7 @@ const LAYERS = {
   "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator tiering")}`),
   "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(
-    `${COMMON} ${core("record raft metadata replica")} ports server/scheduling adapters/grpc gen`,
+    `${COMMON} ${core("record raft metadata replica queue")} ports server/scheduling adapters/grpc gen`,
     `${GRPC} ${CODECS} classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
   ),
   schema: layer(
@@ -70,7 +71,7 @@ const LAYERS = {
     "node:",
   ),
   "api/kafka": layer(`${API} server/scheduling core/kafka-wire`),
-  "api/services/inspect": layer(`${COMMON} client`),
+  "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
     `${API} server/scheduling adapters gen client`,
     "node: @marcbachmann/cel-js lossless-json",

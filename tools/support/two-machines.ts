@@ -68,6 +68,7 @@ export async function twoMachines(
         transactions: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         shares: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
         backup: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
+        queues: (stream) => take(stream as unknown as PeerStream<unknown, unknown>),
       },
     ),
   );

@@ -8,7 +8,11 @@ import { Meter, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { GROUP_STATES, GROUP_TYPES, GroupStateBadge } from "./group.tsx";
 
-export function MissingGroups({ page }: { page: GroupPage | undefined }): VNode | null {
+export function MissingGroups({
+  page,
+}: {
+  page: Pick<GroupPage, "complete"> | undefined;
+}): VNode | null {
   if (page?.complete !== false) return null;
   return <Notice tone="warn">A coordinator did not answer, so some groups are missing.</Notice>;
 }

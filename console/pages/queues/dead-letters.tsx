@@ -1,36 +1,52 @@
-/** A queue's newest dead letters with their errors, and sending letters back. */
+/** A queue's dead letters with their jobs and errors, and sending letters back. */
+
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Queue, Redriven, RedriveRequest } from "../../lib/contract.ts";
-import { count, dateTime, number, printable, UNKNOWN } from "../../lib/format.ts";
+import type { DeadLetterPage, Queue, Redriven, RedriveRequest } from "../../lib/contract.ts";
+import { count, dateTime, number, printable, size, UNKNOWN } from "../../lib/format.ts";
+import { useApi } from "../../lib/resource.ts";
 import { hrefWith, param, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
+import { Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
+import { recordKey, recordValue } from "../records/payload.ts";
+import { Preview } from "../records/record-table.tsx";
 
-type Letter = Queue["lastErrors"][number];
+type Letter = DeadLetterPage["letters"][number];
 
 /** As the command's `--letter` takes it. */
 const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`;
 
 export function DeadLetters({ queue }: { queue: Queue }): VNode {
-  const { dead, deadLetterTopic: topic, lastErrors } = queue;
-  const [checked, setChecked] = useState<readonly string[]>([]);
+  const topic = queue.deadLetterTopic;
   if (topic === null) {
     return (
       <Card title="Dead letters" padded>
         <p class="soft">
           This queue has no dead-letter topic, so it skips the jobs that are rejected or run out of
-          attempts. Set the workers' <code>deadLetter</code> option to keep them.
+          attempts. Set the workers' <code>deadLetterTopic</code> option to keep them.
         </p>
       </Card>
     );
   }
-  const selected = lastErrors.map(nameOf).filter((name) => checked.includes(name));
+  return <Letters queue={queue} topic={topic} />;
+}
+
+function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
+  const { dead, groupId } = queue;
+  const [checked, setChecked] = useState<readonly string[]>([]);
+  /** One for each page after the first, up to the one that is shown. */
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const resource = useApi<DeadLetterPage>(idPath("queues", groupId, "/dead-letters"), {
+    cursor: cursors.at(-1),
+  });
+  const { cursor: next = null, letters = [] } = resource.value ?? {};
+  const selected = letters.map(nameOf).filter((name) => checked.includes(name));
   const choose = (name: string, on: boolean): void =>
     setChecked(on ? [...selected, name] : selected.filter((each) => each !== name));
   const actions = (
@@ -51,67 +67,101 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
   );
   return (
     <Card title="Dead letters" aside={actions}>
-      {lastErrors.length > 0 && (
-        <Table
-          label="Last errors"
-          rows={lastErrors}
-          rowKey={nameOf}
-          columns={[
-            {
-              title: "Select",
-              hideTitle: true,
-              cell: (letter) => (
-                <Checkbox
-                  bare
-                  label={`Select ${nameOf(letter)}`}
-                  value={selected.includes(nameOf(letter))}
-                  onChange={(on) => choose(nameOf(letter), on)}
-                />
-              ),
-            },
-            {
-              title: "Letter",
-              whole: true,
-              cell: (letter) => (
-                <a
-                  href={topicHref(topic, undefined, {
-                    record: `${letter.partition}-${letter.offset}`,
-                  })}
-                  title="Show the job and the whole error"
-                >
-                  {nameOf(letter)}
-                </a>
-              ),
-            },
-            {
-              title: "Error",
-              cell: ({ reason }) => (
-                <span title={printable(reason)}>{printable(reason) || UNKNOWN}</span>
-              ),
-            },
-            { title: "Topic", wideOnly: true, cell: (letter) => printable(letter.topic) },
-            {
-              title: "Attempts",
-              number: true,
-              wideOnly: true,
-              cell: ({ deliveryCount }) => number(deliveryCount),
-            },
-            {
-              title: "Time",
-              whole: true,
-              wideOnly: true,
-              cell: ({ timestamp }) => dateTime(timestamp).slice(0, 19),
-            },
-          ]}
-        />
-      )}
+      <Loaded resource={resource}>
+        {() =>
+          letters.length > 0 && (
+            <Table
+              label="List of dead letters"
+              rows={letters}
+              rowKey={nameOf}
+              columns={[
+                {
+                  title: "Select",
+                  hideTitle: true,
+                  cell: (letter) => (
+                    <Checkbox
+                      bare
+                      label={`Select ${nameOf(letter)}`}
+                      value={selected.includes(nameOf(letter))}
+                      onChange={(on) => choose(nameOf(letter), on)}
+                    />
+                  ),
+                },
+                {
+                  title: "Letter",
+                  whole: true,
+                  cell: (letter) => (
+                    <a
+                      href={topicHref(topic, undefined, {
+                        record: `${letter.partition}-${letter.offset}`,
+                      })}
+                      title="Show the job and the whole error"
+                    >
+                      {nameOf(letter)}
+                    </a>
+                  ),
+                },
+                {
+                  title: "Key",
+                  wideOnly: true,
+                  cell: (letter) => <Preview payload={recordKey(letter)} />,
+                },
+                { title: "Value", cell: (letter) => <Preview payload={recordValue(letter)} /> },
+                {
+                  title: "Size",
+                  number: true,
+                  wideOnly: true,
+                  cell: ({ sizeBytes }) => <span class="soft">{size(sizeBytes)}</span>,
+                },
+                {
+                  title: "Error",
+                  cell: ({ reason }) => (
+                    <span title={printable(reason)}>{printable(reason) || UNKNOWN}</span>
+                  ),
+                },
+                { title: "Topic", wideOnly: true, cell: (letter) => printable(letter.topic) },
+                {
+                  title: "Attempts",
+                  number: true,
+                  wideOnly: true,
+                  cell: ({ deliveryCount }) => number(deliveryCount),
+                },
+                {
+                  title: "Time",
+                  whole: true,
+                  wideOnly: true,
+                  cell: ({ timestamp }) => dateTime(timestamp).slice(0, 19),
+                },
+              ]}
+            />
+          )
+        }
+      </Loaded>
       <div class="card-footer">
         <span>
-          {0 < lastErrors.length &&
-            lastErrors.length < dead &&
-            `The newest ${lastErrors.length} of `}
           {count(dead, "dead letter")} in <a href={topicHref(topic)}>{topic}</a>
         </span>
+        {(next !== null || cursors.length > 0) && (
+          <span class="row">
+            <Button
+              compact
+              iconOnly
+              icon="left"
+              label="Newer letters"
+              disabled={cursors.length === 0}
+              onClick={() => setCursors(cursors.slice(0, -1))}
+            />
+            Page {number(cursors.length + 1)}
+            <Button
+              compact
+              iconOnly
+              icon="right"
+              label="Older letters"
+              disabled={next === null || next === cursors.at(-1)}
+              onClick={() => setCursors([...cursors, next ?? ""])}
+            />
+          </span>
+        )}
       </div>
       {param("dialog") === "redrive" && <Redrive queue={queue} names={param("item")?.split(",")} />}
     </Card>
@@ -129,7 +179,7 @@ function Redrive({ queue, names }: { queue: Queue; names: readonly string[] | un
     const request: RedriveRequest = { letters: letters ?? "all" };
     const target = idPath("queues", groupId, "/redrive");
     const { sent, skipped } = await send<Redriven>("POST", target, request);
-    const rest = skipped === 0 ? "" : ` Skipped ${number(skipped)} without a key and a value.`;
+    const rest = skipped === 0 ? "" : ` Skipped ${number(skipped)} whose jobs no longer exist.`;
     return `Sent ${count(sent, "dead letter")} back.${rest}`;
   }
   return (

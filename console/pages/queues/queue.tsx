@@ -11,9 +11,9 @@ import { Command } from "../../ui/code.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { DeadLetters } from "./dead-letters.tsx";
+import { Problems, QueueState } from "./problems.tsx";
 
 type Partition = Queue["partitions"][number];
 
@@ -29,6 +29,12 @@ const JOB_STATES: readonly {
   { label: "Active", hint: "Jobs that a worker holds", of: ({ active }) => active },
   { label: "Delayed", hint: "Jobs that wait for a retry", of: ({ delayed }) => delayed },
 ];
+
+const LOST = {
+  label: "Lost",
+  hint: "Unfinished jobs that retention, compaction or a deletion has removed",
+  tone: "bad",
+} as const;
 
 const COLUMNS: readonly Column<Partition>[] = [
   {
@@ -95,6 +101,7 @@ export function QueueView({ id }: { id: string }): VNode {
       <Loaded resource={resource}>
         {(value) => (
           <>
+            <Problems problems={value.problems} />
             <Stats
               stats={[
                 ...JOB_STATES.map(({ label, hint, of }) => ({
@@ -108,6 +115,7 @@ export function QueueView({ id }: { id: string }): VNode {
                   value: number(value.deadLetterTopic === null ? null : value.dead),
                   tone: value.dead > 0 ? "bad" : undefined,
                 },
+                ...(value.lost ? [{ ...LOST, value: number(value.lost) }] : []),
               ]}
             />
             <DeadLetters queue={value} />
@@ -118,14 +126,6 @@ export function QueueView({ id }: { id: string }): VNode {
       </Loaded>
       {(dialog === "pause" || dialog === "resume") && <PauseDialog id={id} action={dialog} />}
     </Page>
-  );
-}
-
-function QueueState({ queue: { paused, workers } }: { queue: Queue }): VNode {
-  return (
-    <Badge tone={paused ? "warn" : workers === 0 ? "neutral" : "good"} dot>
-      {paused ? "Paused" : workers === 0 ? "No workers" : "Running"}
-    </Badge>
   );
 }
 

@@ -1,7 +1,8 @@
 /** The list of job queues, which are the share groups. */
+
 import type { VNode } from "preact";
 import { ottla } from "../../lib/cluster.ts";
-import type { GroupPage, GroupSummary } from "../../lib/contract.ts";
+import type { QueuePage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { param, queueHref, segments } from "../../lib/router.ts";
@@ -11,9 +12,10 @@ import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { MissingGroups } from "../groups/group-table.tsx";
+import { QueueState, stateOf } from "./problems.tsx";
 import { QueueView } from "./queue.tsx";
 
-const COLUMNS: readonly Column<GroupSummary>[] = [
+const COLUMNS: readonly Column<QueuePage["queues"][number]>[] = [
   {
     title: "Queue",
     wrap: true,
@@ -25,6 +27,16 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     ),
   },
   {
+    title: "State",
+    whole: true,
+    sort: (row) => stateOf(row)[0],
+    cell: (row) => (
+      <span title={row.problems?.[0]?.message}>
+        <QueueState queue={row} />
+      </span>
+    ),
+  },
+  {
     title: "Topics",
     sort: (row) => row.topics[0],
     wideOnly: true,
@@ -32,9 +44,10 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
   },
   {
     title: "Workers",
-    sort: (row) => row.members,
+    sort: (row) => row.workers,
+    wideOnly: true,
     number: true,
-    cell: ({ members }) => number(members),
+    cell: ({ workers }) => number(workers),
   },
   {
     title: "Unfinished jobs",
@@ -42,6 +55,13 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     sort: (row) => row.lag,
     number: true,
     cell: ({ lag }) => number(lag),
+  },
+  {
+    title: "Dead letters",
+    narrowTitle: "Dead",
+    sort: (row) => row.dead,
+    number: true,
+    cell: ({ dead }) => number(dead),
   },
 ];
 
@@ -52,7 +72,7 @@ export function QueuesSection(): VNode {
 
 function QueueList(): VNode {
   const search = param("search");
-  const resource = useApi<GroupPage>("/groups", { search, type: "share", ...pageQuery() });
+  const resource = useApi<QueuePage>("/queues", { search, ...pageQuery() });
   return (
     <Page title="Queues" summary="A queue is a share group. Each job goes to one of its workers.">
       <MissingGroups page={resource.value} />
@@ -75,7 +95,7 @@ function QueueList(): VNode {
               <>
                 <Table
                   label="List of queues"
-                  rows={page.groups}
+                  rows={page.queues}
                   rowKey={({ groupId }) => groupId}
                   rowHref={({ groupId }) => queueHref(groupId)}
                   columns={COLUMNS}

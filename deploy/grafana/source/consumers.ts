@@ -105,6 +105,26 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
     lines("Share sessions", [{ expr: `ottla_share_sessions{${C}}`, legend: "{{instance}}" }], {
       width: 6,
     }),
+    lines(
+      "Problems of queues",
+      [
+        {
+          expr: `max by (group, reason) (ottla_share_queue_problem{${C}}) or vector(0)`,
+          legend: "{{group}} {{reason}}",
+        },
+      ],
+      { width: 12 },
+    ),
+    lines(
+      "Lost jobs",
+      [
+        {
+          expr: `max by (group) (ottla_share_queue_lost_records{${C}}) or vector(0)`,
+          legend: "{{group}}",
+        },
+      ],
+      { width: 12 },
+    ),
     row("Transactions"),
     lines(
       "Committed and aborted transactions",

@@ -273,8 +273,44 @@ groups:
           severity: warning
         annotations:
           summary: "Retention will delete unprocessed jobs of queue {{ $labels.consumergroup }} in {{ $labels.topic }}"
-          description: The oldest unfinished job has used three quarters of the topic's retention.ms.
+          description: The oldest unfinished job has used three quarters of retention.ms and the queue's hold.
           runbook: docs/runbook.md#ottlaqueuenearretention
+      - alert: OttlaQueueStuck
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{stuck="true",reason!~"paused|handlers-busy|throttled"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.group }} is stuck: {{ $labels.reason }}"
+          description: Jobs cannot run. The command ottla queue describe shows the cause and the remedy.
+          runbook: docs/runbook.md#ottlaqueuestuck
+      - alert: OttlaQueueWaiting
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason=~"paused|handlers-busy|throttled|job-held-long"})
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Jobs of queue {{ $labels.group }} have waited for half an hour: {{ $labels.reason }}"
+          description: The queue is paused or throttled, or its handlers take unusually long.
+          runbook: docs/runbook.md#ottlaqueuewaiting
+      - alert: OttlaQueueJobsAtRisk
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason=~"near-retention|dead-letter-topic-.+"})
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.group }} may lose jobs: {{ $labels.reason }}"
+          description: Its backlog nears a retention limit, or its dead-letter topic is missing or compacted.
+          runbook: docs/runbook.md#ottlaqueuejobsatrisk
+      - alert: OttlaQueueLostJobs
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason="jobs-lost"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Queue {{ $labels.group }} has lost unfinished jobs"
+          description: Retention, compaction or DeleteRecords removed them within the last hour.
+          runbook: docs/runbook.md#ottlaqueuelostjobs
 
   - name: ottla-transactions
     rules:

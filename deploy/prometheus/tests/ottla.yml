@@ -666,8 +666,92 @@ tests:
               cluster: ottla
             exp_annotations:
               summary: "Retention will delete unprocessed jobs of queue mail in emails"
-              description: "The oldest unfinished job has used three quarters of the topic's retention.ms."
+              description: "The oldest unfinished job has used three quarters of retention.ms and the queue's hold."
               runbook: "docs/runbook.md#ottlaqueuenearretention"
+  - name: "a queue with the problem no-workers"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="true",reason="no-workers",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 270s
+        alertname: OttlaQueueStuck
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: OttlaQueueStuck
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              group: mail
+              reason: no-workers
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue mail is stuck: no-workers"
+              description: "Jobs cannot run. The command ottla queue describe shows the cause and the remedy."
+              runbook: "docs/runbook.md#ottlaqueuestuck"
+  - name: "a queue with the problem paused"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="true",reason="paused",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 1770s
+        alertname: OttlaQueueWaiting
+        exp_alerts: []
+      - eval_time: 32m
+        alertname: OttlaQueueWaiting
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              group: mail
+              reason: paused
+              cluster: ottla
+            exp_annotations:
+              summary: "Jobs of queue mail have waited for half an hour: paused"
+              description: "The queue is paused or throttled, or its handlers take unusually long."
+              runbook: "docs/runbook.md#ottlaqueuewaiting"
+  - name: "a queue with the problem near-retention"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="false",reason="near-retention",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: OttlaQueueJobsAtRisk
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: OttlaQueueJobsAtRisk
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              group: mail
+              reason: near-retention
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue mail may lose jobs: near-retention"
+              description: "Its backlog nears a retention limit, or its dead-letter topic is missing or compacted."
+              runbook: "docs/runbook.md#ottlaqueuejobsatrisk"
+  - name: "a queue with the problem jobs-lost"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="false",reason="jobs-lost",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: OttlaQueueLostJobs
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: OttlaQueueLostJobs
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              group: mail
+              reason: jobs-lost
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue mail has lost unfinished jobs"
+              description: "Retention, compaction or DeleteRecords removed them within the last hour."
+              runbook: "docs/runbook.md#ottlaqueuelostjobs"
   - name: "a transaction that stays open until its timeout"
     interval: 15s
     input_series:

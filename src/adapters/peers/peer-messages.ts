@@ -89,10 +89,11 @@ export const PEER_CODECS: PeerCodecs = {
     up: { encode: encodeSharesUp, decode: decodeSharesUp },
     down: { encode: encodeSharesDown, decode: decodeSharesDown },
   },
-  backup: { path: "/ottla.internal.v1.Peer/Backup", up: backupCodec(), down: backupCodec() },
+  backup: { path: "/ottla.internal.v1.Peer/Backup", up: jsonCodec(), down: jsonCodec() },
+  queues: { path: "/ottla.internal.v1.Peer/Queues", up: jsonCodec(), down: jsonCodec() },
 };
 
-function backupCodec<Message extends { readonly id: number }>(): MessageCodec<Message> {
+function jsonCodec<Message extends { readonly id: number }>(): MessageCodec<Message> {
   return {
     encode: (message) =>
       encodeMessage(v1.BackupFrame, new v1.BackupFrame({ json: JSON.stringify(message) })),
@@ -104,7 +105,7 @@ function backupCodec<Message extends { readonly id: number }>(): MessageCodec<Me
       } catch {
         // It gets the same error as a message without an id.
       }
-      throw malformed("backup call");
+      throw malformed("call");
     },
   };
 }

@@ -1,7 +1,13 @@
 /** Converts the messages of the `shares` channel to and from protobuf. */
+
 import type { Buffer } from "node:buffer";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
-import type { SharePartitionState, StoredDeliveryState } from "../../core/model/share-state.ts";
+import type {
+  JobLosses,
+  SharePartitionState,
+  StoredDeliveryState,
+} from "../../core/model/share-state.ts";
+import { noLosses } from "../../core/queue/loss-ledger.ts";
 import type { ShareCall, SharesDown, SharesUp } from "../../core/replica/share-messages.ts";
 import { ottla } from "../../gen/internal.js";
 import { decodeMessage, encodeMessage } from "../grpc/messages.ts";
@@ -25,6 +31,7 @@ export function encodeSharesUp(up: SharesUp): Buffer {
     return {
       ...call,
       id,
+      ifStarted: call.ifStarted ?? null,
       awaitsHandover: call.awaitsHandover ?? null,
       state: "state" in call ? toWire(call.state) : null,
     };
@@ -72,6 +79,7 @@ function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
       topic: call.topic,
       partition,
       batch,
+      ...(call.isLetters ? { isLetters: true } : {}),
       ...(call.topicId ? { topicId: call.topicId } : {}),
     };
   }
@@ -81,12 +89,14 @@ function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
     partition,
     leaderEpoch: call.leaderEpoch ?? 0,
     sequence: call.sequence ?? 0,
+    ...(call.ifStarted ? { ifStarted: true } : {}),
   };
   if (!call.state) return call.awaitsHandover ? { awaitsHandover: true, ...request } : request;
   return { ...request, stateEpoch: call.stateEpoch ?? 0, state: fromWire(call.state) };
 }
 
 function toWire({
+  losses,
   lockingBrokerEpoch,
   ranges,
   receipts = [],
@@ -95,6 +105,7 @@ function toWire({
   return {
     startOffset,
     lockingBrokerEpoch: lockingBrokerEpoch ?? null,
+    losses: losses ?? null,
     receipts: [...receipts],
     ranges: ranges.map(
       ({ delay, deliveryCount, firstOffset, lastOffset, lock, reason, state, suspicion }) => ({
@@ -114,6 +125,7 @@ function toWire({
 }
 
 function fromWire({
+  losses,
   lockingBrokerEpoch,
   ranges,
   receipts,
@@ -140,6 +152,7 @@ function fromWire({
       };
     }),
     ...(typeof lockingBrokerEpoch === "number" ? { lockingBrokerEpoch } : {}),
+    ...(losses ? { losses: { ...noLosses(0), ...(losses as Partial<JobLosses>) } } : {}),
     ...(receipts?.length ? { receipts } : {}),
   };
 }

@@ -1,7 +1,15 @@
 /** `ottla queue ...`: share groups as job queues. */
+
 import { type Command, InvalidArgumentError } from "commander";
+import { shownJob } from "../../api/services/inspect/dead-job.ts";
 import { shownGroup } from "../../api/services/inspect/group-facts.ts";
-import type { DeadLetterId, QueueAdmin, QueueDescription } from "../../client/index.ts";
+import type {
+  DeadLetterId,
+  DeadLetterPage,
+  DeadLettersOptions,
+  QueueAdmin,
+  QueueDescription,
+} from "../../client/index.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
 
@@ -11,6 +19,8 @@ interface RedriveFlags extends Options {
   readonly all?: true;
   readonly letter?: readonly DeadLetterId[];
 }
+
+const SHOWN_BYTES = 60;
 
 export function registerQueue(program: Command): void {
   const queue = program.command("queue").description("inspect and operate job queues");
@@ -22,12 +32,29 @@ export function registerQueue(program: Command): void {
         `\nExamples:${examples.map((each) => `\n  $ ottla queue ${name} ${each}`).join("")}`,
       );
 
-  command("describe", "count jobs by state, and show the last errors", "mail").action(
+  command("describe", "count jobs by state, and show problems and the last errors", "mail").action(
     async (groupId: string, options: Options) => {
       const described = await withQueues(options, (queues) => queues.describe(groupId));
       await (options.output === "json" ? writeJson(described) : printQueue(described));
     },
   );
+
+  command(
+    "dead-letters",
+    "list dead letters with their keys and values, newest first",
+    "mail",
+    "mail --limit 100 --output json",
+  )
+    .option("--limit <count>", "letters in a page, at most 1000", parseLimit, 20)
+    .option("--cursor <cursor>", "continue after an earlier page")
+    .action(async (groupId: string, options: Options & DeadLettersOptions) => {
+      const { cursor, limit } = options;
+      const page = await withQueues(options, (queues) =>
+        queues.deadLetters(groupId, { cursor, limit }),
+      );
+      if (options.output !== "json") return await printLetters(page);
+      await writeJson({ groupId, ...page, letters: page.letters.map((each) => shownJob(each)) });
+    });
 
   for (const [name, description] of [
     ["pause", "stop delivering jobs to the workers"],
@@ -52,8 +79,13 @@ export function registerQueue(program: Command): void {
       if (options.output === "json") await writeJson({ groupId, ...result });
       else await writeLine(`dead letters sent back: ${result.sent}`);
       if (result.skipped > 0)
-        note(`Skipped, because they hold no key or value: ${result.skipped}.`);
+        note(`Skipped, because their jobs no longer exist: ${result.skipped}.`);
     });
+}
+
+function parseLimit(text: string): number {
+  if (/^([1-9]\d{0,2}|1000)$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Expected a number from 1 to 1000.");
 }
 
 function addLetter(text: string, earlier: readonly DeadLetterId[] = []): readonly DeadLetterId[] {
@@ -79,14 +111,20 @@ async function printQueue(queue: QueueDescription): Promise<void> {
   const { dead, deadLetterTopic, groupId, lastErrors, partitions, paused, workers } = queue;
   const summary = [
     shownGroup(groupId),
-    paused ? "paused" : "running",
+    paused ? "paused" : queue.problems.some(({ stuck }) => stuck) ? "stuck" : "running",
     workers,
     dead,
     deadLetterTopic ?? "-",
+    queue.lost ?? "-",
   ];
   await writeLine(
-    formatTable(["QUEUE", "STATE", "WORKERS", "DEAD", "DEAD-LETTER-TOPIC"], [summary]),
+    formatTable(["QUEUE", "STATE", "WORKERS", "DEAD", "DEAD-LETTER-TOPIC", "LOST"], [summary]),
   );
+  for (const { message, reason, remedy, stuck } of queue.problems) {
+    await writeLine(
+      `\n${stuck ? "Stuck" : "Warning"} (${reason}): ${printable(message)}\n  ${remedy}`,
+    );
+  }
   const jobs = partitions.map((each) => [
     each.topic,
     each.partition,
@@ -103,4 +141,25 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     printable(each.reason),
   ]);
   await writeLine(`\n${formatTable(["LETTER", "TOPIC", "DELIVERIES", "ERROR"], errors)}`);
+}
+
+async function printLetters({ cursor, letters }: DeadLetterPage): Promise<void> {
+  const cell = (text: string | null, encoding: string, length = 0): string => {
+    if (text === null) return "-";
+    if (encoding === "base64") return `(binary, ${length} bytes)`;
+    return printable(text) + (length > SHOWN_BYTES ? `... (${length} bytes)` : "");
+  };
+  const rows = letters.map((each) => {
+    const { key, keyEncoding, value, valueEncoding } = shownJob(each, SHOWN_BYTES);
+    return [
+      `${each.partition}:${each.offset}`,
+      printable(each.topic),
+      each.deliveryCount,
+      cell(key, keyEncoding, each.key?.length),
+      cell(value, valueEncoding, each.value?.length),
+      printable(each.reason),
+    ];
+  });
+  await writeLine(formatTable(["LETTER", "TOPIC", "DELIVERIES", "KEY", "VALUE", "ERROR"], rows));
+  if (cursor !== null) note(`For older letters, add --cursor ${cursor}`);
 }

@@ -81,7 +81,11 @@ import type {
   UserDescription,
 } from "./security-admin.ts";
 import * as security from "./security-admin.ts";
-import type { ShareGroupOffset, ShareGroupOffsetChange } from "./share-offsets.ts";
+import type {
+  ShareGroupDiagnosis,
+  ShareGroupOffset,
+  ShareGroupOffsetChange,
+} from "./share-offsets.ts";
 import * as shares from "./share-offsets.ts";
 import { createdTopics, describedTopic, newTopicMessage, TopicLookup } from "./topic-admin.ts";
 import type {
@@ -703,6 +707,17 @@ export class Admin implements AsyncDisposable {
     const id = string(groupId, "groupId");
     return await this.#run(parse.callOptions(options), (call) =>
       shares.listShareGroupOffsets(this.#cluster, id, call),
+    );
+  }
+
+  /** A share group's offsets, lost records and problems. `QueueAdmin.describe` adds its dead letters. */
+  async diagnoseShareGroup(
+    groupId: string,
+    options: CallOptions = {},
+  ): Promise<ShareGroupDiagnosis> {
+    const id = string(groupId, "groupId");
+    return await this.#run(parse.callOptions(options), (call) =>
+      shares.diagnoseShareGroup(this.#cluster, id, call),
     );
   }
 

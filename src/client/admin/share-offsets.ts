@@ -1,6 +1,9 @@
 /** The start offsets of share groups (KIP-932): the requests that `Admin` sends to coordinators. */
+
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
+import type { QueueProblem } from "../../core/model/queue-problems.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
+import type { ShareOffsetMessage } from "../cluster/messages.ts";
 import type { CallOptions } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import { throwIf } from "../errors.ts";
@@ -19,6 +22,13 @@ export interface ShareGroupOffset extends TopicPartition {
   readonly lockedCount?: number;
 }
 
+export interface ShareGroupDiagnosis {
+  /** `lostCount` counts the unfinished records that have left the log. */
+  readonly partitions: readonly (ShareGroupOffset & { readonly lostCount: number })[];
+  /** Null below `metadata.version` 11, where brokers report neither problems nor losses. */
+  readonly problems: readonly QueueProblem[] | null;
+}
+
 export interface ShareGroupOffsetChange extends TopicPartition {
   readonly startOffset: Offset;
 }
@@ -29,20 +39,45 @@ export async function listShareGroupOffsets(
   options: CallOptions,
 ): Promise<readonly ShareGroupOffset[]> {
   const answer = await callOne(cluster, groupId, COMMIT_ATTEMPT_MS, options, (connection, call) =>
-    connection.call("DescribeShareOffsets", { groupId, partitions: [] }, call),
+    connection.call("DescribeShareOffsets", { groupId, partitions: [], diagnose: false }, call),
   );
   throwPartition(answer.partitions);
-  return answer.partitions.map(
-    ({ delayedCount, lag, leaderEpoch, lockedCount, partition, startOffset, topic }) => ({
-      topic,
-      partition,
-      startOffset,
-      leaderEpoch,
-      lag,
-      ...(delayedCount > 0 && { delayedCount }),
-      ...(lockedCount > 0 && { lockedCount }),
-    }),
+  return answer.partitions.map(offsetOf);
+}
+
+export async function diagnoseShareGroup(
+  cluster: ClusterClient,
+  groupId: string,
+  options: CallOptions,
+): Promise<ShareGroupDiagnosis> {
+  const answer = await callOne(cluster, groupId, COMMIT_ATTEMPT_MS, options, (connection, call) =>
+    connection.call("DescribeShareOffsets", { groupId, partitions: [], diagnose: true }, call),
   );
+  throwPartition(answer.partitions);
+  const problems = answer.problems.map(({ message, reason, remedy, stuck, topic }) => ({
+    reason,
+    stuck,
+    topic,
+    message,
+    remedy,
+  }));
+  return {
+    partitions: answer.partitions.map((one) => ({ lostCount: one.lostCount, ...offsetOf(one) })),
+    problems: answer.diagnosed ? problems : null,
+  };
+}
+
+function offsetOf(one: ShareOffsetMessage): ShareGroupOffset {
+  const { delayedCount, lag, leaderEpoch, lockedCount, partition, startOffset, topic } = one;
+  return {
+    topic,
+    partition,
+    startOffset,
+    leaderEpoch,
+    lag,
+    ...(delayedCount > 0 && { delayedCount }),
+    ...(lockedCount > 0 && { lockedCount }),
+  };
 }
 
 export async function alterShareGroupOffsets(

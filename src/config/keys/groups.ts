@@ -38,6 +38,7 @@ group.share.max.partition.max.record.locks | int | 4000 | 2000..10000 | read-onl
 group.share.max.record.lock.duration.ms | int | 60000 | 30000..3600000 | read-only | yes | Upper bound for the group-level share.record.lock.duration.ms.
 group.share.max.session.timeout.ms | int | 60000 | 1.. | read-only | yes | Upper bound for the group-level share.session.timeout.ms.
 group.share.max.share.sessions | int | 2000 | 1.. | read-only | yes | Maximum share sessions per broker.
+group.share.max.retention.hold.ms | int | 2073600000 | 0.. | read-only | yes | Maximum share.retention.hold.ms of a group. With 0, no share group delays retention or compaction.
 group.share.max.size | int | 200 | 1..1000 | read-only | yes | Maximum members per share group.
 group.share.min.assignment.interval.ms | int | 0 | 0.. | read-only | no | Lower bound for the group-level share.assignment.interval.ms.
 group.share.min.delivery.count.limit | int | 1 | 1..5 | read-only | yes | Lower bound for the group-level share.delivery.count.limit.

@@ -26,6 +26,8 @@ export const LIMITS = {
   frameElementsCount: 2_000_000,
   /** One batch, whatever `max.message.bytes` allows: a message to a follower must hold it. */
   batchBytes: 15 * 1024 * 1024,
+  /** One batch of dead letters: the largest job, and the headers that its letter adds. */
+  letterBatchBytes: 15 * 1024 * 1024 + 128 * 1024,
   /** Uncompressed size of one batch. Decompression stops here, which defuses a compression bomb. */
   decompressedBatchBytes: 64 * 1024 * 1024,
   /** A batch that decompresses to more is large work: it is decompressed again, one at a time. */
@@ -165,7 +167,7 @@ assert(
   "a window must hold several frames, or the stream would stop and go",
 );
 assert(
-  LIMITS.batchBytes + 2 * LIMITS.replicationFrameBytes < LIMITS.grpcMessageBytes,
+  LIMITS.letterBatchBytes + 2 * LIMITS.replicationFrameBytes < LIMITS.grpcMessageBytes,
   "a frame takes batches until it is full, and the last may be the largest there is",
 );
 assert(

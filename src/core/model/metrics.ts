@@ -562,6 +562,14 @@ export const GAUGES = {
     help: "Records of a share group with workers, by state: active or delayed. After 1,000 groups, the group label is empty.",
     labels: ["group", "state"],
   },
+  ottla_share_queue_problem: {
+    help: "1 for each current problem of a share group, by reason. The label stuck is true if jobs cannot run because of it.",
+    labels: ["group", "reason", "stuck"],
+  },
+  ottla_share_queue_lost_records: {
+    help: "Unfinished records of a share group that retention, compaction or DeleteRecords has removed, since its offsets were last reset.",
+    labels: ["group"],
+  },
   ottla_share_pending_dead_letters: {
     help: "Records that wait for their dead letter to be written.",
     labels: [],

@@ -44,6 +44,20 @@ export interface StoredRange {
   readonly lock?: StoredLock | undefined;
 }
 
+/** The unfinished records that have left the log. */
+export interface JobLosses {
+  readonly count: number;
+  /** The part of `count` that the window has not passed yet. */
+  readonly aheadCount: number;
+  /** `count` may include offsets that held no job. */
+  readonly isUpperBound: boolean;
+  /** The time and the cause of the latest loss. */
+  readonly lastAtMs: number;
+  readonly wasCompacted: boolean;
+  /** How far the log had been compacted when the group began. Those holes are no loss. */
+  readonly compactedBelow: Offset;
+}
+
 export interface SharePartitionState {
   /** Every record below it is finished. -1 until a leader has applied `share.auto.offset.reset`. */
   readonly startOffset: Offset;
@@ -56,6 +70,8 @@ export interface SharePartitionState {
   readonly lockingBrokerEpoch?: number | undefined;
   /** Of the latest acknowledgements, oldest first. From `metadata.version` 11. */
   readonly receipts?: readonly number[] | undefined;
+  /** From `metadata.version` 11. */
+  readonly losses?: JobLosses | undefined;
 }
 
 /** The coordinator refuses a request whose (leaderEpoch, sequence) is below the stored pair. */
@@ -65,6 +81,8 @@ export interface ShareStateRequest extends SharePartitionId {
   readonly sequence: number;
   /** A read that finds a `lockingBrokerEpoch` fences no leader, and must be repeated. */
   readonly awaitsHandover?: boolean | undefined;
+  /** A read for an inspection is refused unless the group has a start offset to keep. */
+  readonly ifStarted?: boolean | undefined;
 }
 
 export interface ShareStateWrite extends ShareStateRequest {

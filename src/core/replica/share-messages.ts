@@ -13,6 +13,8 @@ export interface DeadLetters {
   readonly topicId?: TopicId;
   readonly partition: PartitionIndex;
   readonly batch: Uint8Array;
+  /** See `ProduceOne.isLetters`. */
+  readonly isLetters?: boolean;
 }
 
 export type ShareCall = ShareStateRequest | ShareStateWrite | DeadLetters;

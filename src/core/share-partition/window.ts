@@ -75,6 +75,8 @@ const LONGEST_DELAY_MS = 0x7fff_ffff;
 
 export class ShareWindow {
   settings: WindowSettings;
+  /** Called for unfinished offsets that `batch` does not hold or, without it, that have left the log. */
+  onSkipped: (span: Span, batch: LogBatch | undefined, wasDelivered: boolean) => void = () => {};
   readonly #ranges: Ranges;
   readonly #count: (event: WindowEvent, recordsCount: number) => void;
   #version = 0;
@@ -128,6 +130,15 @@ export class ShareWindow {
 
   get startOffset(): Offset {
     return this.#ranges.start;
+  }
+
+  /** The first offset that was never delivered. */
+  get endOffset(): Offset {
+    return this.#ranges.end;
+  }
+
+  get all(): readonly Range[] {
+    return this.#ranges.all;
   }
 
   get lockedCount(): number {
@@ -222,11 +233,11 @@ export class ShareWindow {
       isBatchTaken = false;
       let next = batch.first;
       for (const records of batch.records) {
-        if (records.first > next) this.#skip(next, records.first - 1);
+        if (records.first > next) this.#skip(next, records.first - 1, batch);
         this.#take(records, claim, lock);
         next = records.last + 1;
       }
-      if (next <= batch.last) this.#skip(next, batch.last);
+      if (next <= batch.last) this.#skip(next, batch.last, batch);
       if (!isBatchTaken) continue;
       claim.addBytes(batch.sizeBytes);
       into.batches.push(batch);
@@ -381,14 +392,17 @@ export class ShareWindow {
   }
 
   /** Archives offsets that hold nothing to deliver. */
-  #skip(first: Offset, last: Offset): void {
+  #skip(first: Offset, last: Offset, batch?: LogBatch): void {
     const ranges = this.#ranges;
     for (const range of ranges.overlapping(first, last)) {
       if (range.state !== "available" && range.state !== "delayed") continue;
-      ranges.cut(range, first, last).state = "archived";
+      const skipped = ranges.cut(range, first, last);
+      skipped.state = "archived";
+      this.onSkipped(skipped, batch, true);
       this.#version++;
     }
     if (first > ranges.end || last < ranges.end) return;
+    this.onSkipped({ first: ranges.end, last }, batch, false);
     ranges.extend(last, "archived");
     this.#version++;
   }

@@ -88,6 +88,8 @@ import { Partitions } from "./partitions.ts";
 import { ProduceService } from "./produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
 import { ProducerIds } from "./produce/producer-ids.ts";
+import { QueueOperations } from "./queue/queue-operations.ts";
+import { WorkerObstacles } from "./queue/worker-obstacles.ts";
 import type { CancelSchedule, ListSchedules, ScheduleList } from "./schedule/schedule-api.ts";
 import { newScheduledTopic } from "./schedule/scheduled-topic.ts";
 import { Schedules } from "./schedule/schedules.ts";
@@ -125,6 +127,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #partitionTransactions: PartitionTransactions;
   readonly #shares: ShareService;
   readonly #shareGroups: ShareCoordination;
+  readonly #queues: QueueOperations;
   readonly #backups: BrokerBackups;
   readonly #schedules: Schedules;
   readonly #fetches = new Set<StreamingFetch>();
@@ -142,7 +145,13 @@ export class Broker implements ListenerApi, BrokerAccess {
     const image = (): MetadataImage => loader.image;
     const groups = groupsConfig(config.properties);
     const isCurrent = (): boolean => lifecycle.hasCurrentMetadata;
-    this.#guard = new Guard(ports, { broker: this, isCurrent, ...guardSettingsOf(config) });
+    const obstacles = new WorkerObstacles(ports.clock);
+    this.#guard = new Guard(ports, {
+      broker: this,
+      isCurrent,
+      noteObstacle: obstacles.note,
+      ...guardSettingsOf(config),
+    });
     this.audit = this.#guard.audit;
     const barrier = metadataBarrier(ports, lifecycle);
     this.#barrier = barrier;
@@ -194,6 +203,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       image,
       config: groups,
       topics: this.#topics,
+      onShareGroups: () => this.#queues.monitor.start(),
       askPermission: (question) => permissions.ask(question),
     });
     this.#transactions = new TransactionCoordinator(ports, {
@@ -229,6 +239,13 @@ export class Broker implements ListenerApi, BrokerAccess {
       produce: (one) => this.#produceService.produce(one),
       newProducerId: async () => (await this.#producerIds.init()).producerId,
       send: (leader, batch) => this.#shareGroups.links.produce(leader, batch),
+    });
+    this.#queues = new QueueOperations(ports, {
+      lifecycle,
+      obstacles,
+      groups: this.#groups,
+      shares: this.#shares,
+      topics: this.#topics,
     });
     const { leaderHere } = lifecycle;
     const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
@@ -314,6 +331,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     if (this.#ports.objects instanceof StoreGate) this.#ports.objects.close();
     this.#shares.close();
     this.#shareGroups.links.close();
+    this.#queues.close();
     this.#groups.close();
     this.#transactions.close();
     this.#partitionTransactions.links.close();
@@ -586,10 +604,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     return this.#groups.watchGroup(...call);
   }
 
-  shareGroupHeartbeat(
-    ...call: Parameters<ShareGroupApi["shareGroupHeartbeat"]>
+  async shareGroupHeartbeat(
+    ...[request]: Parameters<ShareGroupApi["shareGroupHeartbeat"]>
   ): ReturnType<ShareGroupApi["shareGroupHeartbeat"]> {
-    return this.#shareGroups.coordinator.shareGroupHeartbeat(...call);
+    const result = await this.#shareGroups.coordinator.shareGroupHeartbeat(request);
+    const problems = this.#queues.monitor.problemsForWorkers(request.groupId);
+    return problems.length === 0 ? result : { problems, ...result };
   }
 
   shareGroupDescribe(
@@ -598,10 +618,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     return this.#shareGroups.coordinator.shareGroupDescribe(...call);
   }
 
-  describeShareGroupOffsets(
-    ...call: Parameters<ShareGroupApi["describeShareGroupOffsets"]>
+  async describeShareGroupOffsets(
+    ...[request]: Parameters<ShareGroupApi["describeShareGroupOffsets"]>
   ): ReturnType<ShareGroupApi["describeShareGroupOffsets"]> {
-    return this.#shareGroups.coordinator.describeShareGroupOffsets(...call);
+    const isDiagnosis = request.diagnose === true && request.partitions === null;
+    const inspected = isDiagnosis ? await this.#queues.monitor.inspect(request.groupId) : undefined;
+    return inspected ?? (await this.#shareGroups.coordinator.describeShareGroupOffsets(request));
   }
 
   alterShareGroupOffsets(

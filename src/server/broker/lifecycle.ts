@@ -82,6 +82,7 @@ export class Lifecycle {
   /** Until this is set, streams are closed, and their senders retry. */
   onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
   onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
+  onQueuesStream: PeerHandlers["queues"] = (stream) => stream.close();
   onBackupStream: PeerHandlers["backup"] = (stream) => stream.close();
   readonly #ports: Ports;
   readonly #scrubber: LogScrubber;
@@ -321,6 +322,7 @@ export class Lifecycle {
       offsets: (stream) => serveOffsets(this.#ports, stream, this.leaderHere),
       transactions: (stream) => this.onTransactionsStream(stream),
       shares: (stream) => this.onSharesStream(stream),
+      queues: (stream) => this.onQueuesStream(stream),
       backup: (stream) => this.onBackupStream(stream),
     });
     this.#discovery.start();

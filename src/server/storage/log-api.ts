@@ -20,6 +20,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../../core/model/ids.ts";
+import type { JobHold } from "../../core/queue/holds.ts";
 import type { Batch } from "../../core/record/batch.ts";
 import type { CleanedOffsets } from "../../core/replica/cleaned-offsets.ts";
 import type { LeaderEpochs } from "../../core/replica/leader-epochs.ts";
@@ -194,6 +195,8 @@ export interface PartitionLog {
   /** The first offset that a read with `includesKept` accepts. At most the log start. */
   readonly keptStartOffset: Offset;
   readonly isDiskFull: boolean;
+  /** Delays `retention.ms` and compaction for the records that queues have not finished. */
+  readonly jobHold: JobHold;
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */
   offsetForTimestamp(timestamp: number, upTo: Offset): Promise<TimestampedOffset | undefined>;
   /** The record with the largest timestamp below `upTo`. */

@@ -29,6 +29,7 @@ const PATHS = [
   "group delete-offsets",
   "group reset-offsets",
   "queue describe",
+  "queue dead-letters",
   "queue pause",
   "queue resume",
   "queue redrive",

@@ -13,6 +13,7 @@ import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
+import { QUEUE_OPERATION_MUTANTS } from "./queue-operation-mutants.ts";
 import { QUEUE_WORKER_MUTANTS } from "./queue-worker-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KAFKA_LISTENER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...QUEUE_OPERATION_MUTANTS,
   ...QUEUE_MUTANTS,
   ...QUEUE_WORKER_MUTANTS,
   ...ACL_MUTANTS,

@@ -150,8 +150,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "state-epoch-fences-no-window",
     file: "src/core/group/share/states.ts",
-    find: "if (isWrite && request.stateEpoch !== stored?.stateEpoch) {",
-    replace: "if (isWrite && stored === undefined) {",
+    find: "isWrite && request.stateEpoch !== stored?.stateEpoch",
+    replace: "isWrite && stored === undefined",
     scenario: "queue-reset-under-a-window",
     seeds: "cluster",
   },

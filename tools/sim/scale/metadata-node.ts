@@ -99,6 +99,7 @@ export async function startMetadataNode(
       transactions: (stream) => stream.close(),
       shares: (stream) => stream.close(),
       backup: (stream) => stream.close(),
+      queues: (stream) => stream.close(),
     },
   );
   const session = openSession(ports, options, appliedIndex);

@@ -29,6 +29,7 @@ import { uncleanRestart } from "./controller/unclean-restart.ts";
 import { CONSUMER_GROUP_SCENARIOS } from "./groups/consumer-groups.ts";
 import { commitThatNobodyHas, coordinatorDiesInARebalance } from "./groups/coordinator-dies.ts";
 import { offsetsOfALiveGroup } from "./groups/offsets-of-a-live-group.ts";
+import { QUEUE_OPERATION_SCENARIOS } from "./groups/queue-operations.ts";
 import { QUEUE_WORKER_SCENARIOS } from "./groups/queue-workers.ts";
 import { QUEUE_SCENARIOS } from "./groups/queues.ts";
 import { rebalanceStorm } from "./groups/rebalance-storm.ts";
@@ -172,6 +173,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
   ...BACKUP_SCENARIOS,
+  ...QUEUE_OPERATION_SCENARIOS,
   ...QUEUE_SCENARIOS,
   ...QUEUE_WORKER_SCENARIOS,
   ...ACL_SCENARIOS,

@@ -129,6 +129,7 @@ async function startNode(ports: Ports, config: BrokerConfig): Promise<QuorumNode
       transactions: (stream) => stream.close(),
       shares: (stream) => stream.close(),
       backup: (stream) => stream.close(),
+      queues: (stream) => stream.close(),
     },
   );
   const api = { image: () => machine.image } as ListenerApi;

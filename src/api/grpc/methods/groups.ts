@@ -184,9 +184,12 @@ async function describeShareOffsets(
   { broker }: AdminCall,
 ): Promise<ottla.v1.DescribeShareOffsetsResponse.$Properties> {
   const { groupId, partitions } = fetchFrom(request);
-  const result = await broker.describeShareGroupOffsets({ groupId, partitions });
+  const diagnose = request.diagnose === true;
+  const result = await broker.describeShareGroupOffsets({ groupId, partitions, diagnose });
   throwIf(result.error);
   return {
+    problems: [...(result.problems ?? [])],
+    diagnosed: result.problems !== undefined,
     partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
   };
 }

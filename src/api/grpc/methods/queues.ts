@@ -21,7 +21,13 @@ async function heartbeat(
   { broker }: AdminCall,
 ): Promise<ottla.v1.ShareGroupHeartbeatResponse.$Properties> {
   const topics = checkCount("topics", request.topics).map((topic) => checkName("topics", topic));
-  const { assignment, error, heartbeatIntervalMs, memberEpoch } = await broker.shareGroupHeartbeat({
+  const {
+    assignment,
+    error,
+    heartbeatIntervalMs,
+    memberEpoch,
+    problems = [],
+  } = await broker.shareGroupHeartbeat({
     groupId: request.groupId ?? "",
     memberId: request.memberId ?? "",
     memberEpoch: request.memberEpoch ?? 0,
@@ -32,5 +38,10 @@ async function heartbeat(
   });
   if (error !== undefined) throw new OttlaError(error.code, error.message);
   const assigned = assignment?.map((each) => ({ ...each, partitions: [...each.partitions] }));
-  return { memberEpoch, heartbeatIntervalMs, assignment: assigned ? { topics: assigned } : null };
+  return {
+    problems: [...problems],
+    memberEpoch,
+    heartbeatIntervalMs,
+    assignment: assigned ? { topics: assigned } : null,
+  };
 }

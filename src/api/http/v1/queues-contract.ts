@@ -1,8 +1,62 @@
 /** The requests and responses of the routes for queues. The console imports their types. */
 import { z } from "zod";
+import { GroupPage, GroupSummary, GroupsQuery, IdQuery, TopicRecord, whole } from "./contract.ts";
 
 const count = z.int().min(0);
 const letter = { partition: count.max(0x7fff_ffff), offset: count };
+const failure = {
+  ...letter,
+  timestamp: z.int(),
+  topic: z.string(),
+  deliveryCount: z.int(),
+  reason: z.string(),
+};
+const lost = count.nullable().describe("Unfinished jobs that have left the log; null if unknown");
+
+export const QueueProblem = z.object({
+  reason: z.string().describe("A stable name, such as no-workers"),
+  stuck: z.boolean().describe("Whether jobs cannot run because of it"),
+  topic: z.string().describe("Empty if it is about the whole queue"),
+  message: z.string(),
+  remedy: z.string(),
+});
+export type QueueProblem = z.infer<typeof QueueProblem>;
+
+export const QueuesQuery = GroupsQuery.pick({ offset: true, limit: true, search: true });
+
+export const QueuePage = GroupPage.omit({ groups: true }).extend({
+  queues: z.array(
+    GroupSummary.pick({ groupId: true, topics: true, lag: true }).extend({
+      workers: count,
+      dead: count.nullable().describe("Null if unknown, or without a dead-letter topic"),
+      problems: z.array(QueueProblem).nullable().describe("Null if unknown"),
+    }),
+  ),
+});
+export type QueuePage = z.infer<typeof QueuePage>;
+
+export const DeadLettersQuery = IdQuery.extend({
+  limit: whole(1, 100).optional().describe("Default 20"),
+  cursor: z.string().optional().describe("Continue after an earlier page"),
+});
+
+export const DeadLetterPage = z.object({
+  letters: z.array(
+    TopicRecord.pick({
+      key: true,
+      keyEncoding: true,
+      value: true,
+      valueEncoding: true,
+      headers: true,
+      sizeBytes: true,
+    }).extend({
+      ...failure,
+      truncated: z.boolean().describe("Cut at 16 KiB. The dead-letter topic has the whole record"),
+    }),
+  ),
+  cursor: z.string().nullable().describe("Null after the last page"),
+});
+export type DeadLetterPage = z.infer<typeof DeadLetterPage>;
 
 export const Queue = z.object({
   groupId: z.string(),
@@ -19,15 +73,9 @@ export const Queue = z.object({
   ),
   deadLetterTopic: z.string().nullable(),
   dead: count.describe("Dead letters that were not sent back"),
-  lastErrors: z.array(
-    z.object({
-      ...letter,
-      timestamp: z.int(),
-      topic: z.string(),
-      deliveryCount: z.int(),
-      reason: z.string(),
-    }),
-  ),
+  lastErrors: z.array(z.object(failure)),
+  lost,
+  problems: z.array(QueueProblem).describe("What stops the queue, followed by warnings"),
 });
 export type Queue = z.infer<typeof Queue>;
 
@@ -40,6 +88,6 @@ export type RedriveRequest = z.infer<typeof RedriveRequest>;
 
 export const Redriven = z.object({
   sent: count,
-  skipped: count.describe("Letters without a key and a value"),
+  skipped: count.describe("Letters whose job is neither in them nor in its topic"),
 });
 export type Redriven = z.infer<typeof Redriven>;

@@ -12,6 +12,7 @@ import {
   Producer,
 } from "../../../client/index.ts";
 import type { TopicImage } from "../../../core/metadata/image.ts";
+import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -84,18 +85,20 @@ export class Gateway {
     caller: Caller,
     acks: Acks,
     work: (producer: Producer) => Promise<Result>,
+    compressionType: Compression = "none",
   ): Promise<Result> {
     const create = () =>
       new Producer({
         ...this.#clientOptions(caller),
         acks,
+        compressionType,
         maxRequestSize: LIMITS.batchBytes,
         maxBlockMs: REQUEST_TIMEOUT_MS,
         deliveryTimeoutMs: GATEWAY_LIMITS.deliveryMs,
         metadataMaxAgeMs: 5_000,
         allowAutoTopicCreation: false,
       });
-    return this.#pool.use(keyOf(`producer ${acks}`, caller), create, work);
+    return this.#pool.use(keyOf(`producer ${acks} ${compressionType}`, caller), create, work);
   }
 
   /** A consumer has a position, so it is not shared. The caller must close it. */

@@ -1,159 +1,128 @@
-/**
- * Describes, pauses and redrives a queue, for the SDK and the HTTP API alike. Which letters were sent
- * back is stored as offsets of the consumer group `<group>.redrive`: all below the offset, and those
- * that its metadata lists.
- */
-import { OttlaError } from "../../../core/model/errors.ts";
+/** Describes and pauses a queue, for the SDK and the HTTP API alike. */
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
 import type { Admin } from "../../admin/admin.ts";
-import type { RawRecord } from "../../consumer/core/messages.ts";
-import { headerText } from "../../consumer/headers.ts";
-import type { RecordInput } from "../../producer/records.ts";
-import { groupBy } from "../core/group-by.ts";
+import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
-import type { DeadLetterId, QueueDeadLetter, QueueDescription, RedriveResult } from "./types.ts";
+import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
+import { type Backlog, backlogsOf, letterOf, type QueueClients } from "./letters.ts";
+import type { QueueDeadLetter, QueueDescription } from "./types.ts";
 
-export interface LetterRange {
-  readonly topic: string;
-  readonly partition: number;
-  readonly from: number;
-  /** Exclusive. */
-  readonly to: number;
-}
-
-export interface QueueClients {
-  readonly admin: Admin;
-  /** Returns the range's first records, or none if it has none. */
-  read(range: LetterRange): Promise<readonly RawRecord[]>;
-  send(topic: string, records: readonly RecordInput[]): Promise<unknown>;
-}
-
-/** The letters of one partition, from the first that may not have been sent back. */
-interface Backlog extends LetterRange {
-  readonly sent: Set<number>;
-}
+type Jobs = Pick<QueueDescription, "workers" | "partitions" | "lost" | "problems">;
 
 const PAUSED_KEY = "share.paused";
-const HEADER = "__dlq.errors.";
 const LAST_ERRORS = 10;
-/** Their offsets must fit into the 4,096 bytes of an offset's metadata. */
-export const SELECTED_LETTERS = 250;
+/** Longer than a failover. Operators describe a queue during an outage, and should not wait for long. */
+const PATIENT = { timeoutMs: 8_000 };
 
 export async function setPaused(admin: Admin, groupId: string, isPaused: boolean): Promise<void> {
   await workersOf(admin, groupId);
   await admin.alterGroupConfigs(groupId, { [PAUSED_KEY]: isPaused ? true : null });
 }
 
+/** A part of the cluster that is down becomes a problem of the queue, not an error. */
 export async function describeQueue(
   clients: QueueClients,
   groupId: string,
 ): Promise<QueueDescription> {
   const { admin } = clients;
-  const workers = await workersOf(admin, groupId);
-  const [{ deadLetterTopic, paused }, offsets] = await Promise.all([
-    settingsOf(admin, groupId),
-    admin.listShareGroupOffsets(groupId),
+  const { deadLetterTopic, paused } = await settingsOf(admin, groupId);
+  const [jobs, letters] = await Promise.all([
+    jobsOf(admin, groupId, paused),
+    lettersOf(clients, groupId, deadLetterTopic),
   ]);
-  const partitions = offsets
-    .filter(({ startOffset }) => startOffset >= 0)
-    .map(({ delayedCount: delayed = 0, lag, lockedCount: active = 0, partition, topic }) => {
-      if (lag < 0) return { topic, partition, waiting: null, active: null, delayed };
-      return { topic, partition, waiting: Math.max(0, lag - active - delayed), active, delayed };
-    });
-  let dead = 0;
-  const letters: QueueDeadLetter[] = [];
-  const backlogs =
-    deadLetterTopic === null ? [] : await backlogsOf(admin, groupId, deadLetterTopic);
-  for (const backlog of backlogs) {
-    const { from, sent, to } = backlog;
-    dead += to - from - sent.size;
-    const newest = { ...backlog, from: Math.max(from, to - LAST_ERRORS - sent.size) };
-    for await (const page of pagesOf(clients, newest)) {
-      letters.push(...page.filter((each) => isDead(each, groupId, backlog)).map(letterOf));
-    }
-  }
-  letters.sort((left, right) => right.timestamp - left.timestamp || right.offset - left.offset);
-  const lastErrors = letters.slice(0, LAST_ERRORS);
-  return { groupId, paused, workers, partitions, deadLetterTopic, dead, lastErrors };
+  const problems = [...jobs.problems, ...letters.problems];
+  return { groupId, paused, ...jobs, deadLetterTopic, ...letters, problems };
 }
 
-/** A letter is marked after its job is written, so a call that fails may have sent some unmarked. */
-export async function redrive(
+async function lettersOf(
   clients: QueueClients,
   groupId: string,
-  selection: readonly DeadLetterId[] | undefined,
-): Promise<RedriveResult> {
+  topic: string | null,
+): Promise<Pick<QueueDescription, "dead" | "lastErrors" | "problems">> {
+  try {
+    const backlogs = topic === null ? [] : await backlogsOf(clients.admin, groupId, topic, PATIENT);
+    const page = await letterPage(clients, groupId, backlogs, {
+      limit: LAST_ERRORS,
+      show: letterOf,
+    });
+    return { dead: deadCount(backlogs), lastErrors: page.letters, problems: [] };
+  } catch (thrown) {
+    const message = `The dead letters cannot be counted: ${outageOf(thrown)}.`;
+    const problems = [queueProblem("dead-letters-unreadable", message, topic ?? "")];
+    return { dead: 0, lastErrors: [], problems };
+  }
+}
+
+/** Null for a queue without a dead-letter topic. */
+export async function countDead(
+  admin: Admin,
+  groupId: string,
+  call: CallOptions,
+): Promise<number | null> {
+  const { deadLetterTopic: topic } = await settingsOf(admin, groupId);
+  return topic === null ? null : deadCount(await backlogsOf(admin, groupId, topic, call));
+}
+
+export async function listDeadLetters<Letter extends QueueDeadLetter>(
+  clients: QueueClients,
+  groupId: string,
+  request: PageRequest<Letter>,
+): Promise<LetterPage<Letter>> {
   const { admin } = clients;
+  const backlogs = await backlogsOf(admin, groupId, await deadLetterTopicOf(admin, groupId));
+  return await letterPage(clients, groupId, backlogs, request);
+}
+
+export async function deadLetterTopicOf(admin: Admin, groupId: string): Promise<string> {
   await workersOf(admin, groupId);
   const { deadLetterTopic } = await settingsOf(admin, groupId);
-  if (deadLetterTopic === null) {
-    throw new OttlaError("INVALID_REQUEST", `share group ${groupId} has no dead-letter topic`);
-  }
-  const backlogs = await backlogsOf(admin, groupId, deadLetterTopic);
-  const topics = new Set((await admin.listShareGroupOffsets(groupId)).map(({ topic }) => topic));
-  const result = { sent: 0, skipped: 0 };
-  const send = async (letters: readonly RawRecord[]): Promise<void> => {
-    const whole = letters.filter(({ key, value }) => key !== null || value !== null);
-    for (const [topic, own] of groupBy(whole, (letter) => letterOf(letter).topic)) {
-      // Anyone who can write a letter chooses its headers, and the caller may have wider rights.
-      if (!topics.has(topic)) {
-        const message = `the dead letter ${nameOf(own[0] as RawRecord)} names the topic "${topic}", which share group ${groupId} does not read`;
-        throw new OttlaError("INVALID_REQUEST", message);
-      }
-      await clients.send(topic, own.map(jobOf));
-    }
-    result.sent += whole.length;
-    result.skipped += letters.length - whole.length;
-  };
-  if (selection === undefined) {
-    for (const backlog of backlogs) {
-      for await (const page of pagesOf(clients, backlog)) {
-        await send(page.filter((each) => isDead(each, groupId, backlog)));
-        await mark(admin, groupId, backlog, (page.at(-1) as RawRecord).offset + 1);
-      }
-    }
-    return result;
-  }
-  for (const [backlog, letters] of await selected(clients, groupId, backlogs, selection)) {
-    await send(letters);
-    await mark(admin, groupId, backlog, backlog.from);
-  }
-  return result;
+  if (deadLetterTopic !== null) return deadLetterTopic;
+  throw new OttlaError("INVALID_REQUEST", `share group ${groupId} has no dead-letter topic`);
 }
 
-/** Reads and checks the whole selection before anything is sent, and adds it to `sent`. */
-async function selected(
-  clients: QueueClients,
-  groupId: string,
-  backlogs: readonly Backlog[],
-  selection: readonly DeadLetterId[],
-): Promise<Map<Backlog, RawRecord[]>> {
-  const found = new Map<Backlog, RawRecord[]>();
-  const refuse = (message: string): OttlaError =>
-    new OttlaError("INVALID_REQUEST", message, { field: "letters" });
-  for (const id of selection) {
-    const { offset, partition } = id;
-    const backlog = backlogs.find(
-      (one) => one.partition === partition && one.from <= offset && offset < one.to,
-    );
-    const [letter] = backlog
-      ? await clients.read({ ...backlog, from: offset, to: offset + 1 })
-      : [];
-    if (backlog === undefined || letter === undefined || !isDead(letter, groupId, backlog)) {
-      throw refuse(`${nameOf(id)} is not a dead letter of ${groupId}, or was sent back before`);
+async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise<Jobs> {
+  try {
+    const workers = await workersOf(admin, groupId, PATIENT);
+    const { partitions: offsets, problems } = await admin.diagnoseShareGroup(groupId, PATIENT);
+    const partitions = offsets
+      .filter(({ startOffset }) => startOffset >= 0)
+      .map(({ delayedCount: delayed = 0, lag, lockedCount: active = 0, partition, topic }) => {
+        if (lag < 0) return { topic, partition, waiting: null, active: null, delayed };
+        return { topic, partition, waiting: Math.max(0, lag - active - delayed), active, delayed };
+      });
+    if (problems !== null) {
+      const lost = offsets.reduce((sum, { lostCount }) => sum + lostCount, 0);
+      return { workers, partitions, lost, problems };
     }
-    if (backlog.sent.add(offset).size > SELECTED_LETTERS) {
-      throw refuse(
-        `at most ${SELECTED_LETTERS} letters of a partition can be sent back ahead of an older one; send that one too, or all`,
-      );
+    // Older brokers report no problems, but these two are plain to see.
+    const plain: QueueProblem[] = [];
+    if (isPaused) plain.push(queueProblem("paused", "The queue is paused."));
+    else if (workers === 0 && partitions.some(({ waiting }) => waiting)) {
+      plain.push(queueProblem("no-workers", "Jobs are waiting, and the queue has no worker."));
     }
-    found.set(backlog, [...(found.get(backlog) ?? []), letter]);
+    return { workers, partitions, lost: null, problems: plain };
+  } catch (thrown) {
+    const message = `The group's coordinator is unavailable, so workers and jobs cannot be counted: ${outageOf(thrown)}.`;
+    const problems = [queueProblem("coordinator-unavailable", message)];
+    return { workers: 0, partitions: [], lost: null, problems };
   }
-  return found;
+}
+
+/** Throws any error that does not come from an outage. */
+function outageOf(thrown: unknown): string {
+  const { message, retriable } = toOttlaError(thrown);
+  if (retriable) return message;
+  throw thrown;
+}
+
+function deadCount(backlogs: readonly Backlog[]): number {
+  return backlogs.reduce((sum, { from, sent, to }) => sum + to - from - sent.size, 0);
 }
 
 /** Throws GROUP_ID_NOT_FOUND unless the group is a share group. */
-async function workersOf(admin: Admin, groupId: string): Promise<number> {
-  const [group] = await admin.describeGroups([groupId]);
+async function workersOf(admin: Admin, groupId: string, call: CallOptions = {}): Promise<number> {
+  const [group] = await admin.describeGroups([groupId], call);
   if (group?.type === "share") return group.members.length;
   throw new OttlaError("GROUP_ID_NOT_FOUND", `${groupId} is not a share group`);
 }
@@ -168,78 +137,4 @@ async function settingsOf(
     deadLetterTopic: text(DEAD_LETTER_KEY) || null,
     paused: text(PAUSED_KEY)?.toLowerCase() === "true",
   };
-}
-
-async function backlogsOf(admin: Admin, groupId: string, topic: string): Promise<Backlog[]> {
-  const [described] = await admin.describeTopics([topic]);
-  const partitions = (described?.partitions ?? []).map((_, partition) => ({ topic, partition }));
-  const [starts, ends, marks] = await Promise.all([
-    admin.listOffsets(partitions.map((each) => ({ ...each, offset: "beginning" }))),
-    admin.listOffsets(partitions.map((each) => ({ ...each, offset: "end" }))),
-    admin.listGroupOffsets(`${groupId}.redrive`, { partitions }),
-  ]);
-  return ends.map(({ offset: to, partition }) => {
-    const isOwn = (each: { readonly partition: number }): boolean => each.partition === partition;
-    const marked = marks.find(isOwn);
-    const from = Math.min(to, Math.max(starts.find(isOwn)?.offset ?? 0, marked?.offset ?? 0));
-    const listed = (marked?.metadata.match(/\d+/g) ?? []).map(Number);
-    return {
-      topic,
-      partition,
-      from,
-      to,
-      sent: new Set(listed.filter((each) => from <= each && each < to)),
-    };
-  });
-}
-
-async function mark(
-  admin: Admin,
-  groupId: string,
-  { partition, sent, topic }: Backlog,
-  below: number,
-): Promise<void> {
-  let offset = below;
-  while (sent.has(offset)) offset++;
-  const metadata = [...sent].filter((each) => each > offset).join();
-  await admin.alterGroupOffsets(`${groupId}.redrive`, [{ topic, partition, offset, metadata }]);
-}
-
-async function* pagesOf(
-  clients: QueueClients,
-  range: LetterRange,
-): AsyncIterable<readonly RawRecord[]> {
-  for (let { from } = range; from < range.to; ) {
-    const page = await clients.read({ ...range, from });
-    const last = page.at(-1);
-    if (last === undefined) return;
-    yield page;
-    from = last.offset + 1;
-  }
-}
-
-function isDead(letter: RawRecord, groupId: string, { sent }: Backlog): boolean {
-  return !sent.has(letter.offset) && headerText(letter, `${HEADER}group`) === groupId;
-}
-
-function letterOf(record: RawRecord): QueueDeadLetter {
-  const { offset, partition, timestamp } = record;
-  const text = (name: string): string => headerText(record, HEADER + name) ?? "";
-  const deliveryCount = Number.parseInt(text("delivery.count"), 10) || 0;
-  return {
-    partition,
-    offset,
-    timestamp,
-    topic: text("topic"),
-    deliveryCount,
-    reason: text("message"),
-  };
-}
-
-function jobOf({ headers, key, value }: RawRecord): RecordInput {
-  return { key, value, headers: headers.filter((header) => !header.key.startsWith(HEADER)) };
-}
-
-function nameOf({ offset, partition }: DeadLetterId): string {
-  return `${partition}:${offset}`;
 }

@@ -1,20 +1,25 @@
 /** The public API for operating queues. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import { Admin } from "../../admin/admin.ts";
 import { parseGroupId } from "../../admin/group-config-arguments.ts";
 import { Consumer } from "../../consumer/consumer.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
 import type { ClientOptions } from "../../options.ts";
 import { Producer } from "../../producer/producer.ts";
-import { arrayOf, integer, object, optional } from "../../shapes.ts";
-import {
-  describeQueue,
-  type LetterRange,
-  type QueueClients,
-  redrive,
-  setPaused,
-} from "./operations.ts";
-import type { DeadLetterId, QueueDescription, RedriveOptions, RedriveResult } from "./types.ts";
+import { arrayOf, integer, object, optional, string } from "../../shapes.ts";
+import { jobOf, type LetterRange, letterOf, type QueueClients } from "./letters.ts";
+import { describeQueue, listDeadLetters, setPaused } from "./operations.ts";
+import { redrive } from "./redrive.ts";
+import type {
+  DeadLetterId,
+  DeadLetterPage,
+  DeadLettersOptions,
+  QueueDescription,
+  RedriveOptions,
+  RedriveResult,
+} from "./types.ts";
 
 const READ_MS = 30_000;
 
@@ -31,22 +36,41 @@ const parseLetters = optional(
 export class QueueAdmin implements AsyncDisposable {
   readonly #options: ClientOptions;
   readonly #clients: QueueClients;
-  #producer: Producer | undefined;
+  /** By compression. */
+  readonly #producers = new Map<string, Producer>();
 
   constructor(options: ClientOptions) {
     this.#options = options;
     this.#clients = {
       admin: new Admin(options),
       read: (range) => this.#read(range),
-      send: (topic, records) => {
-        this.#producer ??= new Producer({ ...options, allowAutoTopicCreation: false });
-        return this.#producer.sendBatch(topic, records);
+      send: (topic, job, compressionType) => {
+        const own = {
+          compressionType,
+          allowAutoTopicCreation: false,
+          maxRequestSize: LIMITS.letterBatchBytes,
+        };
+        const producer =
+          this.#producers.get(compressionType) ?? new Producer({ ...options, ...own });
+        this.#producers.set(compressionType, producer);
+        return producer.send({ topic, ...job });
       },
     };
   }
 
   async describe(groupId: string): Promise<QueueDescription> {
     return await describeQueue(this.#clients, parseGroupId(groupId));
+  }
+
+  /** One page of the dead letters that were not sent back, from all partitions, with their jobs. */
+  async deadLetters(groupId: string, options: DeadLettersOptions = {}): Promise<DeadLetterPage> {
+    refuseUnknown("deadLetters", options, ["limit", "cursor"]);
+    return await listDeadLetters(this.#clients, parseGroupId(groupId), {
+      limit: optional(integer(1, 1_000))(options?.limit, "limit") ?? 20,
+      cursor: optional(string)(options?.cursor, "cursor"),
+      show: (letter) => ({ ...letterOf(letter), ...jobOf(letter) }),
+      bytesOf: ({ key, value }) => (key?.length ?? 0) + (value?.length ?? 0),
+    });
   }
 
   /** Stops deliveries to every worker. Workers can still settle the jobs that they hold. */
@@ -61,17 +85,13 @@ export class QueueAdmin implements AsyncDisposable {
   /** Writes the jobs of dead letters to their topics again, where every group of the topic gets them. */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
     // A misspelt selection must not send every letter.
-    const [unknown] = Object.keys(options ?? {}).filter((key) => key !== "letters");
-    if (unknown !== undefined) {
-      const message = `${unknown} is not an option of redrive(); expected { letters }`;
-      throw new OttlaError("INVALID_ARGUMENT", message, { field: unknown });
-    }
+    refuseUnknown("redrive", options, ["letters"]);
     const letters = parseLetters(options?.letters, "letters");
     return await redrive(this.#clients, parseGroupId(groupId), letters);
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#clients.admin.close(), this.#producer?.close()]);
+    await Promise.all([this.#clients.admin, ...this.#producers.values()].map((one) => one.close()));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -90,4 +110,11 @@ export class QueueAdmin implements AsyncDisposable {
     }
     return [];
   }
+}
+
+function refuseUnknown(method: string, options: object, known: readonly string[]): void {
+  const unknown = Object.keys(options ?? {}).find((key) => !known.includes(key));
+  if (unknown === undefined) return;
+  const message = `${unknown} is not an option of ${method}(); expected { ${known.join(", ")} }`;
+  throw new OttlaError("INVALID_ARGUMENT", message, { field: unknown });
 }

@@ -1,4 +1,6 @@
 /** What `QueueAdmin` takes and returns. */
+import type { QueueProblem } from "../../../core/model/queue-problems.ts";
+
 export interface DeadLetterId {
   /** In the dead-letter topic. */
   readonly partition: number;
@@ -12,6 +14,27 @@ export interface QueueDeadLetter extends DeadLetterId {
   readonly topic: string;
   readonly deliveryCount: number;
   readonly reason: string;
+}
+
+export interface DeadJob extends QueueDeadLetter {
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  /** The job's own headers. */
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+export interface DeadLettersOptions {
+  /** 1 to 1,000. Default 20. */
+  readonly limit?: number | undefined;
+  /** Continues after an earlier page. */
+  readonly cursor?: string | undefined;
+}
+
+export interface DeadLetterPage {
+  /** Newest first. A page may be short, or even empty, although more follow. */
+  readonly letters: readonly DeadJob[];
+  /** Null after the last page. */
+  readonly cursor: string | null;
 }
 
 export interface QueuePartitionDescription {
@@ -36,6 +59,10 @@ export interface QueueDescription {
   readonly dead: number;
   /** The newest of those letters, newest first. */
   readonly lastErrors: readonly QueueDeadLetter[];
+  /** Unfinished jobs that retention, compaction or DeleteRecords has removed. Null if unknown. */
+  readonly lost: number | null;
+  /** What stops the queue, followed by warnings. */
+  readonly problems: readonly QueueProblem[];
 }
 
 export interface RedriveOptions {
@@ -45,6 +72,6 @@ export interface RedriveOptions {
 
 export interface RedriveResult {
   readonly sent: number;
-  /** Letters without a key and a value, which do not hold their job. */
+  /** Letters that do not hold their job, which its topic no longer has either. */
   readonly skipped: number;
 }

@@ -1,4 +1,5 @@
 /** The requests and results of share group membership and offsets (KIP-932), shared by all listeners. */
+
 import {
   type LeaderEpoch,
   NONE,
@@ -6,6 +7,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from "../../model/ids.ts";
+import type { QueueProblem } from "../../model/queue-problems.ts";
 import type { GroupError } from "../calls.ts";
 import type { NamedTopicPartitions } from "../consumer/calls.ts";
 
@@ -33,6 +35,8 @@ export interface ShareGroupHeartbeatResult {
   readonly heartbeatIntervalMs: number;
   /** Null if it has not changed. A request with a subscription or an older epoch always gets it. */
   readonly assignment: readonly NamedTopicPartitions[] | null;
+  /** Left out if there is none. */
+  readonly problems?: readonly QueueProblem[];
 }
 
 export interface DescribedShareGroup {
@@ -65,6 +69,8 @@ export interface DescribeShareGroupOffsets {
   readonly groupId: string;
   /** Null asks for every partition that the group has state for. */
   readonly partitions: readonly NamedPartition[] | null;
+  /** With all partitions: also asks for `problems` and `lostCount`. */
+  readonly diagnose?: boolean;
 }
 
 export interface SharePartitionResult extends NamedPartition {
@@ -84,12 +90,15 @@ export interface DescribedShareOffset extends SharePartitionResult {
   readonly delayedCount?: number;
   /** The part of the lag that members hold. Left out if there is none. */
   readonly lockedCount?: number;
+  readonly lostCount?: number;
 }
 
 export interface DescribedShareOffsets {
   readonly error: GroupError | undefined;
   /** In the order of the request. Empty with an error. */
   readonly partitions: readonly DescribedShareOffset[];
+  /** Left out if the broker did not look for any. */
+  readonly problems?: readonly QueueProblem[];
 }
 
 export interface AlterShareGroupOffsets {

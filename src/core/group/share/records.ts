@@ -13,6 +13,7 @@ import { WireWriter } from "../../kafka-wire/writer.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
 import type {
+  JobLosses,
   SharePartitionId,
   SharePartitionState,
   StoredDeliveryState,
@@ -57,7 +58,7 @@ const MEMBER_KEY = 10_002;
 const STATE_KEY = 10_003;
 const STATE_EPOCH_KEY = 10_004;
 const VALUE_VERSION = 0;
-/** The version of a state that is followed by its locks, suspicions and receipts. */
+/** The version of a state that is followed by its locks, suspicions, receipts and losses. */
 const LOCKS_VERSION = 1;
 /** The index is stored. */
 const STATES: readonly StoredDeliveryState[] = [
@@ -217,7 +218,9 @@ function writeState(writer: WireWriter, value: ShareStateValue, version: number)
     writer.int64(range.delay.dueAtMs);
     writer.uvarint(range.delay.lengthMs);
   }
-  if (version === LOCKS_VERSION) writeLocks(writer, value.state);
+  if (version !== LOCKS_VERSION) return;
+  writeLocks(writer, value.state);
+  writeLosses(writer, value.state.losses);
 }
 
 function readState(reader: WireReader, version: number): ShareStateValue {
@@ -227,11 +230,41 @@ function readState(reader: WireReader, version: number): ShareStateValue {
     sequence: reader.int64(),
     state: { startOffset: reader.int64(), ranges: readList(reader, () => readRange(reader)) },
   };
-  return version === LOCKS_VERSION ? { ...value, state: readLocks(reader, value.state) } : value;
+  if (version !== LOCKS_VERSION) return value;
+  return { ...value, state: { ...readLocks(reader, value.state), ...readLosses(reader) } };
 }
 
-function needsLocksVersion({ lockingBrokerEpoch, ranges, receipts }: SharePartitionState): boolean {
-  if (lockingBrokerEpoch !== undefined || receipts !== undefined) return true;
+function writeLosses(writer: WireWriter, losses: JobLosses | undefined): void {
+  writer.uvarint(losses === undefined ? 0 : 1);
+  if (losses === undefined) return;
+  writer.int64(losses.count);
+  writer.int64(losses.aheadCount);
+  writer.int64(losses.lastAtMs);
+  writer.int64(losses.compactedBelow);
+  writer.uvarint(losses.isUpperBound ? 1 : 0);
+  writer.uvarint(losses.wasCompacted ? 1 : 0);
+}
+
+function readLosses(reader: WireReader): Pick<SharePartitionState, "losses"> {
+  if (reader.uvarint() === 0) return {};
+  const losses = {
+    count: reader.int64(),
+    aheadCount: reader.int64(),
+    lastAtMs: reader.int64(),
+    compactedBelow: reader.int64(),
+    isUpperBound: reader.uvarint() === 1,
+    wasCompacted: reader.uvarint() === 1,
+  };
+  return { losses };
+}
+
+function needsLocksVersion({
+  lockingBrokerEpoch,
+  losses,
+  ranges,
+  receipts,
+}: SharePartitionState): boolean {
+  if ((lockingBrokerEpoch ?? receipts ?? losses) !== undefined) return true;
   return ranges.some(({ lock, suspicion }) => lock !== undefined || suspicion !== undefined);
 }
 

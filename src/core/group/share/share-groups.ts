@@ -67,6 +67,11 @@ export class ShareGroups implements GroupKind {
     return this.#groups.has(groupId);
   }
 
+  /** The group as it is in memory, which may be ahead of the log. */
+  peek(groupId: string): ShareGroup | undefined {
+    return this.#groups.get(groupId);
+  }
+
   ids(): Iterable<string> {
     return this.#groups.keys();
   }

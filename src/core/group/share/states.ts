@@ -58,7 +58,9 @@ export class ShareStates {
     const fenced = stored && leaderRefusal(stored, request);
     if (fenced !== undefined) return refusedState(fenced);
     const isWrite = "state" in request;
-    if (isWrite && request.stateEpoch !== stored?.stateEpoch) {
+    const isUnstarted = !group.states.has(topicId) || stored?.state.startOffset === NONE;
+    const isUnwanted = request.ifStarted === true && isUnstarted;
+    if (isUnwanted || (isWrite && request.stateEpoch !== stored?.stateEpoch)) {
       const message = `the offsets of share group ${group.id} were reset or deleted`;
       return refusedState({ code: "FENCED_STATE_EPOCH", message });
     }
@@ -196,7 +198,7 @@ function leaderRefusal(
   return { code: "FENCED_LEADER_EPOCH", message };
 }
 
-function describeState(
+export function describeState(
   { partition, topic }: NamedPartition,
   topicId: TopicId | undefined,
   stored: ShareStateValue | undefined,

@@ -1,9 +1,14 @@
 /** The checks of a change to a group's settings. Settings may precede their group and outlive it. */
-import { checkGroupConfig, DEAD_LETTER_TOPIC } from "../../../config/group-config.ts";
+import {
+  checkGroupConfig,
+  DEAD_LETTER_TOPIC,
+  RETENTION_HOLD,
+} from "../../../config/group-config.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  JOBS_METADATA_VERSION,
   requireMetadataVersion,
   SCHEDULES_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
@@ -45,6 +50,9 @@ export function checkGroupChanges(
     { ...sources, group },
   );
   for (const { key, value } of changes) {
+    if (key === RETENTION_HOLD && value !== null) {
+      requireMetadataVersion(image.metadataVersion, JOBS_METADATA_VERSION, key);
+    }
     if (value === null || !isIgnoredByOlderBrokers(key, value)) continue;
     requireMetadataVersion(image.metadataVersion, SCHEDULES_METADATA_VERSION, `${key}=${value}`);
   }

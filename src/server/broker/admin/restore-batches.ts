@@ -72,8 +72,8 @@ function checkedBatches(
     if (own < epoch || own > leader.leaderEpoch) {
       throw invalid(`has leader epoch ${own}; expected ${epoch} to ${leader.leaderEpoch}`);
     }
-    if (header.sizeBytes > LIMITS.batchBytes) {
-      throw invalid(`has ${header.sizeBytes} bytes; the limit is ${LIMITS.batchBytes}`);
+    if (header.sizeBytes > LIMITS.letterBatchBytes) {
+      throw invalid(`has ${header.sizeBytes} bytes; the limit is ${LIMITS.letterBatchBytes}`);
     }
     if (!hasValidCrc(batch, codecs.crc32c)) throw invalid("fails its checksum");
     const { lastOffsetDelta, recordsCount } = header;

@@ -1,4 +1,5 @@
 /** Gives each caller the broker's operations behind their rules. */
+
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import {
   auditSettingsOf,
@@ -11,6 +12,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { ListenerApi } from "../broker-api.ts";
 import type { Caller } from "../caller.ts";
 import { CallerApi } from "../caller-api.ts";
+import type { NoteObstacle } from "../queue/worker-obstacles.ts";
 import { QuotaMeter } from "../quota/quota-meter.ts";
 import type { OwnerAccess } from "../schedule/core/owners.ts";
 import type { Owner } from "../schedule/core/records.ts";
@@ -26,6 +28,7 @@ export interface GuardOptions {
   /** Undefined: every caller may do everything. */
   readonly authorizer: AuthorizerOptions | undefined;
   readonly audits: boolean;
+  readonly noteObstacle?: NoteObstacle | undefined;
   /** Default: quotas are not enforced. */
   readonly quotas?: QuotaSettings | undefined;
   readonly autoCreatesTopics: boolean;
@@ -66,7 +69,13 @@ export class Guard {
     const { auditLogger = ports.logger, meter, timers } = ports;
     this.#options = options;
     this.#quotas =
-      options.quotas && new QuotaMeter(ports, options.quotas, () => broker.image().clientQuotas);
+      options.quotas &&
+      new QuotaMeter(
+        ports,
+        options.quotas,
+        () => broker.image().clientQuotas,
+        options.noteObstacle,
+      );
     this.#authorizer =
       authorizer && new Authorizer(authorizer, { image: () => broker.image(), isCurrent });
     const write = (line: LogFields): void => auditLogger.info("audit", line);
@@ -84,12 +93,12 @@ export class Guard {
   }
 
   as(caller: Caller, audit = this.audit): CallerApi {
-    const { audits, autoCreatesTopics, broker } = this.#options;
+    const { audits, autoCreatesTopics, broker, noteObstacle } = this.#options;
     const authorizer = this.#authorizer;
     if (authorizer === undefined && !audits)
       return new CallerApi(broker, caller, undefined, this.#quotas);
     const rights = new Rights(caller, audit, authorizer);
-    const operations = guarded({ broker, caller, rights, audit, autoCreatesTopics });
+    const operations = guarded({ broker, caller, rights, audit, autoCreatesTopics, noteObstacle });
     const unaudited = () => this.as(caller, NO_AUDIT);
     const guard = { operations, rights, audit, authorizer, unaudited };
     return new CallerApi(broker, caller, guard, this.#quotas);

@@ -21,6 +21,8 @@ export interface ProduceOne {
   readonly refuseForgotten?: boolean;
   /** The producer has given up its earlier batches, so it may start above sequence 0. */
   readonly followsRefusal?: boolean;
+  /** Dead letters hold jobs that their own topic accepted, so `max.message.bytes` does not apply. */
+  readonly isLetters?: boolean | undefined;
   /** Required with a transactional batch, and ignored with any other. */
   readonly transaction?: ProduceTransaction;
   /** Set by `CallerApi`. Absent from the batches that brokers write. */

@@ -232,7 +232,9 @@ export class ProduceService {
       crc32c: this.#ports.codecs.crc32c,
       allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
       keysRequired: config.cleanupPolicy.includes("compact") && one.admit === undefined,
-      maxMessageBytes: Math.min(allowedBytes, LIMITS.batchBytes),
+      maxMessageBytes: one.isLetters
+        ? LIMITS.letterBatchBytes
+        : Math.min(allowedBytes, LIMITS.batchBytes),
       minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
       maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),
     };

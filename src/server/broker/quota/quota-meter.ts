@@ -1,4 +1,5 @@
 /** Counts each client's produced and fetched bytes on this broker, across all listeners. */
+
 import type { QuotaSettings } from "../../../config/security/access-config.ts";
 import { type ClientQuotas, quotaEntityKey } from "../../../core/security/quota/entity.ts";
 import {
@@ -16,6 +17,7 @@ import type {
   PartitionFetchResult,
   PendingFetch,
 } from "../fetch/fetch-api.ts";
+import type { NoteObstacle } from "../queue/worker-obstacles.ts";
 import type { PendingShareFetch, ShareFetchRequest } from "../share/share-api.ts";
 
 /** For each direction. Clients choose their ids freely, so the number of buckets needs a bound. */
@@ -29,6 +31,7 @@ type Client = Pick<Caller, "principal" | "clientId"> & Partial<Pick<Caller, "pro
 export class QuotaMeter {
   readonly #ports: Pick<Ports, "clock" | "meter" | "timers">;
   readonly #quotas: () => ClientQuotas;
+  readonly #noteObstacle: NoteObstacle | undefined;
   readonly #burstMs: number;
   readonly #buckets: Readonly<Record<ByteRateKey, Map<string, ByteBucket>>> = {
     producer_byte_rate: new Map(),
@@ -41,7 +44,9 @@ export class QuotaMeter {
     ports: Pick<Ports, "clock" | "meter" | "timers">,
     settings: QuotaSettings,
     quotas: () => ClientQuotas,
+    noteObstacle?: NoteObstacle,
   ) {
+    this.#noteObstacle = noteObstacle;
     this.#ports = ports;
     this.#quotas = quotas;
     // Kafka measures a rate over at least all of its windows but the current one.
@@ -99,7 +104,9 @@ export class QuotaMeter {
     const burstBytes = Math.ceil((quota.bytesPerSecond * this.#burstMs) / 1_000);
     const pending = fetch({ ...request, maxBytes: Math.min(request.maxBytes, burstBytes) });
     const done = pending.done.then((result) => {
-      this.record(caller, "consumer_byte_rate", bytesOf(result.partitions));
+      const waitMs = this.record(caller, "consumer_byte_rate", bytesOf(result.partitions));
+      if (waitMs > 0)
+        this.#noteObstacle?.(request.groupId, "throttled", waitMs + THROTTLE_CHECK_MS);
       return result;
     });
     return { done, finish: () => pending.finish() };

@@ -1,10 +1,12 @@
 /** Writes the dead letters of one share partition, with the headers of KIP-1191. */
+
 import { utf8 } from "../../../core/base/bytes.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { lastOffset } from "../../../core/record/batch.ts";
+import { BATCH_HEADER_BYTES, compressionOf, lastOffset } from "../../../core/record/batch.ts";
 import {
   BatchBuilder,
   decodeRecords,
@@ -23,10 +25,14 @@ export interface DeadLettersOptions {
   readonly replica: ReadableReplica;
   readonly image: () => MetadataImage;
   readonly store: Pick<ShareStore, "produce">;
+  /** Called for a letter whose job had left the log. */
+  readonly onLost: (offset: Offset) => void;
 }
 
 const HEADER_PREFIX = "__dlq.errors.";
 const BATCH_BYTES = 256 * 1024;
+const STRONG_ZSTD_LEVEL = 12;
+const TOO_LARGE = /^(MESSAGE_TOO_LARGE|RECORD_LIST_TOO_LARGE|LIMIT_EXCEEDED)$/;
 const NO_PRODUCER = {
   codec: "none",
   producerId: NONE,
@@ -38,33 +44,46 @@ const NO_PRODUCER = {
 interface Originals {
   readonly records: ReadonlyMap<Offset, StoredRecord>;
   readonly endOffset: Offset;
+  /** The codec of a compressed batch that a record came from. */
+  readonly codec?: Compression | undefined;
+  /** Records were left out although the log has them. */
+  readonly isPartial?: boolean;
 }
 
-const NO_ORIGINALS: Originals = { records: new Map(), endOffset: Infinity };
+const NO_ORIGINALS: Originals = { records: new Map(), endOffset: Infinity, isPartial: true };
 
 export class DeadLetters {
-  readonly #ports: WalkPorts & Pick<Ports, "clock">;
+  readonly #ports: WalkPorts & Pick<Ports, "clock" | "logger">;
   readonly #options: DeadLettersOptions;
 
-  constructor(ports: WalkPorts & Pick<Ports, "clock">, options: DeadLettersOptions) {
+  constructor(ports: WalkPorts & Pick<Ports, "clock" | "logger">, options: DeadLettersOptions) {
     this.#ports = ports;
     this.#options = options;
   }
 
   /**
-   * Writes one batch of letters for the first records of `dead`, and returns their offsets. If the
-   * topic finds it too large, the first letter goes alone, and then without the record's content.
+   * Writes one batch of letters for the first records of `dead`, and returns their offsets. A broker
+   * of an older release may find it too large. The first letter then goes alone, and at last without
+   * the record's content, which a redrive takes from the job's topic.
    */
   async write(dead: readonly DeadRange[], settings: SharePartitionSettings): Promise<Span[]> {
     const originals = settings.copiesDeadRecords ? await this.#read(dead) : NO_ORIGINALS;
     const attempt = async (from: Originals, maxBytes: number): Promise<Span[]> => {
-      const { batch, spans } = this.#build(dead, from, maxBytes);
-      await this.#produce(settings.deadLetterTopic, batch);
+      const { builder, missing, spans } = this.#build(dead, from, maxBytes);
+      await this.#produce(settings.deadLetterTopic, await this.#seal(builder, from.codec));
+      const { groupId, onLost, replica } = this.#options;
+      if (!from.isPartial) for (const offset of missing) onLost(offset);
+      else if (settings.copiesDeadRecords && missing.length > 0) {
+        const fields = { groupId, ...replica.name, offset: missing[0], letters: missing.length };
+        this.#ports.logger.warn(
+          "a dead letter lacks its job, which is malformed or too large",
+          fields,
+        );
+      }
       return spans;
     };
     const ifTooLarge = (next: () => Promise<Span[]>) => (thrown: unknown) => {
-      const { code } = toOttlaError(thrown);
-      if (code === "MESSAGE_TOO_LARGE" || code === "RECORD_LIST_TOO_LARGE") return next();
+      if (TOO_LARGE.test(toOttlaError(thrown).code)) return next();
       throw thrown;
     };
     return await attempt(originals, BATCH_BYTES)
@@ -88,6 +107,8 @@ export class DeadLetters {
     }
     let at = 0;
     let copiedBytes = 0;
+    let codec: Compression | undefined;
+    let isPartial = false;
     /** The first record that one batch of letters has no space for. */
     let endOffset: Offset | undefined;
     for (const batch of batches) {
@@ -97,22 +118,23 @@ export class DeadLetters {
         await walkRecords(this.#ports, batch, ({ bytes, end, offset, start }) => {
           while ((dead[at]?.last ?? Infinity) < offset) at++;
           if ((dead[at]?.first ?? Infinity) > offset) return at >= dead.length;
-          if (copiedBytes >= BATCH_BYTES) endOffset = offset;
-          // No topic takes a larger record, so its letter has no content.
-          else if (end - start <= LIMITS.batchBytes) {
+          if (copiedBytes > 0 && copiedBytes + end - start > BATCH_BYTES) endOffset = offset;
+          else {
+            if (compressionOf(batch.header) !== "none") codec = compressionOf(batch.header);
             const header = { ...batch.header, recordsCount: 1 };
             records.set(offset, decodeRecords(header, bytes.slice(start, end))[0] as StoredRecord);
             copiedBytes += end - start;
           }
           return endOffset !== undefined;
         });
-        if (endOffset !== undefined) return { records, endOffset };
+        if (endOffset !== undefined) return { records, endOffset, codec, isPartial };
       } catch (thrown) {
         // A malformed record is a likely dead letter. It gets one without its content.
         if (toOttlaError(thrown).code !== "CORRUPT_MESSAGE") throw thrown;
+        isPartial = true;
       }
     }
-    return { records, endOffset: lastOffset(final.header) + 1 };
+    return { records, codec, isPartial, endOffset: lastOffset(final.header) + 1 };
   }
 
   #build(dead: readonly DeadRange[], originals: Originals, maxBytes: number) {
@@ -120,12 +142,14 @@ export class DeadLetters {
     const builder = new BatchBuilder(0);
     const timestamp = Math.floor(this.#ports.clock.wallMs());
     const spans: Span[] = [];
+    const missing: Offset[] = [];
     const fits = (offset: Offset): boolean =>
       offset < originals.endOffset && (builder.recordsCount === 0 || builder.sizeBytes < maxBytes);
     for (const { first, last, deliveryCount, reason } of dead) {
       let offset = first;
       for (; offset <= last && fits(offset); offset++) {
         const original = originals.records.get(offset);
+        if (original === undefined) missing.push(offset);
         const headers = [
           ...(original?.headers.filter(({ key }) => !key.startsWith(HEADER_PREFIX)) ?? []),
           header("topic", replica.name.topic),
@@ -140,10 +164,24 @@ export class DeadLetters {
       if (offset === first) break;
       spans.push({ first, last: offset - 1 });
     }
-    return { batch: builder.seal({ ...NO_PRODUCER, crc32c: this.#ports.codecs.crc32c }), spans };
+    return { builder, missing, spans };
   }
 
-  /** Prefers the partition with the source's number, and takes the next one that has a leader. */
+  /** A large job stays compressed, with the codec that the readers of its topic already know. */
+  async #seal(builder: BatchBuilder, source: Compression | undefined): Promise<Uint8Array> {
+    const { codecs } = this.#ports;
+    const plain = { ...NO_PRODUCER, crc32c: codecs.crc32c };
+    const isSmall = builder.sizeBytes <= 2 * BATCH_BYTES;
+    if (source === undefined || source === "none" || isSmall) return builder.seal(plain);
+    for (const [codec, level] of [[source], ["zstd", STRONG_ZSTD_LEVEL]] as const) {
+      const compressed = await codecs.compress(codec, builder.section(), level);
+      if (BATCH_HEADER_BYTES + compressed.length > LIMITS.letterBatchBytes) continue;
+      return builder.seal({ ...plain, codec, compressed });
+    }
+    throw new OttlaError("MESSAGE_TOO_LARGE", "the dead letter does not fit into a batch");
+  }
+
+  /** Prefers the partition with the source's number, and takes the next one that has a leader and enough replicas. */
   async #produce(topic: string, batch: Uint8Array): Promise<void> {
     const { image, replica, store } = this.#options;
     const { topicIds, topics } = image();
@@ -154,15 +192,20 @@ export class DeadLetters {
         `topic ${topic} does not exist; create it`,
       );
     }
+    let refusal: OttlaError | undefined;
     for (let step = 0; step < partitions.length; step++) {
       const partition = (replica.name.partition + step) % partitions.length;
       const leader = partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
-      const { error } = await store.produce(leader, { topic, partition, batch });
-      if (error !== undefined) throw new OttlaError(error.code, error.message);
-      return;
+      const { error } = await store.produce(leader, { topic, partition, batch, isLetters: true });
+      if (error === undefined) return;
+      refusal = new OttlaError(error.code, error.message);
+      if (error.code !== "NOT_ENOUGH_REPLICAS") break;
     }
-    throw new OttlaError("LEADER_NOT_AVAILABLE", `no partition of topic ${topic} has a leader`);
+    throw (
+      refusal ??
+      new OttlaError("LEADER_NOT_AVAILABLE", `no partition of topic ${topic} has a leader`)
+    );
   }
 }
 

@@ -61,6 +61,7 @@ export class ShareLinks implements ShareStore {
       leaderEpoch,
       sequence,
       awaitsHandover,
+      ifStarted: request.ifStarted,
     });
   }
 
@@ -109,7 +110,7 @@ export class ShareLinks implements ShareStore {
   async #serve(call: ShareCall): Promise<ShareStateReadResult> {
     const { coordinator, produce } = this.#options;
     if (!("batch" in call)) return await coordinator.accessState(call);
-    const { partition, topic, topicId } = call;
+    const { isLetters, partition, topic, topicId } = call;
     if (topicId !== undefined && this.#options.image().topicIds.get(topic) !== topicId) {
       return refusedState({
         code: "UNKNOWN_TOPIC_ID",
@@ -118,7 +119,14 @@ export class ShareLinks implements ShareStore {
     }
     // The log keeps and patches the bytes, and the caller may send them again.
     const batch = new Uint8Array(call.batch);
-    const one = { topic, partition, batch, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS } as const;
+    const one = {
+      topic,
+      partition,
+      batch,
+      isLetters,
+      acks: -1,
+      timeoutMs: PRODUCE_TIMEOUT_MS,
+    } as const;
     return { error: (await produce(one)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
   }
 }

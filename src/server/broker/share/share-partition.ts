@@ -2,12 +2,14 @@
  * One share group's window on one leader replica, for one leader epoch. It loads the stored state,
  * keeps one write of it in flight, and writes dead letters.
  */
+
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SharePartitionState, ShareStateRequest } from "../../../core/model/share-state.ts";
+import type { PartitionReport } from "../../../core/queue/messages.ts";
 import type { Claim } from "../../../core/share-partition/claim.ts";
 import { Offers } from "../../../core/share-partition/offers.ts";
 import { Receipts, receiptOf } from "../../../core/share-partition/receipts.ts";
@@ -16,6 +18,7 @@ import { ShareWindow, type WindowEvent } from "../../../core/share-partition/win
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderListener, ReadableReplica } from "../../replication/readable-replica.ts";
 import { OncePerTurn } from "../../scheduling/once-per-turn.ts";
+import { PartitionWatch } from "../queue/partition-watch.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { LogPages } from "./log-pages.ts";
 import { readState, storesLocks } from "./read-state.ts";
@@ -88,6 +91,7 @@ export class SharePartition implements LeaderListener {
   readonly #context: ShareContext;
   readonly #groupId: string;
   readonly #deadLetters: DeadLetters;
+  readonly #watch: PartitionWatch;
   readonly #wake: OncePerTurn;
   readonly #offers = new Offers();
   /** Calls that wait for the stored state, in their order. */
@@ -112,19 +116,21 @@ export class SharePartition implements LeaderListener {
   #isWritingLetters = false;
   #ended: ItemError | undefined;
 
-  constructor(context: ShareContext, groupId: string, leader: ShareLeader) {
+  constructor(context: ShareContext, groupId: string, leader: ShareLeader, ifStarted = false) {
     const { ports, image, store } = context;
     this.#context = context;
     this.#groupId = groupId;
     this.leader = leader;
     this.pages = new LogPages(ports, leader);
-    this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store });
+    this.#watch = new PartitionWatch(ports, groupId, leader);
+    const onLost = (offset: Offset): void => this.#watch.lostBeforeLetter(offset);
+    this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store, onLost });
     this.#wake = new OncePerTurn(ports, () => {
       if (this.#ended === undefined && this.#readyCount() <= 0) return;
       for (const wake of [...this.waiting]) wake(this);
     });
     leader.addReader(this);
-    this.#run(this.#load());
+    this.#run(this.#load(ifStarted));
   }
 
   get groupId(): string {
@@ -194,6 +200,21 @@ export class SharePartition implements LeaderListener {
     if (this.#current() === undefined) return;
     this.#lockingBrokerEpoch = this.#context.brokerEpoch();
     this.verify();
+  }
+
+  /** Ends if the coordinator has a later state epoch, which means that the offsets were reset. */
+  checkStateEpoch(stateEpoch: number): void {
+    if (this.#window === undefined || stateEpoch <= this.#stateEpoch) return;
+    this.end({ code: "FENCED_STATE_EPOCH", message: "the group's offsets were reset" });
+  }
+
+  async inspect(): Promise<PartitionReport> {
+    const { isolationLevel, isPaused } = this.#context.settingsOf(this.#groupId);
+    this.#current();
+    if (isPaused) this.#watch.progressed();
+    const report = await this.#watch.report(isolationLevel, this.waiting.size > 0);
+    this.changed();
+    return report;
   }
 
   holdsIsolated(owner: string): boolean {
@@ -342,6 +363,7 @@ export class SharePartition implements LeaderListener {
   end(error: ItemError): void {
     if (this.#ended !== undefined) return;
     this.#ended = error;
+    this.#watch.close();
     this.leader.removeReader(this);
     this.pages.drop();
     this.#wake.schedule();
@@ -376,9 +398,16 @@ export class SharePartition implements LeaderListener {
   #snapshot(window: ShareWindow): SharePartitionState {
     this.#writtenLocksVersion = window.locksVersion;
     this.#locksDueMs = Infinity;
+    this.#watch.log();
     if (!storesLocks(this.#context.image())) return window.stored();
+    const { losses } = this.#watch;
     const receipts = this.#receipts.stored(this.#commits.length);
-    return { lockingBrokerEpoch: this.#lockingBrokerEpoch, receipts, ...window.stored(true) };
+    return {
+      lockingBrokerEpoch: this.#lockingBrokerEpoch,
+      receipts,
+      losses,
+      ...window.stored(true),
+    };
   }
 
   #current(): ShareWindow | undefined {
@@ -406,10 +435,14 @@ export class SharePartition implements LeaderListener {
     return { groupId: this.#groupId, topicId, partition, leaderEpoch, sequence };
   }
 
-  async #load(): Promise<void> {
+  async #load(ifStarted: boolean): Promise<void> {
     const { settingsOf, count } = this.#context;
     for (let failures = 0; this.#ended === undefined; await this.#backOff(failures++)) {
-      const { error, state, stateEpoch } = await readState(this.#context, () => this.#request());
+      const { error, state, stateEpoch } = await readState(this.#context, () => ({
+        ifStarted,
+        ...this.#request(),
+      }));
+      this.#watch.attempted("state", error?.message);
       if (error !== undefined) {
         if (FINAL_ERRORS.has(error.code)) return this.end(error);
         continue;
@@ -424,15 +457,21 @@ export class SharePartition implements LeaderListener {
         { ...state, startOffset },
         logEndOffset,
         settingsOf(this.#groupId),
-        (event, recordsCount) => count(this.#groupId, event, recordsCount),
+        (event, recordsCount) => {
+          if (event !== "renewed") this.#watch.progressed();
+          count(this.#groupId, event, recordsCount);
+        },
         { monotonicMs: this.#context.nowMs(), wallMs: this.#context.ports.clock.wallMs() },
       );
       // A new leader would choose a later start, and skip the records that were delivered from this one.
       if (isNew) window.touch();
       this.#window = window;
+      this.#watch.loaded(window, state.losses);
       this.#stateEpoch = stateEpoch;
       this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
       this.#requiredVersion = window.version;
+      // A later leader must know how far the log had been compacted when the group began.
+      if (ifStarted && state.losses === undefined) window.touch();
       this.#receipts = new Receipts(state.receipts);
       this.#runDeferred();
       this.changed();
@@ -465,6 +504,7 @@ export class SharePartition implements LeaderListener {
         state: this.#snapshot(window),
       };
       const { error } = await this.#context.store.write(request);
+      this.#watch.attempted("state", error?.message);
       if (error === undefined) {
         failures = 0;
         this.#onCommitted(window, version);
@@ -516,10 +556,12 @@ export class SharePartition implements LeaderListener {
         // Writes after the end share one sequence number, so they must all have the same state.
         if (this.#ended !== undefined) break;
         window.archive(spans);
+        this.#watch.attempted("letters", undefined);
         failures = 0;
         this.changed();
         this.onWatermark();
       } catch (thrown) {
+        this.#watch.attempted("letters", toOttlaError(thrown).message);
         // The first failures are usually a leader change.
         if (failures % 30 === 5) {
           const { topic, partition } = this.leader.name;

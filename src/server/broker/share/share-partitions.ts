@@ -1,7 +1,8 @@
-/** The share partitions of a broker: opened at the first fetch, and dropped when they are idle. */
+/** The share partitions of a broker: opened by a fetch or an inspection, and dropped when they are idle. */
 
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
+import type { InspectedPartition, PartitionReport } from "../../../core/queue/messages.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { CoordinatorClock } from "../../coordinator/clock.ts";
@@ -115,8 +116,20 @@ export class SharePartitions {
     return all.filter((partition) => partition.groupId === groupId);
   }
 
+  /** Null if this broker cannot serve the partition. */
+  async inspect(id: InspectedPartition): Promise<PartitionReport | null> {
+    this.peek(id.groupId, id)?.checkStateEpoch(id.stateEpoch);
+    const partition = this.open(id.groupId, id, undefined, true);
+    return partition instanceof SharePartition ? await partition.inspect() : null;
+  }
+
   /** Opens the share partition if necessary, or says why this broker cannot serve it. */
-  open(groupId: string, id: TopicPartition, check: TopicCheck): SharePartition | Refusal {
+  open(
+    groupId: string,
+    id: TopicPartition,
+    check: TopicCheck,
+    ifStarted = false,
+  ): SharePartition | Refusal {
     const { image, partitions } = this.#options;
     const topic = image().topics.get(id.topicId)?.name;
     if (topic === undefined) {
@@ -140,7 +153,7 @@ export class SharePartitions {
       if (ended.code !== "FENCED_STATE_EPOCH") return this.refusal(id, ended);
     }
     known?.partition.end(UNUSED);
-    const partition = new SharePartition(this.#context, groupId, leader);
+    const partition = new SharePartition(this.#context, groupId, leader, ifStarted);
     // Prometheus sees no increase in a series that begins above 0.
     this.#countExhausted(groupId, 0);
     this.#open.set(key, { partition, idleSweeps: 0 });

@@ -1,6 +1,8 @@
 /** Share sessions, and the fetch and acknowledge operations that run in them. */
+
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
+import type { InspectedPartition, PartitionReport } from "../../../core/queue/messages.ts";
 import {
   ACKNOWLEDGE,
   acknowledgementsProblem,
@@ -125,6 +127,10 @@ export class ShareService implements ShareApi {
   /** Stops serving partitions. Sessions that end after this release no locks. */
   handOver(): Promise<void> {
     return this.#partitions.handOver();
+  }
+
+  inspect(id: InspectedPartition): Promise<PartitionReport | null> {
+    return this.#partitions.inspect(id);
   }
 
   close(): void {

@@ -13,6 +13,8 @@ export interface DeadLetterBatch {
   readonly partition: PartitionIndex;
   /** One record batch without a producer id. */
   readonly batch: Uint8Array;
+  /** See `ProduceOne.isLetters`. */
+  readonly isLetters?: boolean;
 }
 
 /** Each call is one attempt that settles within a bounded time and never rejects. */

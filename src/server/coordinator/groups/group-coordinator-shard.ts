@@ -2,6 +2,7 @@
  * Runs the groups of one partition of `__consumer_offsets`. It adds to the generic shard what only
  * groups need: offset expiry, cleanup after deleted topics, and rebalance notifications.
  */
+
 import {
   type DeleteOffsets,
   type GroupCall,
@@ -11,6 +12,7 @@ import {
   type Token,
 } from "../../../core/group/calls.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
+import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
@@ -18,6 +20,7 @@ import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.
 import { createGroups, type GroupKindsOptions } from "./group-kinds.ts";
 
 export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
+  readonly onShareGroups?: (() => void) | undefined;
   readonly onRebalancing: (groupId: string) => void;
   /** Returns undefined if the topic does not exist. */
   readonly topicIdOf: (topic: string) => TopicId | undefined;
@@ -139,6 +142,7 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   }
 
   protected override onChanged(): void {
+    if (this.machine.kind(ShareGroups).size > 0) this.#options.onShareGroups?.();
     for (const groupId of this.machine.takeRebalancing()) this.#options.onRebalancing(groupId);
     const rebalancedCount = this.machine.takeRebalancedCount();
     if (rebalancedCount > 0) {

@@ -81,6 +81,8 @@ export interface GroupCoordinatorOptions {
   readonly topics: { ensure(topic: NewTopic): Promise<TopicImage> };
   /** Without it, transactional commits are refused. */
   readonly askPermission?: AskPermission;
+  /** Called after each change of a shard that has a share group. */
+  readonly onShareGroups?: () => void;
 }
 
 type GroupPartition = DeleteOffsets["partitions"][number];
@@ -112,6 +114,7 @@ export class GroupCoordinator implements GroupApi {
           self,
           config,
           image,
+          onShareGroups: options.onShareGroups,
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
           topicIdOf: (topic) => image().topicIds.get(topic),
         }),

@@ -4,15 +4,18 @@
  * scrape. The work yields to the event loop regularly.
  */
 
+import { retentionHoldOf } from "../../../config/group-config.ts";
 import { effectiveTopicConfig } from "../../../config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
 import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
+import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { topicSources } from "../../../core/metadata/image-configs.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LogEnds, WantedPartition } from "./log-ends.ts";
@@ -191,7 +194,11 @@ export class GroupMetrics {
       topicSources(image(), topic, properties),
     );
     if (retentionMs <= 0 || !cleanupPolicy.includes("delete")) return;
-    const ratio = (ageSeconds * 1000) / retentionMs;
+    const holds = image().metadataVersion >= JOBS_METADATA_VERSION;
+    const holdMs = holds
+      ? retentionHoldOf(groupSources(image(), consumergroup, { properties }))
+      : 0;
+    const ratio = (ageSeconds * 1000) / (retentionMs + holdMs);
     set("ottla_consumergroup_retention_used_ratio", { consumergroup, topic }, ratio);
   }
 

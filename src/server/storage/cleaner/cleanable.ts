@@ -6,6 +6,7 @@
 
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import type { JobHold } from "../../../core/queue/holds.ts";
 import type { Segment } from "../segments/segment.ts";
 
 export interface CleanableView {
@@ -16,6 +17,7 @@ export interface CleanableView {
   readonly lastStableOffset: Offset;
   /** Where the last cleaning ended. Undefined if the log was never cleaned. */
   readonly cleanedOffset: Offset | undefined;
+  readonly hold?: JobHold;
 }
 
 export interface Cleanable {
@@ -40,6 +42,7 @@ export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
     if (segment.endOffset > firstDirtyOffset) {
       const { minCompactionLagMs } = config;
       if (minCompactionLagMs > 0 && segment.maxTimestamp > nowMs - minCompactionLagMs) break;
+      if (isHeld(segment, view, nowMs)) break;
       dirty.push(segment);
       dirtyBytes += segment.sizeBytes;
     }
@@ -47,6 +50,14 @@ export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
     bytes += segment.sizeBytes;
   }
   return { firstDirtyOffset, segments, dirty, dirtyRatio: bytes === 0 ? 0 : dirtyBytes / bytes };
+}
+
+/** `max.compaction.lag.ms` is a deadline for erasing old values, so it ends a queue's hold. */
+function isHeld(segment: Segment, { config, hold }: CleanableView, nowMs: number): boolean {
+  const { createdMs, endOffset, maxTimestamp } = segment;
+  const holdMs = hold?.(endOffset) ?? 0;
+  if (holdMs === 0 || nowMs - createdMs >= config.maxCompactionLagMs) return false;
+  return nowMs - Math.max(createdMs, maxTimestamp) < holdMs;
 }
 
 /** `segment.ms`, capped by `max.compaction.lag.ms` for a compacted log (KIP-354). */

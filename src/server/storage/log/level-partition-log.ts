@@ -9,6 +9,7 @@ import { assert } from "../../../core/base/assert.ts";
 import type { FileRange } from "../../../core/base/file-range.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
+import type { JobHold } from "../../../core/queue/holds.ts";
 import { type Batch, type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
@@ -232,6 +233,14 @@ export class LevelPartitionLog implements PartitionLog {
 
   get isDiskFull(): boolean {
     return this.#context.directory.full;
+  }
+
+  get jobHold(): JobHold {
+    return this.#state.jobHold;
+  }
+
+  set jobHold(hold: JobHold) {
+    this.#state.jobHold = hold;
   }
 
   keepFrom(needed: () => Offset): void {

@@ -41,6 +41,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
     this.#writer.rollIfDue(nowMs, false);
     return cleanableOf(
       {
+        hold: state.jobHold,
         config: state.config,
         segments: state.layout.segments,
         logStartOffset: state.logStartOffset,

@@ -72,4 +72,5 @@ export interface SharedResources {
   readonly onCompacted: () => void;
   /** Called with the size of each batch that is appended to a compacted log. */
   readonly onDirtied: (bytes: number) => void;
+  readonly jobHoldMs: (replica: ReplicaName, endOffset: number) => number;
 }

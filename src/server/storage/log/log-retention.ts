@@ -4,6 +4,7 @@ import type { TopicConfig } from "../../../config/topic-config.ts";
 import { AssertionError } from "../../../core/base/assert.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
 import type { RetentionLimits } from "../log-api.ts";
@@ -31,8 +32,10 @@ export class LogRetention {
   readonly #trims = new Serial();
   /** The part of the first segment that is below the log start. */
   #deleted: PrefixScan | undefined;
-  /** The part that has expired. It is valid only for the retention that it was found with. */
-  #expired: { readonly scan: PrefixScan; readonly config: TopicConfig } | undefined;
+  /** The part that has expired. It is valid only for the retention and the hold that it was found with. */
+  #expired:
+    | { readonly scan: PrefixScan; readonly config: TopicConfig; end: Offset; holdMs: number }
+    | undefined;
 
   constructor(
     parts: LogParts,
@@ -68,11 +71,12 @@ export class LogRetention {
     const { active } = layout;
     const config = (): TopicConfig => (limits ? { ...state.config, ...limits } : state.config);
     const isLocal = limits !== undefined;
+    const hold = isLocal ? NO_HOLD : state.jobHold;
     const isUnneeded =
       deletes &&
       active.endOffset <= committedEnd &&
       (active.endOffset <= state.logStartOffset ||
-        expiredCount([active], config(), { nowMs, logBytes: 0, isLocal }) === 1);
+        expiredCount([active], config(), { nowMs, logBytes: 0, isLocal, hold }) === 1);
     const isHeld = deletes && isLocal && isHeldByFuture(active, limits.retentionMs, nowMs);
     if (isUnneeded || isHeld) await this.#roll(active);
     else if (writer.rollIfDue(nowMs, false)) await writer.flush();
@@ -86,7 +90,7 @@ export class LogRetention {
           segment.sealed && segment.endOffset <= Math.max(highWatermark, state.logStartOffset),
       );
       // After a restart, only the next segment tells when a segment had its last append.
-      const moment = { nowMs, logBytes: layout.sizeBytes, isLocal };
+      const moment = { nowMs, logBytes: layout.sizeBytes, isLocal, hold };
       const count = Math.min(droppable.length, expiredCount(layout.segments, config(), moment));
       // A segment that was active or kept when the log start passed it is dropped here.
       const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
@@ -94,7 +98,7 @@ export class LogRetention {
       if (first !== undefined && first.endOffset <= start) await this.#dropBelow(start);
     });
     await this.#trim(async (first) => {
-      await this.#expireWithin(first, config(), nowMs, highWatermark);
+      await this.#expireWithin(first, config(), nowMs, highWatermark, hold);
       await this.#freeDeleted(first, highWatermark);
     });
   }
@@ -156,27 +160,29 @@ export class LogRetention {
     config: TopicConfig,
     nowMs: number,
     highWatermark: Offset,
+    hold: JobHold,
   ): Promise<void> {
     const { state } = this.#parts;
     const configured = state.config;
     const { retentionMs, retentionBytes } = config;
-    const moment = { nowMs, logBytes: state.layout.sizeBytes };
+    const moment = { nowMs, logBytes: state.layout.sizeBytes, hold };
     const mayExpireBySize =
       retentionBytes >= 0 && this.#isWorth(first, moment.logBytes - retentionBytes, "expired");
     if (retentionMs < 0 && !mayExpireBySize) return;
     const known = this.#expired;
     const isCurrent =
       known?.scan.segment === first &&
+      known.holdMs >= hold(known.end) &&
       known.config.retentionMs === retentionMs &&
       known.config.retentionBytes === retentionBytes;
     const scan = isCurrent ? known.scan : new PrefixScan(this.#parts, first);
-    this.#expired = { scan, config };
     const { end, sizeBytes } = await scan.extend(
       Math.min(highWatermark, this.#writer.storedEnd),
       (header, prefixBytes) =>
         lastOffset(header) < state.logStartOffset ||
         isBatchExpired(header, prefixBytes, config, moment),
     );
+    this.#expired = { scan, config, end, holdMs: hold(end) };
     if (first.isGone || this.#isTruncating() || end <= state.logStartOffset) return;
     // An earlier pass may have scanned further than this one may delete.
     if (end > highWatermark) return;

@@ -2,8 +2,10 @@
  * A log as it is known in memory, including batches that are not written yet: its offsets, its
  * segments, and the state that is derived from its batches.
  */
+
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import type { Batch } from "../../../core/record/batch.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { ProducerStates } from "../../../core/replica/producer-states.ts";
@@ -28,6 +30,8 @@ export class LogState {
   config: TopicConfig;
   /** The log start and the clean flag. Code that replaces the head also commits it. */
   head: ReplicaHead;
+  /** See `PartitionLog.jobHold`. */
+  jobHold: JobHold = NO_HOLD;
   /** See `PartitionLog.keepFrom`. */
   neededOffset: () => Offset = () => Number.POSITIVE_INFINITY;
 

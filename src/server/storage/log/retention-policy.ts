@@ -1,5 +1,6 @@
 import type { TopicConfig } from "../../../config/topic-config.ts";
-import type { BatchHeader } from "../../../core/record/batch.ts";
+import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
+import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import type { Segment } from "../segments/segment.ts";
 
 const TRIM_BYTES_MIN = 1024 * 1024;
@@ -10,6 +11,8 @@ export interface RetentionMoment {
   readonly logBytes: number;
   /** True for a tiered log's local retention, which deletes only what the object store has. */
   readonly isLocal?: boolean;
+  /** It extends `retention.ms` only, because `retention.bytes` protects the disk. */
+  readonly hold?: JobHold;
 }
 
 /**
@@ -20,7 +23,7 @@ export interface RetentionMoment {
 export function expiredCount(
   segments: readonly Segment[],
   config: TopicConfig,
-  { nowMs, logBytes, isLocal = false }: RetentionMoment,
+  { nowMs, logBytes, isLocal = false, hold = NO_HOLD }: RetentionMoment,
 ): number {
   const { retentionMs, retentionBytes, segmentMs } = config;
   let byTime = 0;
@@ -37,7 +40,7 @@ export function expiredCount(
         // So do uploaded records with a future timestamp, as in Kafka (KAFKA-20609).
         maxTimestamp = maxTimestamp < 0 ? appendedMs : Math.min(maxTimestamp, appendedMs);
       }
-      if (maxTimestamp >= nowMs - retentionMs) break;
+      if (maxTimestamp >= nowMs - retentionMs - hold(segment.endOffset)) break;
       byTime++;
     }
   }
@@ -70,12 +73,14 @@ export function isHeldByFuture(
  * and including the batch. A batch without timestamps expires only with its segment.
  */
 export function isBatchExpired(
-  { maxTimestamp }: BatchHeader,
+  header: BatchHeader,
   prefixBytes: number,
   { retentionMs, retentionBytes }: TopicConfig,
-  { nowMs, logBytes }: RetentionMoment,
+  { nowMs, logBytes, hold = NO_HOLD }: RetentionMoment,
 ): boolean {
-  const isOld = retentionMs >= 0 && maxTimestamp >= 0 && maxTimestamp < nowMs - retentionMs;
+  const { maxTimestamp } = header;
+  const keptMs = retentionMs + hold(lastOffset(header) + 1);
+  const isOld = retentionMs >= 0 && maxTimestamp >= 0 && maxTimestamp < nowMs - keptMs;
   return isOld || (retentionBytes >= 0 && logBytes - prefixBytes >= retentionBytes);
 }
 

@@ -82,6 +82,8 @@ export class LevelLogs implements Logs {
   readonly #loader: ReplicaLoader;
   readonly #maintenance: LogMaintenance;
   readonly #parts: LogManagerParts;
+  /** See `PartitionLog.jobHold`. */
+  jobHoldMs: SharedResources["jobHoldMs"] = () => 0;
   readonly #cleaner: LogCleaner;
   readonly #quarantine: Quarantine;
   #closed = false;
@@ -111,6 +113,7 @@ export class LevelLogs implements Logs {
       readAhead: new ReadAhead(),
       indexes: new SegmentIndexes(),
       pacer: new CommitPacer(ports.clock),
+      jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),
       onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),
     };

@@ -118,6 +118,8 @@ export class ReplicaLoader {
     }
     this.#noteLost(slot, result.lost);
     const log = new LevelPartitionLog(this.#context(slot), result.log, config, this.#shared);
+    // The cleaner may pick the log before its caller has it.
+    log.jobHold = (end) => (log.isDiskFull ? 0 : this.#shared.jobHoldMs(slot.name, end));
     slot.log = log;
     if (log.isCompacted) this.#cleaner.begin();
     return log;

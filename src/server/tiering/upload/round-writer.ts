@@ -109,7 +109,8 @@ export class RoundWriter {
     if (this.#retentionHold.isHeld(backupId, log.isDiskFull, ports.clock.monotonicMs()))
       return false;
     const logBytes = remoteBytes + untieredBytes(log, kept.endOffset);
-    return isExpired(object, config, { nowMs: ports.clock.wallMs(), logBytes });
+    const nowMs = ports.clock.wallMs() - log.jobHold(object.endOffset);
+    return isExpired(object, config, { nowMs, logBytes });
   }
 
   async rewrite(round: Round, uploads: boolean, repaired?: Manifest): Promise<void> {

@@ -17,6 +17,7 @@ const REFUSE: PeerHandlers = {
   transactions: (stream) => stream.close(),
   shares: (stream) => stream.close(),
   backup: (stream) => stream.close(),
+  queues: (stream) => stream.close(),
 };
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 

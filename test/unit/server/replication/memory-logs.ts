@@ -43,6 +43,7 @@ export class MemoryLog implements PartitionLog {
     swapsCount: 0,
     stop: (): Promise<void> => Promise.resolve(),
   };
+  readonly jobHold = (): number => 0;
   readonly keepFrom = (): void => undefined;
   readonly keptStartOffset = 0;
   readonly segments = [];

@@ -17,6 +17,7 @@ const STREAMS_MOST: Readonly<Record<PeerChannel, number>> = {
   transactions: 2,
   shares: 2,
   backup: 2,
+  queues: 2,
 };
 /** Of the broker itself, of each peer, of each partition that it has a replica of. */
 const TIMERS = { broker: 40, peer: 12, partition: 6 };

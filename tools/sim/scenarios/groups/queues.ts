@@ -226,7 +226,7 @@ const logChanges = scenario(
     properties: { ...QUEUE_SHAPE.properties, "log.cleaner.backoff.ms": "50" },
   },
   async (script) => {
-    const queue = await ScriptedQueue.start(script);
+    const queue = await ScriptedQueue.start(script, { "share.retention.hold.ms": "0" });
     await queue.produce("deleted=".padEnd(200, "x"));
     const member = queue.member();
     await member.expectFetch("the first record is locked", [0]);

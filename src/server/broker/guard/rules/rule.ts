@@ -1,8 +1,10 @@
 /** The form of a rule, and the steps that rules share. */
+
 import type { ControllerRequests, ItemError } from "../../../../core/metadata/commands.ts";
 import { toOttlaError } from "../../../../core/model/errors.ts";
 import type { ListenerApi } from "../../broker-api.ts";
 import type { Caller } from "../../caller.ts";
+import type { NoteObstacle } from "../../queue/worker-obstacles.ts";
 import type { Audit } from "../audit.ts";
 import type { Rights } from "../rights.ts";
 
@@ -16,6 +18,7 @@ export interface Call {
   readonly audit: Audit;
   /** `auto.create.topics.enable` */
   readonly autoCreatesTopics: boolean;
+  readonly noteObstacle?: NoteObstacle | undefined;
 }
 
 /** A rule checks the caller's rights, and passes what is allowed to the broker. */

@@ -1,4 +1,5 @@
 /** The rules for the membership and the offsets of share groups. */
+
 import {
   type AlteredShareOffsets,
   type DeletedShareOffsets,
@@ -8,10 +9,28 @@ import {
   refusedShareHeartbeat,
 } from "../../../../core/group/share/calls.ts";
 import type { ItemError } from "../../../../core/metadata/commands.ts";
+import type { QueueProblem } from "../../../../core/model/queue-problems.ts";
+import type { Rights } from "../rights.ts";
 import { audited, partitionName, perItem, type Rules, screen } from "./rule.ts";
 
 function refusedPartition({ topic, partition }: NamedPartition, error: ItemError) {
   return { topic, partition, topicId: undefined, error };
+}
+
+/** A caller learns that a hidden topic has a problem, but not the topic's name. */
+function screened<Result extends { readonly problems?: readonly QueueProblem[] }>(
+  rights: Rights,
+  result: Result,
+): Result {
+  const problems = result.problems?.map((one) => {
+    if (one.topic === "" || rights.allows("describe", "topic", one.topic)) return one;
+    return {
+      ...one,
+      topic: "",
+      message: `A topic that the caller may not describe has the problem ${one.reason}.`,
+    };
+  });
+  return problems === undefined ? result : { ...result, problems };
 }
 
 export const SHARE_GROUP_RULES = {
@@ -21,7 +40,8 @@ export const SHARE_GROUP_RULES = {
     for (const topic of request.subscribedTopicNames ?? []) {
       error ??= rights.refusal(name, "describe", "topic", topic);
     }
-    return error ? refusedShareHeartbeat(error) : await broker.shareGroupHeartbeat(request);
+    if (error) return refusedShareHeartbeat(error);
+    return screened(rights, await broker.shareGroupHeartbeat(request));
   },
 
   /** As in Kafka, a group is hidden as a whole if it has a topic that the caller may not describe. */
@@ -48,7 +68,7 @@ export const SHARE_GROUP_RULES = {
     const error = rights.refusal(name, "describe", "group", request.groupId);
     if (error) return { error, partitions: [] };
     if (request.partitions === null) {
-      const all = await broker.describeShareGroupOffsets(request);
+      const all = screened(rights, await broker.describeShareGroupOffsets(request));
       const isVisible = ({ topic }: NamedPartition) => rights.allows("describe", "topic", topic);
       return { ...all, partitions: all.partitions.filter(isVisible) };
     }

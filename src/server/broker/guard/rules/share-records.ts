@@ -17,10 +17,16 @@ function topicCheck(rights: Rights, request: string): (topic: string) => ItemErr
 
 /** A session has partitions that the request does not name, so the broker asks for each topic. */
 export const SHARE_RECORD_RULES = {
-  shareFetch({ broker, rights }, request) {
-    const error = rights.refusal("ShareFetch", "read", "group", request.groupId);
+  shareFetch({ broker, noteObstacle, rights }, request) {
+    const noted = (refusal: ItemError | undefined): ItemError | undefined => {
+      if (refusal?.code.endsWith("AUTHORIZATION_FAILED"))
+        noteObstacle?.(request.groupId, "access-denied");
+      return refusal;
+    };
+    const error = noted(rights.refusal("ShareFetch", "read", "group", request.groupId));
     if (error) return refusedShareFetch(error);
-    const checkTopic = topicCheck(rights, "ShareFetch");
+    const check = topicCheck(rights, "ShareFetch");
+    const checkTopic = (topic: string) => noted(check(topic));
     const pending = broker.shareFetch({ ...request, checkTopic });
     // A waiting fetch acquires nothing after a change of the ACLs. The client's next one is checked.
     const unsubscribe = rights.onChanged(() => pending.finish());

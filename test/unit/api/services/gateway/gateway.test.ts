@@ -32,6 +32,7 @@ test("the broker that executes a forwarded call sees the original caller", async
     transactions: refuse,
     shares: refuse,
     backup: refuse,
+    queues: refuse,
   };
   const listener = await ports.network.listen(
     { host: "127.0.0.1", port: 0 },

@@ -1,0 +1,69 @@
+/** The messages of the `queues` channel. They travel as JSON, from `metadata.version` 11. */
+import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { JobLosses, SharePartitionId } from "../model/share-state.ts";
+
+export interface InspectedPartition extends SharePartitionId {
+  /** Of the stored state. -1 for an added partition, which has none yet. */
+  readonly stateEpoch: number;
+}
+
+export type WorkerObstacle = "access-denied" | "throttled";
+
+/** What a leader knows about one share partition. */
+export interface PartitionReport {
+  /** Left out until the stored state is loaded. */
+  readonly jobs?: JobsReport | undefined;
+  /** Errors that have lasted for a while. */
+  readonly failures: Partial<Record<"state" | "letters" | "log", string>>;
+  readonly obstacle?: WorkerObstacle | undefined;
+}
+
+export interface JobsReport {
+  readonly startOffset: Offset;
+  /** The offsets up to the high watermark that are not finished. */
+  readonly lag: number;
+  readonly readyCount: number;
+  readonly lockedCount: number;
+  readonly delayedCount: number;
+  readonly archivingCount: number;
+  /** The window takes no further jobs. */
+  readonly isFull: boolean;
+  /** For how long jobs have been ready while none was delivered or settled. */
+  readonly stalledMs: number;
+  /** The time since a job was last delivered or settled. */
+  readonly quietMs: number;
+  readonly oldestLock?: { readonly offset: Offset; readonly heldMs: number } | undefined;
+  /** The longest that a job was held which has since been finished. */
+  readonly longestJobMs: number;
+  /** The age of the open transaction that hides later jobs, or 0. */
+  readonly transactionMs: number;
+  /** The age of the oldest unfinished job, and the size of the log from there on. */
+  readonly backlogMs: number;
+  readonly backlogBytes: number;
+  readonly losses: JobLosses;
+}
+
+/** A group's start offsets in one topic. It may need all of a partition that is not listed. */
+export interface TopicStarts {
+  readonly topicId: TopicId;
+  readonly offsets: Readonly<Record<PartitionIndex, Offset>>;
+}
+
+/** Each call has a list of items. Its reply has an answer for each, or null from the wrong broker. */
+export interface QueueCalls {
+  /** From a coordinator to a leader. */
+  readonly inspect: { readonly item: InspectedPartition; readonly answer: PartitionReport };
+  /** From any broker to the coordinator of these groups. */
+  readonly starts: { readonly item: string; readonly answer: readonly TopicStarts[] };
+}
+
+export interface QueuesUp {
+  readonly id: number;
+  readonly name: keyof QueueCalls;
+  readonly items: readonly unknown[];
+}
+
+export interface QueuesDown {
+  readonly id: number;
+  readonly answers: readonly unknown[];
+}

@@ -1,0 +1,105 @@
+import { Buffer } from "node:buffer";
+import { expect, test } from "vitest";
+import { shownJob } from "../../../src/api/services/inspect/dead-job.ts";
+import type { Admin } from "../../../src/client/admin/admin.ts";
+import type { RawRecord } from "../../../src/client/consumer/core/messages.ts";
+import { letterPage } from "../../../src/client/queue/admin/letter-pages.ts";
+import { letterOf, type QueueClients } from "../../../src/client/queue/admin/letters.ts";
+import { redrive } from "../../../src/client/queue/admin/redrive.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
+
+function letter(
+  partition: number,
+  offset: number,
+  group: string,
+  value: string | null = null,
+): RawRecord {
+  const headers = Object.entries({ group, partition, offset, topic: "jobs" }).map(
+    ([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(`${text}`) }),
+  );
+  const content = { key: null, value: value && Buffer.from(value), headers };
+  return { partition, offset, timestamp: (offset * 7) % 11, ...content } as unknown as RawRecord;
+}
+
+test.each([1, 7, 1_000])(
+  "pages of %i have each letter once, whatever the timestamps and sizes",
+  async (limit) => {
+    const logs = [300, 0, 9].map((length, partition) =>
+      Array.from({ length }, (_, at) => letter(partition, at, at > 20 && at < 290 ? "other" : "g")),
+    );
+    const read: QueueClients["read"] = async ({ from, partition, to }) =>
+      logs[partition]?.slice(from, Math.min(to, from + 3)) ?? [];
+    const backlogs = logs.map(({ length: to }, partition) => ({
+      topic: "dead",
+      partition,
+      from: 0,
+      to,
+      sent: new Set([4]),
+    }));
+    const seen: string[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await letterPage({ read } as QueueClients, "g", backlogs, {
+        limit,
+        cursor,
+        show: letterOf,
+        bytesOf: ({ offset }) => (offset % 5 === 0 ? 2e7 : 1),
+      });
+      expect(page.letters.length).toBeLessThanOrEqual(limit);
+      seen.push(...page.letters.map(({ offset, partition }) => `${partition}:${offset}`));
+      cursor = page.cursor ?? undefined;
+    } while (cursor !== undefined);
+    expect([seen.length, new Set(seen).size]).toEqual([38, 38]);
+  },
+);
+
+test("a redrive compresses, fetches missing content, and repeats no job after a refusal", async () => {
+  const dead = ["zipped", "huge", null].map((value, at) => letter(0, at, "g", value));
+  let marks: unknown = [];
+  let isRefusing = true;
+  const sent: string[] = [];
+  const admin = {
+    describeGroups: async () => [{ type: "share", members: [] }],
+    describeGroupConfigs: async () => [{ key: "errors.deadletterqueue.topic.name", value: "dead" }],
+    describeTopics: async () => [{ partitions: [{ leader: 1 }] }],
+    listShareGroupOffsets: async () => [{ topic: "jobs" }],
+    listOffsets: async ([one]: [{ offset: string }]) => [
+      { partition: 0, offset: one.offset === "end" ? 3 : 0 },
+    ],
+    listGroupOffsets: async () => marks,
+    alterGroupOffsets: async (_: string, given: unknown) => {
+      marks = given;
+    },
+  } as unknown as Admin;
+  const clients: QueueClients = {
+    admin,
+    read: async ({ from, to, topic }) =>
+      topic === "dead" ? dead.slice(from, to) : [letter(0, from, "", "original")],
+    send: async (_, { value }, compression) => {
+      const isLarge =
+        `${value}` === "huge" ? isRefusing : `${value} ${compression}` === "zipped none";
+      if (isLarge) throw new OttlaError("MESSAGE_TOO_LARGE", "no");
+      sent.push(`${value}`);
+    },
+  };
+  await expect(redrive(clients, "g", undefined)).rejects.toThrow("dead letter 0:1 is too large");
+  isRefusing = false;
+  expect(await redrive(clients, "g", undefined)).toEqual({ sent: 1, skipped: 0 });
+  expect(sent.sort()).toEqual(["huge", "original", "zipped"]);
+});
+
+test("text stays text when it is cut, and other bytes become base64", () => {
+  const job = {
+    ...letterOf(letter(0, 0, "g")),
+    key: Uint8Array.of(255),
+    value: Buffer.from("1é€"),
+    headers: [],
+  };
+  expect(shownJob(job, 4)).toMatchObject({
+    key: "/w==",
+    keyEncoding: "base64",
+    value: "1é",
+    valueEncoding: "text",
+    truncated: true,
+  });
+});

@@ -75,68 +75,45 @@ const RENAMED: Readonly<Record<string, readonly string[]>> = {
   signal: ["abortSignal"],
 };
 
-/** BullMQ's worker options, and Ottla's own in the wrong call. Ignoring one changes when jobs run. */
+/**
+ * BullMQ's worker options, and Ottla's own in the wrong call. The latter only warn, because one object
+ * may be passed to both calls.
+ */
 const WORKER_OPTIONS: readonly ForeignOption[] = [
   {
-    names: ["limiter", "rateLimit"],
+    names: ["limiter"],
     advice: "set rateLimit: { max, durationMs } in QueueConsumer.run(); it applies to each worker",
     isUnsafe: without("rateLimit"),
   },
   {
-    names: [
-      "backoff",
-      "backoffMs",
-      "maxBackoffMs",
-      "backoffStrategy",
-      "retryDelay",
-      "retryDelayMs",
-      "defaultJobOptions",
-    ],
+    names: ["backoff", "backoffMs", "backoffStrategy"],
     advice: "set retry: { attempts, backoffMs } or retry: { backoff } in QueueConsumer.run()",
-    isUnsafe: always,
+    isUnsafe: without("retry"),
   },
   {
     names: ["settings"],
     advice: "for a backoffStrategy, set retry: { backoff } in QueueConsumer.run()",
-    isUnsafe: (value: unknown) => Object.hasOwn(value as object, "backoffStrategy"),
+    isUnsafe: without("retry", (value) => Object.hasOwn(value as object, "backoffStrategy")),
   },
   {
-    names: ["concurrency"],
-    advice: "set concurrency in QueueConsumer.run()",
-    isUnsafe: (value: unknown) => value !== 1,
-  },
-  {
-    names: ["lockDuration", "lockDurationMs"],
+    names: ["lockDuration"],
     advice: "set lockDurationMs in new QueueConsumer()",
-    isUnsafe: without("lockDurationMs"),
+    // A job that blocks the event loop would run twice under the shorter default.
+    isUnsafe: without("lockDurationMs", (value) => Number(value) > 30_000),
   },
-  {
-    names: ["maxProcessingMs", "skipLockRenewal"],
-    advice: "set maxProcessingMs in new QueueConsumer() to limit how long a job runs",
-    isUnsafe: without("maxProcessingMs", isOn),
-  },
+  { names: ["concurrency", "rateLimit", "retryDelayMs"], advice: "set it in QueueConsumer.run()" },
+  { names: ["lockDurationMs", "maxProcessingMs"], advice: "set it in new QueueConsumer()" },
   {
     names: ["timeout", "timeoutMs"],
     advice:
       "set maxProcessingMs for jobs, or requestTimeoutMs for requests, in new QueueConsumer()",
-    isUnsafe: (_: unknown, { eachMessage }: Options) => eachMessage !== undefined,
   },
   {
     names: ["maxStalledCount", "maxStartedAttempts", "skipStalledCheck"],
     advice: "a job whose worker dies spends one of retry.attempts, and runs again",
-    isUnsafe: isOn,
   },
-  {
-    names: ["orderBy"],
-    advice: 'a queue has no order; use orderBy: "key" in Consumer.run()',
-    isUnsafe: always,
-  },
-  {
-    names: ["removeOnFail"],
-    advice: "failed jobs are kept only with deadLetterTopic in new QueueConsumer()",
-    isUnsafe: (value: unknown, { deadLetter, deadLetterTopic }: Options) =>
-      value !== true && !deadLetter && !deadLetterTopic,
-  },
+  { names: ["orderBy"], advice: 'a queue has no order; use orderBy: "key" in Consumer.run()' },
+  { names: ["removeOnFail"], advice: "failed jobs are kept only with a deadLetterTopic" },
   { names: ["removeOnComplete"], advice: "the topic's retention.ms removes finished jobs" },
 ].map((option) => ({ scope: "queue", ...option }));
 

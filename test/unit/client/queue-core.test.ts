@@ -276,10 +276,9 @@ describe("with brokers that serve workers", () => {
 
 it.each([
   [{ limiter: { max: 1, duration: 1_000 } }, /set rateLimit/],
-  [{ concurrency: 8 }, /set concurrency in QueueConsumer.run/],
   [{ lockDuration: 60_000 }, /set lockDurationMs/],
   [{ settings: { backoffStrategy: () => 1 } }, /set retry/],
-  [{ maxStalledCount: 0 }, /spends one of retry.attempts/],
+  [{ backoff: { type: "fixed", delay: 60_000 } }, /set retry/],
   [{ groupId: undefined }, /groupId is undefined; expected the share group's id/],
   [{ topics: "emails" }, /topics is "emails"; expected an array/],
   [{ prefetch: -1 }, /prefetch is -1; expected an integer of 0 to 10000/],

@@ -1,6 +1,6 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
 import { expect, test } from "vitest";
-import { Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import { Admin, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const topic = "jobs";
@@ -96,5 +96,19 @@ test("a pause shows in the status while it lasts", async () => {
     expect(queue.status()).toMatchObject({ paused: true, warnings: ["queue jobs is paused"] });
     await queues.resume(topic);
     await sim.until(() => !queue.status().paused);
+  });
+});
+
+test("the broker's diagnosis reaches the status and the events, and ends with its cause", async () => {
+  await simulate(small, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    await admin.createTopics([{ name: "dead", configs: { "cleanup.policy": "compact" } }]);
+    const { queue, stalls } = await workerOf(sim, 1, { deadLetterTopic: "dead" });
+    void queue.run({ eachMessage: () => undefined });
+    await sim.until(() => stalls.length > 0);
+    expect(queue.status().warnings.join()).toContain("cleanup.policy");
+    await admin.deleteTopics(["dead"]);
+    await admin.createTopics([{ name: "dead" }], { ifNotExists: true });
+    await sim.until(() => queue.status().warnings.length === 0);
   });
 });

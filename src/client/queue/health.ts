@@ -24,8 +24,9 @@ export interface QueueStatus extends ClientStatus {
 }
 
 interface Finding {
-  /** It stays the same for as long as its cause lasts. */
   readonly text: string;
+  /** Identifies the cause, if the text can change while it lasts. */
+  readonly key?: string;
   readonly isProblem: boolean;
   readonly record?: HeldRecord;
 }
@@ -36,6 +37,16 @@ type Driver = Pick<
 >;
 
 const CHECK_MS = 1_000;
+/** Reasons of the coordinator that the worker knows sooner by itself. */
+const KNOWN_HERE = new Set(["paused", "topic-missing", "no-workers"]);
+/** Reasons that make a worker unhealthy. The others can come from load, long jobs or other workers. */
+const FAULTS = new Set([
+  "dead-letters-refused",
+  "log-unreadable",
+  "state-not-stored",
+  "too-many-delayed",
+  "under-min-isr",
+]);
 
 export class QueueHealth {
   /** The records whose handlers have not returned. */
@@ -106,6 +117,11 @@ export class QueueHealth {
     if (!stopping.aborted && failure !== undefined && failure.sinceMs < sinceMs) {
       findings.push({ text: `heartbeats fail: ${failure.error.message}`, isProblem: true });
     }
+    for (const { message, reason, remedy, topic } of stopping.aborted ? [] : membership.problems) {
+      if (KNOWN_HERE.has(reason)) continue;
+      const key = `${reason} ${topic}`;
+      findings.push({ key, text: `${message} ${remedy}`, isProblem: FAULTS.has(reason) });
+    }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
@@ -128,9 +144,9 @@ export class QueueHealth {
   /** Reports a finding at its second check, because one check may fall into an ordinary election. */
   #report(): void {
     const seen = new Map<string, number>();
-    for (const { record, text } of this.#findings(this.#jobs())) {
-      const count = (this.#seen.get(text) ?? 0) + 1;
-      seen.set(text, count);
+    for (const { record, text, key = text } of this.#findings(this.#jobs())) {
+      const count = (this.#seen.get(key) ?? 0) + 1;
+      seen.set(key, count);
       if (count !== 2) continue;
       const where = record && {
         topic: record.place.topic,

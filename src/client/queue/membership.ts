@@ -23,6 +23,8 @@ export class Membership {
   readonly memberId: string;
   /** Since when heartbeats have failed. */
   failure: { readonly error: OttlaError; readonly sinceMs: number } | undefined;
+  /** The coordinator's diagnosis of the whole queue, from the last heartbeat. */
+  problems: ShareGroupHeartbeatResponse["problems"] = [];
   readonly #cluster: ClusterClient;
   readonly #options: ResolvedQueueOptions;
   readonly #link: CoordinatorLink;
@@ -56,6 +58,7 @@ export class Membership {
         const response = await this.#heartbeat(this.#epoch, { timeoutMs, signal });
         this.#epoch = response.memberEpoch;
         this.failure = undefined;
+        this.problems = response.problems;
         const { assignment, heartbeatIntervalMs } = response;
         const maxMs = Math.min(heartbeatIntervalMs, LONGEST_INTERVAL_MS);
         const topics = assignment?.topics ?? [];

@@ -111,6 +111,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
       "lastEpoch",
       "sizeBytes",
     ],
+    optional: ["markers"],
   },
   "remote-tokens": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["tokens"] },
   backups: {

@@ -10,6 +10,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../model/ids.ts";
+import type { Marker } from "../record/markers.ts";
 import { byCodeUnits } from "../security/order.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 
@@ -32,6 +33,8 @@ export interface RemoteLog {
   readonly lastEpoch: LeaderEpoch;
   /** The size of the batches in all listed objects. */
   readonly sizeBytes: number;
+  /** From level 11: the markers above `endOffset` of transactions below it, in case the log loses them. */
+  readonly markers?: readonly Marker[] | undefined;
 }
 
 export const NO_REMOTE_LOG: Omit<RemoteLog, "revision"> = {

@@ -2,6 +2,7 @@
 
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
+import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { Marker } from "../record/markers.ts";
 import { type EpochStart, LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ProducerState } from "../replica/producer-states.ts";
@@ -51,7 +52,10 @@ export function withoutOpenTransactions(producers: readonly ProducerState[]): Pr
 }
 
 /** The markers that a log loses if it restarts at the object's end. A restore needs them. */
-export function lostMarkers({ aborted, producers }: Footer): Marker[] {
+export function lostMarkers({
+  aborted,
+  producers,
+}: Pick<Footer, "aborted" | "producers">): Marker[] {
   return producers.flatMap(({ producerId, epoch, transactionStart: start, lastMarker }) => {
     if (start === undefined) return [];
     const committed = !aborted.some(
@@ -64,6 +68,14 @@ export function lostMarkers({ aborted, producers }: Footer): Marker[] {
       coordinatorEpoch: lastMarker?.coordinatorEpoch ?? 0,
     };
   });
+}
+
+/** The field of a commit that keeps these markers, if the cluster's level allows it. */
+export function markersToCommit(
+  markers: readonly Marker[],
+  metadataVersion: number,
+): Pick<RemoteLog, "markers"> {
+  return markers.length > 0 && metadataVersion >= JOBS_METADATA_VERSION ? { markers } : {};
 }
 
 /** Only the open transactions, without the epochs and sequences that would fence another producer. */

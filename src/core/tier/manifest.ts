@@ -2,8 +2,9 @@
  * A manifest lists the objects of one partition in offset order, without gaps. It never changes: each
  * upload writes a new one. Older entries move into pages, so that a manifest stays small.
  */
-import type { Offset } from "../model/ids.ts";
+import type { LeaderEpoch, Offset } from "../model/ids.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
+import { originOf } from "./keys.ts";
 
 export const PAGE_ENTRIES_COUNT = 1000;
 
@@ -29,8 +30,15 @@ export interface ObjectEntry extends Span {
   readonly recordsCount?: number | undefined;
   /** The records below this offset were removed from the first batch. */
   readonly trimmedOffset?: Offset | undefined;
+  /** Of a trimmed object: the epoch in the name of the original. */
+  readonly uploadEpoch?: LeaderEpoch | undefined;
   /** The cluster may hand out the producer ids and epochs in its footer again, so they are ignored. */
   readonly hasForeignProducers?: boolean;
+}
+
+/** The epoch of the leader that read the object's records from its log. */
+export function uploadEpochOf({ name, uploadEpoch }: ObjectEntry): LeaderEpoch | undefined {
+  return uploadEpoch ?? originOf(name)?.leaderEpoch;
 }
 
 export interface Page {

@@ -60,6 +60,13 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
 /** The fields around a request's body. */
 export const REQUEST_ENVELOPE = object({ id: integer(0), timeoutMs: integer(0, 2 ** 31 - 1) });
 
+const MARKER = object({
+  producerId: integer(0),
+  producerEpoch: epoch,
+  committed: boolean,
+  coordinatorEpoch: integer(-(2 ** 31)),
+});
+
 const REMOTE_LOG = {
   revision: integer(1),
   manifest: nullable(string(128)),
@@ -68,6 +75,7 @@ const REMOTE_LOG = {
   endOffset: integer(0),
   lastEpoch: epoch,
   sizeBytes: integer(0),
+  markers: optional(list(MARKER, 1_000_000)),
 };
 
 /** Absent optional fields stay absent, so that each shape returns exactly the request's type. */

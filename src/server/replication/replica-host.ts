@@ -482,10 +482,13 @@ export class ReplicaHost {
   }
 
   #writeLostMarkers(leader: LeaderReplica): void {
-    if (this.#restartedAt?.offset !== leader.log.logEndOffset) return;
+    const { endOffset: offset, markers } = this.#tier.committed() ?? {};
+    // Below level 11, only the footer has them.
+    const lost = markers === undefined ? this.#restartedAt : { offset, markers };
+    if (lost?.offset !== leader.log.logEndOffset) return;
     const { clock, codecs, logger } = this.#ports;
     try {
-      for (const marker of this.#restartedAt.markers) {
+      for (const marker of lost.markers) {
         leader.append(buildMarker(marker, Math.floor(clock.wallMs()), codecs.crc32c));
       }
     } catch (thrown) {

@@ -8,6 +8,7 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
+import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName, timeOfToken } from "../../../core/tier/keys.ts";
 import {
   isSameBatch,
@@ -22,6 +23,7 @@ import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { keepObjects, keptFromOf, keptNotes, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
+import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
 import { type FolderObject, listPartition } from "./partition-folder.ts";
 import { findStoredLog, readListed, type Search, storedBatchAt } from "./stored-log.ts";
@@ -225,6 +227,8 @@ async function save(
     endOffset,
   );
   const sizeBytes = draft.dataBytes;
+  const last = objects.at(-1);
+  const footer = last && (await unlessDamaged(bucket.readFooter(name, last)));
   return {
     manifest,
     tiered: true,
@@ -232,5 +236,6 @@ async function save(
     endOffset,
     lastEpoch: lastEpochOf(next),
     sizeBytes,
+    ...markersToCommit(footer ? lostMarkers(footer) : [], watch.image().metadataVersion),
   };
 }

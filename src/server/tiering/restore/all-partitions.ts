@@ -113,6 +113,7 @@ export async function copyTopics(
         topic,
         backup,
         leaderEpoch: topic.sourceEpochs[partition],
+        mayLackMarkers: topic.mayLackMarkers,
         pieces: options.pieces.get(backup),
         earlierGaps: (topic.gaps ?? [])
           .filter((gap) => gap.partition === partition)

@@ -1,11 +1,10 @@
 /** Reads the pieces of one partition's backup, in order and checked. */
 
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
+import type { TopicPartition } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import { inReads } from "../../../core/tier/log-object.ts";
 import type { Bucket } from "../bucket.ts";
-import { unlessDamaged } from "../unless-damaged.ts";
 import type { Chunk, Piece } from "./core/pieces.ts";
 import { type Read, readAhead } from "./read-ahead.ts";
 import { SMALL_OBJECT_BYTES, StoredObject } from "./stored-object.ts";
@@ -58,17 +57,4 @@ async function readsOf(bucket: Bucket, at: TopicPartition, piece: Piece): Promis
     sizeBytes: some.reduce((sum, { sizeBytes }) => sum + sizeBytes, footerBytes),
     start: () => stored.blocks(some).then(wanted),
   }));
-}
-
-/** Where a read must begin to see the start of every transaction that is open at `offset`. */
-export async function transactionsStart(
-  bucket: Bucket,
-  at: TopicPartition,
-  pieces: readonly Piece[],
-  offset: Offset,
-): Promise<Offset> {
-  const { object, to = 0 } = pieces.findLast((piece) => piece.to <= offset) ?? {};
-  const footer = object && (await unlessDamaged(bucket.readFooter(at, object)));
-  const producers = footer?.producers ?? [];
-  return producers.reduce((first, one) => Math.min(first, one.transactionStart ?? first), to);
 }

@@ -3,7 +3,7 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 import { damagedObject, missingObject } from "../../../core/tier/document.ts";
 import { compareOrigins, originOf, partitionFolder } from "../../../core/tier/keys.ts";
-import type { ObjectEntry } from "../../../core/tier/manifest.ts";
+import { type ObjectEntry, uploadEpochOf } from "../../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Bucket } from "../bucket.ts";
 import { orDamage } from "../unless-damaged.ts";
@@ -49,7 +49,7 @@ export async function namedPieces(bucket: Bucket, backup: PartitionBackup): Prom
     // An object that a recovery took over may have been the tail of a point.
     ...cover(listed, objects, damage).map((piece) => ({
       isDecided: piece.object?.hasForeignProducers !== true,
-      uploadEpoch: piece.object && originOf(piece.object.name)?.leaderEpoch,
+      uploadEpoch: piece.object && uploadEpochOf(piece.object),
       ...piece,
     })),
     ...cover({ from: tailOffset, to: endOffset }, tail, damage),

@@ -20,7 +20,7 @@ import { BatchBuilder, visitRecords } from "../../../core/record/records.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
-import { readPieces, transactionsStart } from "./backup-reader.ts";
+import { readPieces } from "./backup-reader.ts";
 import { emptyBatches, moveRegistryMark, NO_PRODUCER, retireProducer } from "./core/batches.ts";
 import { GroupPositions, type RestoredTopic } from "./core/group-positions.ts";
 import { type Gap, LogMender } from "./core/log-mender.ts";
@@ -48,6 +48,7 @@ export interface PartitionCopy {
   readonly backup: PartitionBackup;
   /** The partition's leader epoch in the point. */
   readonly leaderEpoch: LeaderEpoch | undefined;
+  readonly mayLackMarkers: boolean;
   /** Set if they differ from those that the manifest names. */
   readonly pieces: readonly Piece[] | undefined;
   /** The gaps that the target has noted. */
@@ -76,7 +77,8 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   do {
     log = { isAppended: true, endOffset: log.endOffset };
     const from = log.endOffset;
-    const first = isOffsets ? 0 : await firstNeeded(context, backup, from);
+    // What goes into a gap, or stands for a lost marker, depends on the transactions before it.
+    const first = context.allowsMissing || copy.mayLackMarkers ? 0 : from;
     if (!isOffsets) source = readLog(context, { ...copy, earlierGaps: [...earlierGaps] }, first);
     // Positions are written again from their beginning, because the last value of a key counts.
     const batches = positions
@@ -98,16 +100,6 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   } while (!log.isAppended);
   onProgress(1);
   return source.losses;
-}
-
-/** What goes into a gap, or stands for a lost marker, depends on the transactions before it. */
-async function firstNeeded(
-  { allowsMissing, bucket }: CopyContext,
-  backup: PartitionBackup,
-  from: Offset,
-): Promise<Offset> {
-  if (allowsMissing || from <= backup.startOffset) return 0;
-  return await transactionsStart(bucket, backup, await namedPieces(bucket, backup), from);
 }
 
 /** The target may have transactions open that only the lost batches would show. */

@@ -14,7 +14,7 @@ import {
   inReads,
   LogObjectBuilder,
 } from "../../../core/tier/log-object.ts";
-import type { ObjectEntry } from "../../../core/tier/manifest.ts";
+import { type ObjectEntry, uploadEpochOf } from "../../../core/tier/manifest.ts";
 import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
@@ -50,8 +50,10 @@ export async function trimObject(
     { ...footer, blocks: blocks.slice(middle) },
   ];
   const entries: ObjectEntry[] = [];
-  for (const part of parts.slice(middle > 0 ? 0 : 1))
-    entries.push(await copyBlocks(shared, at, object, { ...options, part }));
+  for (const part of parts.slice(middle > 0 ? 0 : 1)) {
+    const entry = await copyBlocks(shared, at, object, { ...options, part });
+    entries.push({ ...entry, uploadEpoch: uploadEpochOf(object) });
+  }
   return entries.with(0, { ...entries[0]!, trimmedOffset: start });
 }
 

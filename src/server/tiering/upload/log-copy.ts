@@ -4,9 +4,11 @@ import type { Offset } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { type Batch, isCompacted, lastOffset } from "../../../core/record/batch.ts";
 import { restOfBatch } from "../../../core/record/dense-batches.ts";
+import type { Marker } from "../../../core/record/markers.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { type ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedTransaction } from "../../../core/replica/transaction-index.ts";
+import { lostMarkers } from "../../../core/tier/joining.ts";
 import { LogObjectBuilder } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -65,6 +67,8 @@ interface OpenObject {
 }
 
 export class LogCopy {
+  /** Those of the transactions that are open at the end of the last object. */
+  markers: readonly Marker[] = [];
   readonly #shared: CopyResources;
   readonly #options: LogCopyOptions;
   readonly #producers = new ProducerStates();
@@ -177,10 +181,12 @@ export class LogCopy {
       yield builder.take();
       await this.#read(object);
     }
-    const { parts, entry } = builder.finish(name, {
+    const state = {
       aborted: [...aborted.values()].sort((a, b) => a.markerOffset - b.markerOffset),
       producers: this.#liveProducers(),
-    });
+    };
+    const { parts, entry } = builder.finish(name, state);
+    this.markers = lostMarkers(state);
     object.entry = entry;
     onRead();
     yield parts;

@@ -2,9 +2,11 @@
 import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import type { Marker } from "../../../core/record/markers.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import { runningBackupOf } from "../../../core/tier/backup-cut.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
+import { markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName, type PartitionObjectKind } from "../../../core/tier/keys.ts";
 import { EMPTY_MANIFEST, type Manifest, type ObjectEntry } from "../../../core/tier/manifest.ts";
 import { RetentionHold } from "../../../core/tier/retention-hold.ts";
@@ -123,7 +125,7 @@ export class RoundWriter {
       const draft = await this.#draftOf(kept, repaired);
       const producers = uploads ? await this.#producersAfter(round, draft) : undefined;
       const droppedEnd = await draft.dropWhile((one, bytes) => this.isDropped(round, one, bytes));
-      if (uploads) await this.#append(round, draft, producers);
+      const markers = uploads ? await this.#append(round, draft, producers) : kept?.markers;
       const { ports, watch } = this.#shared;
       draft.tieredTopic = tieredTopicOf(
         watch.image(),
@@ -142,6 +144,7 @@ export class RoundWriter {
         endOffset: uploads ? draft.last!.endOffset : remote!.endOffset,
         lastEpoch: uploads ? draft.lastEpoch : remote!.lastEpoch,
         sizeBytes: draft.dataBytes,
+        ...markersToCommit(markers ?? [], watch.image().metadataVersion),
       };
     });
     await this.#commits.commit(origin, next);
@@ -152,7 +155,7 @@ export class RoundWriter {
     round: Round,
     draft: ManifestDraft,
     producers: readonly ProducerState[] | undefined,
-  ): Promise<void> {
+  ): Promise<readonly Marker[]> {
     const { kept, from, upTo, origin } = round;
     const leader = this.#leader;
     if (kept === undefined) await this.#guard.beginCopy();
@@ -178,8 +181,10 @@ export class RoundWriter {
     const wantsNext = (offset: Offset, count: number): boolean =>
       count === 0 || (count < ROUND_OBJECTS_COUNT && this.wantsObject(round, offset));
     draft.append(await copy.run(upTo, wantsNext));
-    if (!wasCompacted) return;
-    draft.cleanedOffset = Math.max(draft.cleanedOffset ?? 0, this.#guard.cleanedOffset);
+    if (wasCompacted) {
+      draft.cleanedOffset = Math.max(draft.cleanedOffset ?? 0, this.#guard.cleanedOffset);
+    }
+    return copy.markers;
   }
 
   #checkContinued({ from, kept }: Round): void {

@@ -270,7 +270,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
   ),
   disaster(
     "marker-lost-while-the-store-is-down",
-    "a replica with an older log is elected and cannot write the lost commit marker: a restore still shows the transaction",
+    "a replica with an older log is elected while the store is down: it writes the lost commit marker from the metadata",
     1,
     async (it) => {
       await it.configure(TOPIC, {
@@ -284,7 +284,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       it.bucket.faults = { failPercent: 100 };
       await it.start(1);
       await it.write(TOPIC, 1);
-      it.expect("a record has the marker's offset", it.ledger.get(TOPIC)!.has(7), true);
+      it.expect("the marker has offset 7 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 8);
       it.bucket.heal();
       await it.expectRestorable(TOPIC);
     },

@@ -5,7 +5,12 @@ import { recordsToImage } from "../../../../core/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../../core/metadata/image.ts";
 import { configResource } from "../../../../core/metadata/image-configs.ts";
 import { decodeRecords } from "../../../../core/metadata/record-codec.ts";
-import { isDormant, REMOTE_STORAGE_ENABLE } from "../../../../core/metadata/remote-settings.ts";
+import { recoveriesOf } from "../../../../core/metadata/recoveries.ts";
+import {
+  asksForTiering,
+  isDormant,
+  REMOTE_STORAGE_ENABLE,
+} from "../../../../core/metadata/remote-settings.ts";
 import type {
   RestoredConfig,
   RestoredSettings,
@@ -40,6 +45,8 @@ export interface Point {
 
 export interface PlannedTopic extends RestoreTopic {
   readonly sourceId: TopicId;
+  /** Whether its logs may have restarted at their tiered ends. */
+  readonly mayLackMarkers: boolean;
   /** By partition. */
   readonly sourceEpochs: readonly LeaderEpoch[];
   readonly backups: readonly (PartitionBackup | undefined)[];
@@ -72,6 +79,9 @@ export function planTopic({ image, backups }: Point, topic: TopicImage): Planned
       highest(topic.partitions.map(({ leaderEpoch }) => leaderEpoch)) + LEADER_EPOCH_STEP,
     configs: Object.fromEntries([...(overrides ?? [])].filter(isKept)),
     sourceId: topic.id,
+    mayLackMarkers:
+      asksForTiering(overrides) &&
+      (recoveriesOf(image).length > 0 || image.uncleanElectionsCount > 0),
     sourceEpochs: topic.partitions.map(({ leaderEpoch }) => leaderEpoch),
     backups: own,
     sizeBytes: own.reduce((sum, backup) => sum + (backup?.sizeBytes ?? 0), 0),

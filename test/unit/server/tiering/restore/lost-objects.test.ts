@@ -18,10 +18,7 @@ import { ProducerStates } from "../../../../../src/core/replica/producer-states.
 import { objectName } from "../../../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../../../src/core/tier/log-object.ts";
 import { type ObjectEntry, spanOfPage } from "../../../../../src/core/tier/manifest.ts";
-import {
-  readPieces,
-  transactionsStart,
-} from "../../../../../src/server/tiering/restore/backup-reader.ts";
+import { readPieces } from "../../../../../src/server/tiering/restore/backup-reader.ts";
 import { knownGaps } from "../../../../../src/server/tiering/restore/check-partition.ts";
 import { LogMender } from "../../../../../src/server/tiering/restore/core/log-mender.ts";
 import { checkLayout } from "../../../../../src/server/tiering/restore/layout.ts";
@@ -261,7 +258,7 @@ describe("a commit marker that was lost at the tiered end", () => {
   const end = (committed: boolean) =>
     buildMarker({ producerId: 7, producerEpoch: 0, committed, coordinatorEpoch: 0 }, 1, crc32c);
 
-  async function restored(tail: Batch[], leaderEpoch: number, resumedAt = 0) {
+  async function restored(tail: Batch[], leaderEpoch: number) {
     const head = [data(), data(), data(), data(7)];
     const { backup, bucket } = await stored(
       [...head, data(), data(), data(), data()].map((batch, baseOffset) =>
@@ -269,10 +266,8 @@ describe("a commit marker that was lost at the tiered end", () => {
       ),
     );
     const { pieces } = await checkLayout(bucket, backup, false);
-    const from = await transactionsStart(bucket, backup, pieces, resumedAt);
-    const rest = await checkLayout(bucket, { ...backup, startOffset: from }, false);
-    const mender = new LogMender({ from, to: 8 + tail.length, crc32c, leaderEpoch });
-    for await (const chunk of readPieces(bucket, backup, rest.pieces)) mender.add(chunk);
+    const mender = new LogMender({ from: 0, to: 8 + tail.length, crc32c, leaderEpoch });
+    for await (const chunk of readPieces(bucket, backup, pieces)) mender.add(chunk);
     mender.add({
       batches: tail.map((batch, at) => placeBatch(batch, { baseOffset: 8 + at, leaderEpoch })),
     });
@@ -282,8 +277,8 @@ describe("a commit marker that was lost at the tiered end", () => {
     return { added, listed: mender.hidden.map((range) => range.from) };
   }
 
-  test.each([0, 5, 8])("is appended by a restore that resumes at %i", async (offset) => {
-    expect(await restored([data()], 2, offset)).toEqual({ added: [[9, true]], listed: [] });
+  test("is appended", async () => {
+    expect(await restored([data()], 2)).toEqual({ added: [[9, true]], listed: [] });
   });
 
   test("is not invented for a transaction that may have committed after the cut", async () => {

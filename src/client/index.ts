@@ -184,7 +184,7 @@ export {
   type RecordInput,
   type SendOptions,
 } from "./producer/producer.ts";
-export type { ScheduleFields } from "./producer/records.ts";
+export type { Deduplication, ScheduleFields } from "./producer/records.ts";
 export type { RecordMetadata } from "./producer/send-jobs.ts";
 export type {
   Transaction,

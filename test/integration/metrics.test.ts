@@ -16,6 +16,8 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_delivered_total: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_dropped_total: "only with scheduled records; see schedules.test.ts",
+  ottla_deduplication_ids: "only with deduplication; see grpc-records.test.ts",
+  ottla_deduplication_duplicates_total: "only with deduplication; see grpc-records.test.ts",
   ottla_tls_certificate_expiry_timestamp_seconds: "only with TLS; see tls.test.ts",
   ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failing: "only with TLS; see tls.test.ts",

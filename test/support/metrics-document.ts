@@ -40,7 +40,7 @@ const SECTIONS: readonly Section[] = [
     title: "Scheduled records",
     intro:
       "A broker counts the partitions of `__scheduled` that it leads. Sum over brokers, but take the maximum of the overdue time.",
-    holds: begins("ottla_scheduled_"),
+    holds: begins("ottla_scheduled_", "ottla_deduplication_"),
   },
   {
     title: "Transactions",

@@ -123,7 +123,7 @@ it("error codes and settings named in the docs exist", () => {
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
     ([, key]) =>
       !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) &&
-      !/^(?:ottla\.(?:dlq|scheduled?)|(?:de)?serializers|codecs)\./.test(key),
+      !/^(?:ottla\.(?:dlq|scheduled?|deduplicated)|(?:de)?serializers|codecs)\./.test(key),
   );
   expect(settings.length).toBeGreaterThan(100);
   const notBrokerSettings = new Set([

@@ -24,6 +24,12 @@ import { type TimingOptions, timingOf, withTiming } from "../schedule/timing.ts"
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { EncodingOptions } from "../schema/record-codec.ts";
 import {
+  checkDeduplication,
+  type DeduplicationOptions,
+  deduplicationOf,
+  withDeduplication,
+} from "./produce-deduplication.ts";
+import {
   checkFiles,
   type InputOptions,
   type InputRecord,
@@ -43,6 +49,7 @@ interface Options
     OutputOptions,
     InputOptions,
     EncodingOptions,
+    DeduplicationOptions,
     TimingOptions {
   readonly acks: "0" | "1" | "all";
   readonly compression: Compression;
@@ -70,7 +77,7 @@ const FAILURES_SHOWN = 100;
 
 export function registerProduce(program: Command): void {
   withCluster(
-    withTiming(withRegistry(program.command("produce")))
+    withDeduplication(withTiming(withRegistry(program.command("produce"))))
       .description("write each line of standard input, or of files, as a record")
       .argument("<topic>")
       .argument("[files...]", "files to read in order; - is standard input (the default)")
@@ -158,6 +165,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   const options = command.opts<Options>();
   // Check the options and every file first, so that a typing error writes nothing.
   const plain = recordReader(options);
+  checkDeduplication(options);
   await checkFiles(files);
   const reader = await withSchemas(plain, options, command);
   const { Producer } = await import("../../client/index.ts");
@@ -211,6 +219,9 @@ class ProduceRun {
   readonly #timing: ReturnType<typeof timingOf>;
   readonly #began = performance.now();
   #acknowledged = 0;
+  #duplicates = 0;
+  /** Invalid records count too, so that correcting one changes no other record's deduplication id. */
+  #position = 0;
   #failed = 0;
   #pending = 0;
   #sent = 0;
@@ -302,10 +313,17 @@ class ProduceRun {
     }
     this.#progress?.end();
     const seconds = Math.round(performance.now() - this.#began) / 1000;
-    const summary = { acknowledged: this.#acknowledged, failed: this.#failed, seconds };
+    const duplicates =
+      this.#options.deduplicationId === undefined ? {} : { duplicates: this.#duplicates };
+    const summary = {
+      acknowledged: this.#acknowledged,
+      ...duplicates,
+      failed: this.#failed,
+      seconds,
+    };
+    const columns = Object.keys(summary).map((name) => name.toUpperCase());
     if (this.#options.output === "json") await writeJson(summary);
-    else
-      await writeLine(formatTable(["ACKNOWLEDGED", "FAILED", "SECONDS"], [Object.values(summary)]));
+    else await writeLine(formatTable(columns, [Object.values(summary)]));
     if (this.#skipped > 0) {
       note(
         `skipped ${count(this.#skipped, "blank line")}; --keep-blank-lines writes them as empty records`,
@@ -324,6 +342,7 @@ class ProduceRun {
     } else if (parsed.type === "invalid")
       this.#fails(`${this.#place(file, line)}: ${parsed.reason}`);
     else if (parsed.couldBeRecord) this.#skipped++;
+    if (parsed.type === "record" || parsed.type === "invalid") this.#position++;
   }
 
   #noticeSource(topic: string | undefined, file: string, line: number): void {
@@ -343,8 +362,10 @@ class ProduceRun {
     }
     this.#sent++;
     this.#pending++;
-    this.#producer.send({ topic: this.#topic, ...record, ...this.#timing }).then(
-      () => {
+    const deduplication = deduplicationOf(this.#options, this.#position);
+    this.#producer.send({ topic: this.#topic, ...record, ...this.#timing, ...deduplication }).then(
+      ({ duplicate }) => {
+        if (duplicate === true) this.#duplicates++;
         this.#pending--;
         this.#acknowledged++;
       },

@@ -15,6 +15,7 @@ import { closedError } from "../errors.ts";
 import type { ClientEvents, Listener } from "../observability/events.ts";
 import type { ClientStatus, StatusOptions } from "../observability/status.ts";
 import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
+import { checkJobOptions } from "../producer/job-options.ts";
 import { Producer } from "../producer/producer.ts";
 import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
@@ -763,6 +764,7 @@ export class Admin implements AsyncDisposable {
   /** Schedules a record, or replaces the topic's pending one with that id. */
   async createSchedule(schedule: schedules.NewSchedule, options: CallOptions = {}): Promise<void> {
     schedules.scheduleName(schedule, "schedule");
+    checkJobOptions(Object(options), { call: "createSchedule()", known: {} });
     await this.#run(parse.callOptions(options), ({ signal, timeoutMs }) => {
       this.#producer ??= new Producer({ ...this.#options, maxRequestSize: LIMITS.batchBytes });
       const sent = this.#producer.send(schedule, { signal });

@@ -16,6 +16,7 @@ import {
 import type { AsyncSerializer, Bytes, Serializer } from "../serializers.ts";
 import type { Partitioner } from "./core/partitioner.ts";
 import type { ProducerCoreOptions } from "./core/producer-core.ts";
+import { checkJobOptions } from "./job-options.ts";
 
 /** Options with synchronous serializers, which the application can also call itself. */
 export type ProducerOptions<Key = Bytes, Value = Bytes> = {
@@ -144,6 +145,12 @@ const PRODUCER_RULES: OptionRules<ProducerSettings<unknown, unknown>> = {
 
 /** Checks the keys and the types, before anything reads the options. Throws INVALID_ARGUMENT. */
 export function checkProducerOptions<Key, Value>(options: AsyncProducerOptions<Key, Value>): void {
+  // A producer's other unknown options, such as `retryDelay`, are about its requests.
+  const { deduplication, defaultJobOptions, delay, delayMs } = Object(options) as Record<
+    string,
+    unknown
+  >;
+  checkJobOptions({ deduplication, defaultJobOptions, delay, delayMs }, PRODUCER_RULES);
   checkOptions(options, PRODUCER_RULES);
   checkClientOptions(options);
   checkOptional("enableIdempotence", options.enableIdempotence, "boolean");

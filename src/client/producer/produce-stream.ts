@@ -124,8 +124,8 @@ export class BatchStream<Attachment> {
 
 function outcomeOf(result: ProducePartitionResultMessage): ProduceOutcome {
   const { baseOffset, logAppendTimeMs } = result;
-  const { error } = result;
-  if (error === null) return { error: undefined, baseOffset, logAppendTimeMs };
+  const { duplicates, error } = result;
+  if (error === null) return { error: undefined, baseOffset, logAppendTimeMs, duplicates };
   const code = isErrorCode(error.code) ? error.code : "UNKNOWN_SERVER_ERROR";
   return { error: { code, message: error.message }, baseOffset: -1, logAppendTimeMs: -1 };
 }

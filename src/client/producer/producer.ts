@@ -18,7 +18,9 @@ import type { ProducerStatus, StatusOptions } from "../observability/status.ts";
 import type { Bytes } from "../serializers.ts";
 import { checkTopicName } from "../topic-name.ts";
 import type { TopicQueues } from "./core/producer-core.ts";
+import { DeduplicatedSends } from "./deduplication.ts";
 import { noPartition, ProducerDriver } from "./driver.ts";
+import { checkJobOptions } from "./job-options.ts";
 import {
   type AsyncProducerOptions,
   checkProducerOptions,
@@ -30,6 +32,7 @@ import {
   applicationError,
   checkRecord,
   isCount,
+  isDeduplicated,
   type PreparedRecord,
   type ProducerRecord,
   prepareRecord,
@@ -89,6 +92,8 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   readonly #serializing: SerializingSends;
   readonly #driver: ProducerDriver;
   readonly #transactions: Transactions<Key, Value> | undefined;
+  readonly #deduplicated: DeduplicatedSends;
+  readonly #lookups = new Map<string, Promise<void>>();
   #scheduled: ScheduledSends | undefined;
   #closed: Promise<void> | undefined;
   /** Ends the wait of `close` for pending sends. */
@@ -111,6 +116,11 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     });
     this.#driver = new ProducerDriver(this.#cluster, this.#options);
     const { transaction } = this.#options;
+    this.#deduplicated = new DeduplicatedSends({
+      isAcknowledged: this.#options.acks !== 0,
+      isTransactional: transaction !== undefined,
+      randomBytes: (count) => this.#cluster.environment.random.bytes(count),
+    });
     if (transaction === undefined) traceSends(this, this.#cluster.observer.tracing);
     else this.#transactions = this.#transactionsWith(transaction);
     this.#cluster.observer.start("producer", () => this.#driver.status());
@@ -229,8 +239,10 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       const prepared = isScheduled
         ? this.#prepareScheduled(record.topic, record)
         : prepareRecord(topic, record, this.#format);
-      if (prepared instanceof Promise || this.#serializing.has(topic)) {
-        return this.#sendLater(topic, prepared, signal);
+      // A deduplicated record that waits for its topic must not hold up those of other topics.
+      const line = isScheduled && isDeduplicated(record) ? record.topic : topic;
+      if (prepared instanceof Promise || this.#serializing.has(line)) {
+        return this.#sendLater({ topic, line }, prepared, signal);
       }
       return this.#submit(topic, prepared, signal);
     } catch (thrown) {
@@ -249,22 +261,22 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       if (typeof topic !== "string") checkTopicName(topic);
       const prepared: (PreparedRecord | Promise<PreparedRecord>)[] = [];
       let mustWait = false;
-      let scheduledCount = 0;
+      const places = new Set<number>();
       for (const record of records) {
         const isScheduled = checkRecord(record);
-        if (isScheduled) scheduledCount++;
+        if (isScheduled) places.add(prepared.length);
         const each = isScheduled
           ? this.#prepareScheduled(topic, record)
           : prepareRecord(topic, record, this.#format);
         mustWait ||= each instanceof Promise;
         prepared.push(each);
       }
-      if (scheduledCount > 0 && scheduledCount < records.length) throw mixedBatch();
-      const to = scheduledCount > 0 ? SCHEDULED_TOPIC : topic;
-      if (!mustWait && !this.#serializing.has(to))
-        return this.#submitAll(to, prepared as PreparedRecord[], signal);
-      const submit = (all: PreparedRecord[]) => this.#submitAll(to, all, signal);
-      return this.#serializing.add(to, Promise.all(prepared.map(retained)), submit, signal);
+      const submit = (all: PreparedRecord[]) => this.#submitMixed(topic, all, places, signal);
+      const onlyTimed =
+        places.size > 0 && places.size === records.length && !records.some(isDeduplicated);
+      const line = onlyTimed ? SCHEDULED_TOPIC : topic;
+      if (!mustWait && !this.#serializing.has(line)) return submit(prepared as PreparedRecord[]);
+      return this.#serializing.add(line, Promise.all(prepared.map(retained)), submit, signal);
     } catch (thrown) {
       return Promise.reject(toOttlaError(thrown));
     }
@@ -275,10 +287,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     record: RecordInput<Key, Value>,
   ): PreparedRecord | Promise<PreparedRecord> {
     const { maxBlockMs, partitioner } = this.#options;
-    const schedule = {
-      headers: scheduleHeaders(topic, record, this.#driver.wallMs()),
-      id: record.scheduleId,
-    };
+    const deduplicates = isDeduplicated(record);
+    const headers = deduplicates ? this.#deduplicated.headers(record) : [];
+    headers.push(...scheduleHeaders(topic, record, this.#driver.wallMs()));
     this.#scheduled ??= new ScheduledSends({
       cluster: this.#cluster,
       maxBlockMs,
@@ -287,7 +298,26 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
           ? (...call) => chosenPartition(partitioner, ...call)
           : undefined,
     });
-    return this.#scheduled.wrap(topic, schedule, prepareRecord(topic, record, this.#format));
+    const prepared = prepareRecord(topic, record, this.#format);
+    const ready = deduplicates ? this.#whenTopicExists(topic, prepared) : prepared;
+    return this.#scheduled.wrap(topic, { headers, deduplicates, id: record.scheduleId }, ready);
+  }
+
+  /** A missing topic is auto-created, or fails the send, as for an ordinary record. */
+  #whenTopicExists(
+    topic: string,
+    prepared: PreparedRecord | Promise<PreparedRecord>,
+  ): PreparedRecord | Promise<PreparedRecord> {
+    if ((this.#driver.core.topic(topic)?.queues.length ?? 0) > 0) return prepared;
+    let lookup = this.#lookups.get(topic);
+    if (lookup === undefined) {
+      const job = new Job({ topic, partition: NONE }, this.#deadlineMs(), () => Promise.resolve());
+      this.#driver.waitForTopic(job);
+      lookup = job.done.finally(() => this.#lookups.delete(topic));
+      this.#lookups.set(topic, lookup);
+    }
+    const kept = retained(prepared);
+    return lookup.then(() => kept);
   }
 
   #transactionsWith(options: TransactionOptions): Transactions<Key, Value> {
@@ -342,7 +372,10 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   #admit(options: SendOptions | undefined): AbortSignal | undefined {
     // `records.map(producer.send, producer)` passes an index.
     const hasOptions = typeof options === "object" && options !== null;
-    if (hasOptions) checkOptions(options, SEND_RULES);
+    if (hasOptions) {
+      checkJobOptions(options, SEND_RULES);
+      checkOptions(options, SEND_RULES);
+    }
     const signal = hasOptions ? (options.signal ?? undefined) : undefined;
     checkSignal(signal);
     this.#checkOpen(signal);
@@ -359,13 +392,14 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     return this.#driver.touch() + this.#options.maxBlockMs;
   }
 
+  /** The record waits behind the earlier sends to the topic `line`. */
   #sendLater(
-    topic: string,
+    { line, topic }: { readonly topic: string; readonly line: string },
     prepared: PreparedRecord | Promise<PreparedRecord>,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata> {
     const submit = (record: PreparedRecord) => this.#submit(topic, record, signal);
-    return this.#serializing.add(topic, Promise.resolve(retained(prepared)), submit, signal);
+    return this.#serializing.add(line, Promise.resolve(retained(prepared)), submit, signal);
   }
 
   /** Appends the record to a batch, or queues it until its topic is known and memory is free. */
@@ -393,6 +427,24 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     if (known) this.#driver.waitForMemory(job);
     else this.#driver.waitForTopic(job);
     return signal === undefined ? job.done : job.abortable(signal);
+  }
+
+  /** The records at `places` go to `__scheduled`. */
+  #submitMixed(
+    topic: string,
+    records: readonly PreparedRecord[],
+    places: ReadonlySet<number>,
+    signal: AbortSignal | undefined,
+  ): Promise<readonly RecordMetadata[]> {
+    if (places.size === 0) return this.#submitAll(topic, records, signal);
+    if (places.size === records.length) return this.#submitAll(SCHEDULED_TOPIC, records, signal);
+    const plain = records.filter((_, at) => !places.has(at));
+    const scheduled = records.filter((_, at) => places.has(at));
+    const parts = [
+      this.#submitAll(topic, plain, signal),
+      this.#submitAll(SCHEDULED_TOPIC, scheduled, signal),
+    ];
+    return Promise.allSettled(parts).then(async () => merged(places, await Promise.all(parts)));
   }
 
   #submitAll(
@@ -470,9 +522,16 @@ function chosenPartition(
   throw invalidArgument("partitioner", chosen, `a partition of 0 to ${partitionsCount - 1}`);
 }
 
-function mixedBatch(): OttlaError {
-  const message = "some of the records are scheduled and some are not; send them in two calls";
-  return new OttlaError("INVALID_ARGUMENT", message, { field: "records" });
+/** Puts the results of the scheduled records, which were at `places`, among the others. */
+function merged(
+  places: ReadonlySet<number>,
+  [plain = [], scheduled = []]: readonly (readonly RecordMetadata[])[],
+): RecordMetadata[] {
+  let taken = 0;
+  return Array.from(
+    { length: plain.length + scheduled.length },
+    (_, at) => (places.has(at) ? scheduled[taken++] : plain[at - taken]) as RecordMetadata,
+  );
 }
 
 /** Returns a record that can wait while the caller reuses its buffers. */

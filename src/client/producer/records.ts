@@ -1,12 +1,16 @@
 /** Validates and serializes the records that an application sends. */
+
 import { text, utf8 } from "../../core/base/bytes.ts";
+import { isDeduplicationHeader } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { PartitionIndex } from "../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import type { FieldValue, RecordHeader } from "../../core/record/records.ts";
 import { describeValue, invalidArgument, isObject, isPromiseLike } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import type { AsyncSerializer, Bytes, SerializerContext } from "../serializers.ts";
 import { type AppendedRecord, recordBytes } from "./core/producer-core.ts";
+import { checkJobOptions } from "./job-options.ts";
 
 /** In an object or a Map, an array of values repeats the header. */
 export type HeadersInput =
@@ -31,6 +35,13 @@ export interface ScheduleFields {
   readonly scheduleId?: string | undefined;
 }
 
+export interface Deduplication {
+  /** Up to 1,024 bytes. It applies to the whole topic. */
+  readonly id: string;
+  /** Counts from the arrival of the stored record. A duplicate does not extend it. */
+  readonly ttlMs: number;
+}
+
 /** A record without its topic. */
 export interface RecordInput<Key = Bytes, Value = Bytes> extends ScheduleFields {
   readonly key?: Key | null | undefined;
@@ -41,6 +52,11 @@ export interface RecordInput<Key = Bytes, Value = Bytes> extends ScheduleFields 
   readonly timestamp?: number | undefined;
   /** Default: the partitioner's choice. */
   readonly partition?: PartitionIndex | undefined;
+  /**
+   * Stores only the first record with this id within `ttlMs`. The send resolves with `duplicate`, and
+   * with the place in `__scheduled`, from where the record reaches its topic a moment later.
+   */
+  readonly deduplication?: Deduplication | undefined;
 }
 
 export interface ProducerRecord<Key = Bytes, Value = Bytes> extends RecordInput<Key, Value> {
@@ -82,10 +98,11 @@ const RECORD_RULES: OptionRules<ProducerRecord> = {
     cron: true,
     timeZone: true,
     scheduleId: true,
+    deduplication: true,
   },
 };
 
-/** Throws INVALID_ARGUMENT unless `record` is an object that has a value. Returns whether it is scheduled. */
+/** Throws INVALID_ARGUMENT unless `record` is an object that has a value. Returns whether it goes to `__scheduled`. */
 export function checkRecord(record: unknown): boolean {
   if (typeof record !== "object" || record === null || !("value" in record)) {
     throw notARecord(record);
@@ -102,16 +119,29 @@ export function checkRecord(record: unknown): boolean {
         continue;
       default:
         if ("messages" in record) throw notARecord(record);
+        checkJobOptions(record, RECORD_RULES);
         // A consumed message has an offset, and may be forwarded as it is.
         if (!("offset" in record)) checkOptions(record, RECORD_RULES);
-        return isScheduled(record as ScheduleFields);
+        return isScheduled(record);
     }
   }
-  return false;
+  // The loop does not see the getters of a class.
+  return isScheduled(record);
 }
 
-function isScheduled({ cron, delayMs, deliverAt, scheduleId, timeZone }: ScheduleFields): boolean {
-  return [delayMs, deliverAt, cron, timeZone, scheduleId].some((field) => field !== undefined);
+function isScheduled(record: RecordInput<unknown, unknown>): boolean {
+  return (
+    record.delayMs !== undefined ||
+    record.deliverAt !== undefined ||
+    record.cron !== undefined ||
+    record.timeZone !== undefined ||
+    record.scheduleId !== undefined ||
+    isDeduplicated(record)
+  );
+}
+
+export function isDeduplicated({ deduplication }: RecordInput<unknown, unknown>): boolean {
+  return deduplication !== undefined && deduplication !== null;
 }
 
 function notARecord(record: unknown): OttlaError {
@@ -147,7 +177,7 @@ export function prepareRecord<Key, Value>(
   if (!isCount(timestamp)) {
     throw invalidArgument("timestamp", timestamp, "an integer of ms since the Unix epoch");
   }
-  const headers = headerList(record.headers);
+  const headers = headersOf(topic, record);
   const key =
     keyInput === undefined || keyInput === null
       ? null
@@ -210,6 +240,16 @@ function checkedBytes(field: string, value: unknown, otherwise = ""): Bytes {
   if (value instanceof Uint8Array || typeof value === "string" || value === null) return value;
   const message = `${field} is ${typeof value}; expected a Uint8Array, a string or null${otherwise}`;
   throw new OttlaError("INVALID_ARGUMENT", message, { field });
+}
+
+/** The broker would refuse a deduplication header, and with it the other sends of the batch. */
+function headersOf(topic: string, record: RecordInput<unknown, unknown>): readonly RecordHeader[] {
+  const headers = headerList(record.headers);
+  const stray = headers.length === 0 ? undefined : headers.find(isDeduplicationHeader);
+  if (stray === undefined || topic === SCHEDULED_TOPIC) return headers;
+  if ("offset" in record) return headers.filter((header) => !isDeduplicationHeader(header));
+  const message = `the header ${stray.key.slice(0, 100)} has no effect in ${topic}; set deduplication: { id, ttlMs } on the record`;
+  throw new OttlaError("INVALID_ARGUMENT", message, { field: "headers" });
 }
 
 function headerList(headers: HeadersInput | null | undefined): readonly RecordHeader[] {

@@ -1,7 +1,10 @@
-/** Turns a record with a delay, a time or a cron expression into a record for `__scheduled`. */
+/** Turns a record with a delay, a time, a cron expression or a deduplication id into a record for `__scheduled`. */
+
 import { utf8 } from "../../core/base/bytes.ts";
 import { partitionOfKey } from "../../core/base/murmur2.ts";
+import { partitionOfDeduplication } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { JOBS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import {
   partitionOfSchedule,
   SCHEDULE_HEADERS,
@@ -13,7 +16,7 @@ import { invalidArgument } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { checkTopicName } from "../topic-name.ts";
 import { recordBytes } from "./core/producer-core.ts";
-import { type PreparedRecord, type ScheduleFields, withOwnBytes } from "./records.ts";
+import { isDeduplicated, type PreparedRecord, type RecordInput, withOwnBytes } from "./records.ts";
 
 export interface ScheduledSendsOptions {
   readonly cluster: ClusterClient;
@@ -24,6 +27,18 @@ export interface ScheduledSendsOptions {
     | undefined;
 }
 
+export interface Wrapping {
+  readonly headers: readonly RecordHeader[];
+  readonly id: string | undefined;
+  readonly deduplicates: boolean;
+}
+
+interface Found {
+  /** Of `__scheduled`, which never gains partitions. */
+  readonly partitions: number;
+  readonly deduplicates: boolean;
+}
+
 /** Records with neither id, key nor partition go to one partition this many at a time. */
 const STICKY_COUNT = 256;
 const COUNT_MAX_AGE_MS = 60_000;
@@ -31,13 +46,14 @@ const COUNT_MAX_AGE_MS = 60_000;
 /** Throws INVALID_ARGUMENT. The broker checks the rest, such as the cron expression. */
 export function scheduleHeaders(
   topic: string,
-  fields: ScheduleFields,
+  fields: RecordInput<unknown, unknown>,
   nowMs: number,
 ): RecordHeader[] {
   const { cron, delayMs, deliverAt, scheduleId, timeZone } = fields;
   const { aheadMs, earliestAtMs } = SCHEDULE_LIMITS;
   checkTopicName(topic);
-  if ([delayMs, deliverAt, cron].filter((each) => each !== undefined).length !== 1) {
+  const { length: count } = [delayMs, deliverAt, cron].filter((each) => each !== undefined);
+  if (count > 1 || (count === 0 && !isDeduplicated(fields))) {
     throw misuse("delayMs", "a scheduled record needs exactly one of delayMs, deliverAt and cron");
   }
   const headers = [header("topic", topic)];
@@ -82,8 +98,8 @@ export function scheduleHeaders(
 
 export class ScheduledSends {
   readonly #options: ScheduledSendsOptions;
-  /** Of `__scheduled`, which never gains partitions. */
-  #partitionsCount: number | Promise<number> | undefined;
+  #found: Found | undefined;
+  #finding: Promise<Found> | undefined;
   readonly #targets = new Map<
     string,
     { readonly count: Promise<number>; readonly askedMs: number }
@@ -98,10 +114,10 @@ export class ScheduledSends {
   /** A record that has to wait owns its bytes. */
   wrap(
     topic: string,
-    { headers, id }: { readonly headers: readonly RecordHeader[]; readonly id: string | undefined },
+    { deduplicates, headers, id }: Wrapping,
     prepared: PreparedRecord | Promise<PreparedRecord>,
   ): PreparedRecord | Promise<PreparedRecord> {
-    const count = this.#count();
+    const count = this.#count(deduplicates);
     const { partitioner } = this.#options;
     const finish = (
       record: PreparedRecord,
@@ -111,7 +127,9 @@ export class ScheduledSends {
       const { key, timestamp, value } = record;
       const all = [...record.headers, ...headers];
       if (target !== undefined) all.push(header("partition", target));
-      const partition = this.#partitionOf(id, key ?? target?.toString(), partitionsCount);
+      const partition = deduplicates
+        ? partitionOfDeduplication(topic, partitionsCount)
+        : this.#partitionOf(id, key ?? target?.toString(), partitionsCount);
       return {
         key,
         value,
@@ -151,21 +169,21 @@ export class ScheduledSends {
   }
 
   /** An older cluster refuses this call. It would take `__scheduled` for an ordinary topic. */
-  #count(): number | Promise<number> {
+  #count(mustDeduplicate: boolean): number | Promise<number> {
     const { cluster, maxBlockMs } = this.#options;
-    this.#partitionsCount ??= cluster
+    const known = this.#found;
+    if (known !== undefined && (known.deduplicates || !mustDeduplicate)) return known.partitions;
+    this.#finding ??= cluster
       .find("FindSchedules", { create: true }, { timeoutMs: maxBlockMs, hedge: true })
-      .then(
-        ({ partitions }) => {
-          this.#partitionsCount = partitions;
-          return partitions;
-        },
-        (thrown: unknown) => {
-          this.#partitionsCount = undefined;
-          throw thrown;
-        },
-      );
-    return this.#partitionsCount;
+      .finally(() => {
+        this.#finding = undefined;
+      });
+    return this.#finding.then((found) => {
+      this.#found = found;
+      if (found.deduplicates || !mustDeduplicate) return found.partitions;
+      const message = `deduplication needs metadata.version ${JOBS_METADATA_VERSION}: upgrade the brokers, and run \`ottla cluster upgrade\``;
+      throw new OttlaError("UNSUPPORTED_VERSION", message, { field: "deduplication" });
+    });
   }
 
   #targetCount(topic: string): Promise<number> {

@@ -3,6 +3,7 @@
 import { onAbort } from "../../adapters/system/on-abort.ts";
 import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { abortable } from "../abort.ts";
 import { abortedError } from "../errors.ts";
 import type { ProducerBatch } from "./core/producer-batch.ts";
@@ -18,6 +19,8 @@ export interface RecordMetadata {
   readonly offset: Offset;
   /** In ms since the Unix epoch. This is the broker's time if the topic uses LogAppendTime. */
   readonly timestamp: number;
+  /** With `deduplication`: true if an earlier record had the id, so this one was not stored. */
+  readonly duplicate?: boolean;
 }
 
 /** Resolves when its batch has succeeded or failed. The batch holds the outcome. */
@@ -42,7 +45,8 @@ export function settlementOf(batch: Batch): Settlement {
 function metadataOf(batch: Batch, index: number, timestamp: number): RecordMetadata {
   const { partition, topic } = batch.queue;
   const offset = batch.offsetOf(index);
-  return { topic, partition, offset, timestamp: batch.timestampOf(index, timestamp) };
+  const place = { topic, partition, offset, timestamp: batch.timestampOf(index, timestamp) };
+  return topic === SCHEDULED_TOPIC ? { duplicate: batch.isDuplicate(index), ...place } : place;
 }
 
 /** Resolves with the metadata of the record that was last appended to the batch. */

@@ -252,6 +252,10 @@ export const COUNTERS = {
     help: "Logs verified when opened.",
     labels: ["result"],
   },
+  ottla_deduplication_duplicates_total: {
+    help: "Records that were not stored, because an earlier record had their deduplication id.",
+    labels: [],
+  },
   ottla_scheduled_delivered_total: {
     help: "Scheduled records that their target topic has acknowledged. A failover may count the last batch again.",
     labels: [],
@@ -734,6 +738,10 @@ export const GAUGES = {
   ottla_storage_free_bytes: {
     help: "Free bytes of a log directory's file system, including the broker's reserve.",
     labels: ["directory"],
+  },
+  ottla_deduplication_ids: {
+    help: "Deduplication ids that are kept for a topic's delivered records.",
+    labels: ["topic"],
   },
   ottla_scheduled_records: {
     help: "Pending scheduled records for a topic.",

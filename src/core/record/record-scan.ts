@@ -2,7 +2,9 @@
  * Validation of the records of a produced batch (Kafka: LogValidator). A record that cannot be
  * decoded would block every consumer that reaches it, so each one is checked before the append.
  */
+
 import { Reader, varintSize, writeVarint } from "../base/varint.ts";
+import { DEDUPLICATION_PREFIX } from "../model/deduplication.ts";
 import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
 import type { Batch } from "./batch.ts";
@@ -12,6 +14,7 @@ export const NO_TIMESTAMP = -1;
 /** Errors after this many share one message, so that a large batch of bad records costs little. */
 const DETAILED_ERRORS_COUNT = 100;
 const NO_KEY = "the record has no key, which a topic with cleanup.policy=compact requires";
+const STRAY_HEADER = `the headers ${DEDUPLICATION_PREFIX}* have no effect in this topic; write the record to __scheduled, with the header ottla.schedule.topic`;
 /** A header may have two bytes, and every reader makes an object for each. */
 export const RECORD_HEADERS_COUNT = 65_536;
 const BASE_TIMESTAMP_AT = 27;
@@ -19,6 +22,8 @@ const BASE_TIMESTAMP_AT = 27;
 export interface RecordRules {
   /** The topic is compacted: a record without a key could never be superseded. */
   readonly keysRequired?: boolean;
+  /** The topic would store a record that asks for deduplication without checking its id. */
+  readonly refusesDeduplication?: boolean;
   /** Inclusive range of allowed timestamps, in ms. Default: unlimited. */
   readonly minTimestamp?: number;
   readonly maxTimestamp?: number;
@@ -86,9 +91,12 @@ export class RecordScan {
         const headersCount = reader.varint();
         if (headersCount > RECORD_HEADERS_COUNT) throw tooManyHeaders(index, headersCount);
         leftCount -= 1 + headersCount;
-        for (let at = 0; at < headersCount; at++) {
-          reader.skip(reader.varint());
-          skipField(reader);
+        if (
+          headersCount > 0 &&
+          skipHeaders(reader, headersCount) &&
+          this.#rules.refusesDeduplication === true
+        ) {
+          this.#refuse(index, STRAY_HEADER);
         }
         if (headersCount < 0 || reader.position !== end) throw new RangeError("record length");
       }
@@ -159,6 +167,24 @@ export class RecordScan {
 function tooManyHeaders(index: number, count: number): OttlaError {
   const message = `record ${index} has ${count} headers; the limit is ${RECORD_HEADERS_COUNT}`;
   return new OttlaError("INVALID_RECORD", message);
+}
+
+/** Returns whether one of them asks for deduplication. */
+function skipHeaders(reader: Reader, count: number): boolean {
+  const { length } = DEDUPLICATION_PREFIX;
+  let isFound = false;
+  for (let left = count; left > 0; left--) {
+    const size = reader.varint();
+    if (size >= length) {
+      const { bytes, position } = reader;
+      let at = 0;
+      while (at < length && bytes[position + at] === DEDUPLICATION_PREFIX.charCodeAt(at)) at++;
+      isFound ||= at === length;
+    }
+    reader.skip(size);
+    skipField(reader);
+  }
+  return isFound;
 }
 
 /** False if the field is null. */

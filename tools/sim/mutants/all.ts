@@ -5,6 +5,7 @@ import { BACKOFF_MUTANTS } from "./backoff-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { CONSUMER_GROUP_MUTANTS } from "./consumer-group-mutants.ts";
+import { DEDUPLICATION_MUTANTS } from "./deduplication-mutants.ts";
 import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
@@ -48,6 +49,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...QUEUE_WORKER_MUTANTS,
   ...ACL_MUTANTS,
   ...JOB_MUTANTS,
+  ...DEDUPLICATION_MUTANTS,
   ...SCHEDULE_MUTANTS,
   ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,

@@ -2,6 +2,7 @@
 
 import { ACL_SCENARIOS } from "./clients/acls.ts";
 import { BACKOFF_SCENARIOS } from "./clients/consumer-backoff.ts";
+import { DEDUPLICATION_SCENARIOS } from "./clients/deduplication.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
   idleProducer,
@@ -178,6 +179,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...QUEUE_WORKER_SCENARIOS,
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,
+  ...DEDUPLICATION_SCENARIOS,
   ...SCHEDULE_SCENARIOS,
   ...SCHEDULE_ROUTING_SCENARIOS,
   ...BACKOFF_SCENARIOS,

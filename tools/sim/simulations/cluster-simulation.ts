@@ -10,6 +10,7 @@ import type { TimelineLine, World } from "../../../src/simulation/world/world.ts
 import { BackupWorkload, drawBackupProperties } from "../backups/backup-workload.ts";
 import { ACL_PROPERTIES } from "../clients/programs/acl-users.ts";
 import { AclWorkload } from "../clients/programs/acl-workload.ts";
+import { DeduplicationWorkload } from "../clients/programs/deduplication-workload.ts";
 import { JobWorkload } from "../clients/programs/job-workload.ts";
 import { QUEUE_PROPERTIES, QueueWorkload } from "../clients/programs/queue-workload.ts";
 import { ScheduleWorkload } from "../clients/programs/schedule-workload.ts";
@@ -149,6 +150,7 @@ class Run implements Play {
   readonly #workload: Workload;
   readonly #acls: AclWorkload | undefined;
   readonly #queue: QueueWorkload | undefined;
+  readonly #deduplication: DeduplicationWorkload | undefined;
   readonly #schedules: ScheduleWorkload | undefined;
   readonly #jobs: JobWorkload | undefined;
   readonly #backups: BackupWorkload | undefined;
@@ -175,6 +177,9 @@ class Run implements Play {
     this.#acls = features.has("acls") ? new AclWorkload(cluster, this.#own("ACLs")) : undefined;
     this.#queue = features.has("queues")
       ? new QueueWorkload(cluster, this.#own("queue"), features)
+      : undefined;
+    this.#deduplication = features.has("schedules")
+      ? new DeduplicationWorkload(cluster, this.#own("deduplication"), features.has("acls"))
       : undefined;
     this.#schedules = features.has("schedules")
       ? new ScheduleWorkload(cluster, this.#own("schedules"), features)
@@ -205,9 +210,11 @@ class Run implements Play {
     await this.#form();
     await this.#acls?.createTopic(waitUntil, sideConfigs);
     await this.#queue?.createTopics(waitUntil, sideConfigs);
+    await this.#deduplication?.createTopic(waitUntil, sideConfigs);
     await this.#schedules?.createTopic(waitUntil, sideConfigs);
     this.#workload.start();
     this.#schedules?.start();
+    this.#deduplication?.start();
     this.#queue?.start();
     this.#acls?.start();
     this.#jobs?.start();
@@ -226,7 +233,9 @@ class Run implements Play {
     const jobs = this.#jobs;
     if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
+    await this.#deduplication?.end(waitUntil);
     await this.#schedules?.drain(waitUntil);
+    this.#deduplication?.judge();
     this.#workload.endWriters();
     this.#acls?.stop();
     await this.#waitUntil("every producer is answered", () => this.#workload.writersEnded);

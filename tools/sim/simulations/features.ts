@@ -18,7 +18,7 @@ const TABLE = {
   transactions: { percent: 45, description: "transactional producers" },
   transforms: { percent: 60, needs: "transactions", description: "consume-transform-produce" },
   queues: { percent: 35, description: "a share group with dead letters" },
-  schedules: { percent: 35, description: "scheduled and cancelled records" },
+  schedules: { percent: 35, description: "scheduled, cancelled and deduplicated records" },
   jobs: { percent: 30, description: "rebalances and decommissions of brokers" },
   tiered: { percent: 40, description: "tiered topics, and faults of the object store" },
   backups: { percent: 30, description: "restore points, restored and compared at the end" },

@@ -2,6 +2,7 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 import { SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import {
+  JOBS_METADATA_VERSION,
   requireMetadataVersion,
   SCHEDULES_METADATA_VERSION,
 } from "../../../core/model/metadata-version.ts";
@@ -38,7 +39,10 @@ async function find(
   const create = request.create ?? false;
   requireLevel(broker);
   const [found] = await broker.topics([SCHEDULED_TOPIC], create);
-  if (found !== undefined && !("code" in found)) return { partitions: found.partitions.length };
+  if (found !== undefined && !("code" in found)) {
+    const deduplicates = broker.image().metadataVersion >= JOBS_METADATA_VERSION;
+    return { partitions: found.partitions.length, deduplicates };
+  }
   if (found === undefined || (!create && found.code === "UNKNOWN_TOPIC_OR_PARTITION"))
     return { partitions: 0 };
   const hint =

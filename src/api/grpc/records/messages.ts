@@ -19,9 +19,9 @@ const HEADERS_TAG = (3 << 3) | LENGTH_DELIMITED;
 const ELEMENT_BYTES = 200;
 /** A cursor may fill the request. */
 const REQUEST_LIMITS: DecodeLimits = { ...GRPC_LIMITS, stringBytes: RECORDS_LIMITS.requestBytes };
-/** A record has five fields, and a header three. */
+/** A record has eight fields with those of its deduplication, and a header three. */
 const SEND_FIELDS_COUNT =
-  5 * RECORDS_LIMITS.sendRecordsCount + 3 * RECORDS_LIMITS.sendHeadersCount + 2;
+  8 * RECORDS_LIMITS.sendRecordsCount + 3 * RECORDS_LIMITS.sendHeadersCount + 2;
 const SEND_LIMITS: DecodeLimits = {
   ...GRPC_LIMITS,
   fieldsCount: SEND_FIELDS_COUNT,
@@ -76,11 +76,14 @@ export function sendRequestOf(bytes: Buffer): Pick<ProduceRequest, "acks" | "rec
   const acks = request.acks ?? -1;
   if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", acks, "expected 0, 1 or -1");
   const records = (request.records ?? []).map(
-    ({ headers, key, partition, timestamp, value }, index): PlainRecord => ({
+    ({ deduplication, headers, key, partition, timestamp, value }, index): PlainRecord => ({
       key: key ?? null,
       value: value ?? null,
       headers: headers?.map((header) => ({ key: header.key ?? "", value: header.value ?? null })),
       partition: partition ?? undefined,
+      deduplication: deduplication
+        ? { id: deduplication.id ?? "", ttlMs: deduplication.ttlMs ?? 0 }
+        : undefined,
       timestamp:
         timestamp === null || timestamp === undefined
           ? undefined

@@ -89,7 +89,8 @@ async function send(
   const sent = await produceRecords(gateway, { ...sendRequestOf(bytes), caller, onQueued });
   const results = sent.map((each) => {
     if (!(each instanceof OttlaError)) {
-      return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
+      const { duplicate = null, offset, partition, timestamp } = each;
+      return { partition, offset, timestamp, duplicate };
     }
     const { code, field, message } = each;
     return { error: errorMessage({ code, message, field: field ?? "" }), offset: -1 };

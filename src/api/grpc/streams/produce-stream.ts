@@ -136,6 +136,7 @@ class ProduceStream {
       baseOffset,
       logAppendTimeMs,
       logStartOffset,
+      duplicates: result.duplicates === undefined ? null : [...result.duplicates],
       leader: hintMessage(result.leader, this.#broker),
       ...about,
     };

@@ -42,6 +42,11 @@ export async function produce(
 ): Promise<unknown> {
   requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
+  if (exchange.request.headers["idempotency-key"] !== undefined) {
+    const message =
+      "this API does not deduplicate; send Idempotency-Key to /api/v1/topics/{topic}/records";
+    throw new RestError(REST_CODES.invalidBody, message);
+  }
   await runInTurns(exchange, checkJson(text));
   const steps = recordsOf(exchange, text, partition);
   const records = await collectRecords(exchange, steps).catch((thrown: unknown) => {

@@ -349,6 +349,10 @@ export const NewRecord = z.strictObject({
     .optional(),
   partition: int32.optional().describe("Default: chosen by the key's murmur2 hash"),
   timestamp: timeMs.min(-1).optional(),
+  deduplication: z
+    .strictObject({ id: z.string(), ttlMs: int })
+    .optional()
+    .describe("Store only the first record with this id within ttlMs"),
   topic: z.string().optional().describe(ignored),
   offset: int.optional().describe(ignored),
   sizeBytes: int.optional().describe(ignored),
@@ -387,6 +391,9 @@ export const ProduceQuery = z.strictObject({
     .string()
     .optional()
     .describe("For one record: replaces the topic's pending record with this id"),
+  deduplicationTtlMs: whole(1, Number.MAX_SAFE_INTEGER)
+    .optional()
+    .describe("How long the header Idempotency-Key counts. Default: 24 hours"),
 });
 
 /**
@@ -399,7 +406,17 @@ export const ProduceResponse = z.object({
   results: z
     .array(
       z.union([
-        z.object({ partition: int, offset: int.describe("-1 with acks=0"), timestamp: timeMs }),
+        z.object({
+          partition: int,
+          offset: int.describe("-1 with acks=0"),
+          timestamp: timeMs,
+          duplicate: z
+            .boolean()
+            .optional()
+            .describe(
+              "With deduplication: whether an earlier record had the id. The place is in __scheduled",
+            ),
+        }),
         ErrorResponse,
       ]),
     )

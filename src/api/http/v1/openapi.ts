@@ -58,18 +58,21 @@ export function openApiDocument(routes: readonly Route[], version: string): Json
   return { openapi: "3.1.0", info: { title: "Ottla", version }, paths, components: { schemas } };
 }
 
-function parametersOf({ path, query }: Route): readonly Json[] {
+function parametersOf({ headers = {}, path, query }: Route): readonly Json[] {
   const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => {
     return { name, in: "path", required: true, schema: { type: "string" } };
   });
-  if (query === undefined) return inPath;
+  const inHeader = Object.entries(headers).map(([name, description]) => {
+    return { name, in: "header", required: false, schema: { type: "string", description } };
+  });
+  if (query === undefined) return [...inPath, ...inHeader];
   // Every query parameter is text on input. Its output form has the type that the text stands for.
   const { properties = {} } = jsonSchema(query, "output");
   const { required = [] } = jsonSchema(query, "input");
   const inQuery = Object.entries(properties).map(([name, schema]) => {
     return { name, in: "query", required: required.includes(name), schema };
   });
-  return [...inPath, ...inQuery];
+  return [...inPath, ...inQuery, ...inHeader];
 }
 
 function jsonSchema(schema: z.ZodType, io: "input" | "output"): z.core.JSONSchema.BaseSchema {

@@ -30,6 +30,8 @@ export interface RouteSpec<Path extends string, Query, Body, Response> {
   readonly name: string;
   readonly summary: string;
   readonly query?: z.ZodType<Query>;
+  /** Optional request headers, with their descriptions. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** A JSON body. */
   readonly body?: z.ZodType<Body>;
   /** Bodies that the handler reads itself, by media type. */

@@ -1,6 +1,11 @@
 /** Writes plain records through the gateway, independent of the client's protocol. */
 
-import type { Bytes, RecordMetadata, ScheduleFields } from "../../../client/index.ts";
+import type {
+  Bytes,
+  Deduplication,
+  RecordMetadata,
+  ScheduleFields,
+} from "../../../client/index.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Caller } from "../../../server/broker/caller.ts";
@@ -13,6 +18,7 @@ export interface PlainRecord {
   readonly headers?: readonly { readonly key: string; readonly value: Bytes }[] | undefined;
   readonly partition?: number | undefined;
   readonly timestamp?: number | undefined;
+  readonly deduplication?: Deduplication | undefined;
 }
 
 export interface ProduceRequest {
@@ -40,11 +46,14 @@ export async function produceRecords(
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
     const sends: Promise<RecordMetadata | OttlaError>[] = [];
-    for (const { headers, key, partition: given, timestamp, value } of records) {
-      // The shared producer may not know yet of partitions that were just added.
-      const partition = given ?? (key === null ? undefined : partitionOfKey(key, count));
+    for (const { deduplication, headers, key, partition: given, timestamp, value } of records) {
+      // The shared producer may not know yet of partitions that were just added. The scheduler
+      // chooses for its own records, so that they follow their keys.
+      const isScheduled = schedule !== undefined || deduplication !== undefined;
+      const partition =
+        given ?? (key === null || isScheduled ? undefined : partitionOfKey(key, count));
       const record = { topic, key, value, headers, timestamp, partition };
-      const sent = producer.send(schedule === undefined ? record : { ...record, ...schedule });
+      const sent = producer.send(isScheduled ? { deduplication, ...record, ...schedule } : record);
       sends.push(sent.catch(toOttlaError));
       if (turns.isSpent) await turns.next("large");
     }

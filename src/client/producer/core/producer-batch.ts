@@ -72,6 +72,8 @@ export class ProducerBatch<Attachment = unknown> {
   /** An earlier attempt was rejected by a leader that may already have replicated it. */
   maybePassedOn = false;
   written: Written | undefined;
+  /** The indexes of the records that were not stored because of their deduplication id. */
+  duplicates: ReadonlySet<number> | undefined;
   error: OttlaError | undefined;
   /** Set once it was refused as too large and split. */
   parts: readonly Part<Attachment>[] | undefined;
@@ -111,6 +113,11 @@ export class ProducerBatch<Attachment = unknown> {
     if (part !== undefined) return part.batch.timestampOf(index - part.fromIndex, own);
     const stamped = this.written?.logAppendTimeMs ?? -1;
     return stamped >= 0 ? stamped : own;
+  }
+
+  isDuplicate(index: number): boolean {
+    const part = this.#partOf(index);
+    return part?.batch.isDuplicate(index - part.fromIndex) ?? this.duplicates?.has(index) === true;
   }
 
   /** Writes header and CRC with the present identity and sequence. */

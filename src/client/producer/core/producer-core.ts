@@ -71,6 +71,7 @@ export interface ProduceOutcome {
   readonly error: { readonly code: ErrorCode; readonly message: string } | undefined;
   readonly baseOffset: Offset;
   readonly logAppendTimeMs: number;
+  readonly duplicates?: readonly number[] | undefined;
 }
 
 export interface SendEffect<Attachment> {
@@ -337,6 +338,7 @@ export class ProducerCore<Attachment> {
       queue.leaderSuspect = false;
       if (batch.place.order > queue.uncertainOrder) queue.uncertainOrder = -1;
       const { baseOffset, logAppendTimeMs } = outcome;
+      if (outcome.duplicates?.length) batch.duplicates = new Set(outcome.duplicates);
       this.#settle(batch, { baseOffset, logAppendTimeMs });
       return;
     }

@@ -29,8 +29,19 @@ export interface ProduceOne {
   readonly caller?: Caller;
   /** For `__scheduled`, set by the guard: why the caller may not write to a record's target. */
   readonly writeRefusal?: (topic: string) => ItemError | undefined;
-  /** For `__scheduled`, set by the broker: turns the validated batch into the one to store. */
-  readonly admit?: (batch: Batch) => Promise<Batch>;
+  /**
+   * For `__scheduled`, set by the broker: turns the validated batch into the one to store. It is
+   * called once the partition's earlier batches are appended or refused.
+   */
+  readonly admit?: (batch: Batch) => Promise<Admitted>;
+}
+
+export interface Admitted {
+  readonly batch: Batch;
+  /** Treats acks=1 as acks=all. */
+  readonly mustCommit: boolean;
+  /** Not called if the batch is refused, or repeats one that is in the log. */
+  readonly onAppended: () => void;
 }
 
 export interface ProduceTransaction {
@@ -51,6 +62,8 @@ export interface ProduceResult {
   readonly logStartOffset: Offset;
   /** With NOT_LEADER_OR_FOLLOWER: the leader, if it is known. */
   readonly leader: LeaderHint | undefined;
+  /** The indexes of the records that were not stored because of their deduplication id. */
+  readonly duplicates?: readonly number[];
   /** The records that caused the batch to be refused (KIP-467). */
   readonly recordErrors?: readonly { readonly batchIndex: number; readonly message: string }[];
 }

@@ -23,7 +23,7 @@ import type { Traffic } from "../metrics/traffic.ts";
 import { itemError, type Partitions } from "../partitions.ts";
 import type { AppendPermits } from "../transactions/append-permits.ts";
 import { BatchValidator } from "./batch-validator.ts";
-import type { ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
+import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
@@ -210,9 +210,8 @@ export class ProduceService {
     startedMs: number,
   ): Promise<ProduceResult> {
     const mustWait = isFull(leader, one) || this.#opening.has(leader);
-    const valid = this.#validate(leader, batch, rules);
-    const verdict = one.admit === undefined ? valid : admitted(valid, one.admit);
-    if (!mustWait && !(verdict instanceof Promise)) {
+    const verdict = this.#validate(leader, batch, rules);
+    if (one.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
       return this.#settleVerdict(leader, one, batch, verdict, startedMs);
     }
     return this.#appendLater(leader, one, batch, verdict, startedMs);
@@ -235,6 +234,7 @@ export class ProduceService {
       maxMessageBytes: one.isLetters
         ? LIMITS.letterBatchBytes
         : Math.min(allowedBytes, LIMITS.batchBytes),
+      refusesDeduplication: one.caller !== undefined && one.admit === undefined,
       minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
       maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),
     };
@@ -260,16 +260,24 @@ export class ProduceService {
     // Recompression changes the size of the batch, and the new size counts from then on.
     let held = one;
     this.#inFlightBytes += one.batch.length;
-    const counted = Promise.resolve(verdict).then((valid): Verdict => {
+    const count = (valid: Verdict): Verdict => {
       if (valid instanceof OttlaError) return valid;
-      const grownBytes = valid.bytes.length - one.batch.length;
+      const grownBytes = valid.bytes.length - held.batch.length;
       if (grownBytes > 0 && !this.#fitsInFlight(grownBytes)) return this.#tooMuchInFlight();
       this.#inFlightBytes += grownBytes;
       held = { ...one, batch: valid.bytes };
       return valid;
-    });
+    };
+    const counted = Promise.resolve(verdict).then(count);
     return this.#inTurn(leader, one, async () => {
-      const valid = await counted;
+      let valid = await counted;
+      let admitted: Admitted | undefined;
+      if (one.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
+        const outcome = await one.admit(valid).catch(toOttlaError);
+        if (!(outcome instanceof OttlaError)) admitted = outcome;
+        valid = outcome instanceof OttlaError ? outcome : count(outcome.batch);
+        if (admitted?.mustCommit === true && one.acks === 1) held = { ...held, acks: -1 };
+      }
       try {
         if (!(valid instanceof OttlaError)) await this.#waitForQueueSpace(leader, held, startedMs);
       } finally {
@@ -277,7 +285,10 @@ export class ProduceService {
         this.#inFlightBytes -= held.batch.length;
       }
       if (leader.closed) throw leadershipChanged();
-      return { placed: this.#settleVerdict(leader, held, sent, valid, startedMs) };
+      const { logEndOffset } = leader.log;
+      const placed = this.#settleVerdict(leader, held, sent, valid, startedMs);
+      if (leader.log.logEndOffset > logEndOffset) admitted?.onAppended();
+      return { placed };
     });
   }
 
@@ -452,14 +463,6 @@ function refused(
 ): ProduceResult {
   const baseOffset = NONE;
   return { error, baseOffset, logAppendTimeMs: NONE, logStartOffset, leader };
-}
-
-async function admitted(
-  verdict: Verdict | Promise<Verdict>,
-  admit: (batch: Batch) => Promise<Batch>,
-): Promise<Verdict> {
-  const valid = await verdict;
-  return valid instanceof OttlaError ? valid : await admit(valid).catch(toOttlaError);
 }
 
 function timeoutOf({ timeoutMs }: ProduceOne): number {

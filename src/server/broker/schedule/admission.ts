@@ -4,16 +4,20 @@
  */
 
 import type { TopicConfig } from "../../../config/topic-config.ts";
-import { base64Url } from "../../../core/base/bytes.ts";
+import { base64Url, EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
+import { partitionOfDeduplication } from "../../../core/model/deduplication.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import {
+  JOBS_METADATA_VERSION,
+  requireMetadataVersion,
+} from "../../../core/model/metadata-version.ts";
 import { partitionOfSchedule } from "../../../core/model/schedules.ts";
-import { type Batch, withRecordsSection } from "../../../core/record/batch.ts";
+import { type Batch, isTransactional, withRecordsSection } from "../../../core/record/batch.ts";
 import { RecordCursor } from "../../../core/record/record-cursor.ts";
 import { RecordsRefused } from "../../../core/record/record-scan.ts";
 import { BatchBuilder } from "../../../core/record/records.ts";
@@ -23,6 +27,7 @@ import { openBatch } from "../../storage/open-batch.ts";
 import type { Caller } from "../caller.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 import { SCHEMAS_TOPIC } from "../schema-log.ts";
+import type { Candidate } from "./core/batch-decision.ts";
 import {
   type Change,
   type Content,
@@ -31,23 +36,28 @@ import {
   encodeContent,
   laneName,
   type Owner,
-  pack,
   recordKey,
   type Timing,
 } from "./core/records.ts";
-import { readRequest, refusal, type ScheduleRequest, targetRefusal } from "./core/request.ts";
+import {
+  readRequest,
+  refusal,
+  type ScheduleRequest,
+  targetRefusal,
+  type When,
+} from "./core/request.ts";
+import type { TimeBounds } from "./core/steady-clock.ts";
 
 export interface AdmissionOptions {
   readonly replica: ReplicaName;
   readonly image: () => MetadataImage;
   readonly topicConfig: (topic: string) => TopicConfig;
   readonly barrier: Pick<MetadataBarrier, "pass">;
-  /** The time from which delays count. */
-  readonly nowMs: number;
+  readonly now: TimeBounds;
+  /** The end of the log. */
+  readonly firstSerial: number;
   readonly caller: Caller | undefined;
   readonly writeRefusal: ((topic: string) => ItemError | undefined) | undefined;
-  /** Gets the key of each record that has an id. */
-  readonly onNamed: (key: string) => void;
 }
 
 /** Leaves room for the batch's header. */
@@ -67,37 +77,78 @@ export class Admission {
     this.#ports = ports;
     this.#options = options;
     // Ids that rise with time cost LevelDB less compaction.
-    const time = Math.floor(options.nowMs).toString(36);
+    const time = Math.floor(options.now.latestMs).toString(36);
     this.#idPrefix = `@${options.replica.partition}.${time}.${base64Url(ports.random.bytes(9))}.`;
     this.#spread = ports.random.below(2 ** 30);
   }
 
   /** Rejects with `RecordsRefused` at the first record that cannot be scheduled. */
-  async admit(batch: Batch): Promise<Batch> {
+  read(batch: Batch): Promise<Candidate[]> {
     const { codecs, memory, turns } = this.#ports;
-    const builder = await memory.inflate(batch.bytes.length, async (maxBytes) => {
+    return memory.inflate(batch.bytes.length, async (maxBytes) => {
       const cursor = new RecordCursor(batch.header, await openBatch(batch, codecs, maxBytes));
-      const stored = new BatchBuilder(2 * batch.bytes.length);
+      const candidates: Candidate[] = [];
+      let sizeBytes = 0;
       for (let index = 0; cursor.next(); index++) {
         try {
           const content = decodeContent(cursor.bytes.subarray(cursor.start, cursor.end));
-          const request = readRequest(content.headers, this.#options.nowMs);
+          const request = readRequest(content.headers, this.#options.now.latestMs);
           this.#checkRight(request.topic);
+          if (request.deduplication !== undefined) this.#checkDeduplication(request, batch);
           const target = this.#known(request.topic) ?? (await this.#confirmed(request));
-          const [key, value] = this.#changeOf(request, content, target, index);
-          stored.appendFields(0, key, value, []);
+          const each = this.#candidateOf(request, content, target, index);
+          candidates.push(each);
+          sizeBytes += each.key.length + each.content.length + (each.timing?.lane.length ?? 0);
         } catch (thrown) {
           throw refusalOfRecord(index, thrown);
         }
-        if (stored.sizeBytes > STORED_BYTES) {
-          const message = `the batch has more than ${STORED_BYTES} bytes when it is stored uncompressed`;
-          throw new OttlaError("MESSAGE_TOO_LARGE", message);
-        }
+        checkStoredSize(sizeBytes);
         if (turns.isSpent) await turns.next("large");
       }
-      return stored;
+      return candidates;
     });
-    return withRecordsSection(batch, "none", builder.section(), codecs.crc32c);
+  }
+
+  /** Returns the batch with one change in the place of each record. */
+  async rewrite(batch: Batch, changes: Iterable<Change>): Promise<Batch> {
+    const { codecs, turns } = this.#ports;
+    const stored = new BatchBuilder(2 * batch.bytes.length);
+    for (const [key, value] of changes) {
+      stored.appendFields(0, key, value, []);
+      checkStoredSize(stored.sizeBytes);
+      if (turns.isSpent) await turns.next("large");
+    }
+    return withRecordsSection(batch, "none", stored.section(), codecs.crc32c);
+  }
+
+  /** The first run of a recurring record after `afterMs`. */
+  nextRun(
+    { cron = "", timeZone = "UTC" }: Pick<Timing, "cron" | "timeZone">,
+    afterMs: number,
+  ): number {
+    const dueMs = this.#ports.calendar.next(cron, timeZone, afterMs);
+    if (dueMs !== undefined) return dueMs;
+    throw refusal(`the cron expression ${JSON.stringify(cron)} matches no future time`);
+  }
+
+  #checkDeduplication({ topic }: ScheduleRequest, { header }: Batch): void {
+    requireMetadataVersion(
+      this.#options.image().metadataVersion,
+      JOBS_METADATA_VERSION,
+      "deduplication",
+    );
+    // An abort would take back a record whose duplicates were already acknowledged.
+    if (isTransactional(header)) throw refusal("deduplication is not available in a transaction");
+    this.#checkHome("deduplication for topic", topic, partitionOfDeduplication);
+  }
+
+  #checkHome(what: string, name: string, homeOf: (name: string, count: number) => number): void {
+    const { partition } = this.#options.replica;
+    const home = homeOf(name, this.#known(SCHEDULED_TOPIC)?.partitions.length ?? 1);
+    if (home === partition) return;
+    throw refusal(
+      `${what} ${JSON.stringify(name)} belongs to partition ${home} of ${SCHEDULED_TOPIC}, not to ${partition}`,
+    );
   }
 
   #checkRight(topic: string): void {
@@ -130,26 +181,20 @@ export class Admission {
     );
   }
 
-  #changeOf(
+  #candidateOf(
     request: ScheduleRequest,
     { key, value }: Content,
     target: TopicImage,
     index: number,
-  ): Change {
-    const { nowMs, onNamed, replica, topicConfig } = this.#options;
-    const { headers, topic, when } = request;
+  ): Candidate {
+    const { caller, firstSerial, image, now, replica, topicConfig } = this.#options;
+    const { deduplication, headers, topic, when } = request;
     const id = request.id ?? `${this.#idPrefix}${index}`;
     const logKey = recordKey(topic, id);
-    if (request.id !== undefined) {
-      const home = partitionOfSchedule(id, this.#known(SCHEDULED_TOPIC)?.partitions.length ?? 1);
-      if (home !== replica.partition) {
-        throw refusal(
-          `the id ${JSON.stringify(id)} belongs to partition ${home} of ${SCHEDULED_TOPIC}, not to ${replica.partition}`,
-        );
-      }
-      onNamed(logKey);
-    }
-    if (when.type === "cancel") return [logKey, null];
+    const isNamed = request.id !== undefined;
+    if (isNamed) this.#checkHome("the id", id, partitionOfSchedule);
+    if (when.type === "cancel")
+      return { key: logKey, isNamed, timing: undefined, content: EMPTY_BYTES };
     const { length: count } = target.partitions;
     const partition =
       request.partition ?? (key === null ? this.#spread % count : partitionOfKey(key, count));
@@ -161,21 +206,43 @@ export class Admission {
     const refused = targetRefusal(topic, topicConfig(topic), size);
     if (refused !== undefined) throw refused;
     const lane = laneName({ topic, topicId: target.id, partition, home: replica.topicId });
+    const due = this.#dueOf(when);
+    if (image().metadataVersion < JOBS_METADATA_VERSION) {
+      return { key: logKey, isNamed, timing: { lane, ...due }, content };
+    }
     const byKey = (key !== null && request.partition === undefined) || undefined;
-    const isCurrent = this.#options.image().metadataVersion >= JOBS_METADATA_VERSION;
-    const added = isCurrent ? { owner: ownerOf(this.#options.caller, request), byKey } : undefined;
-    if (when.type === "at")
-      return [logKey, pack({ lane, dueMs: when.dueMs, ...added } satisfies Timing, content)];
-    const { cron, timeZone } = when;
-    const dueMs = this.#ports.calendar.next(cron, timeZone, nowMs);
-    if (dueMs === undefined)
-      throw refusal(`the cron expression ${JSON.stringify(cron)} matches no future time`);
-    return [logKey, pack({ lane, dueMs, cron, timeZone, ...added } satisfies Timing, content)];
+    const reservation = deduplication && {
+      id: deduplication.id,
+      // The clock reads whole milliseconds, so up to one more may have passed.
+      untilMs: Math.floor(now.latestMs) + 1 + deduplication.ttlMs,
+      serial: firstSerial + index,
+      token: deduplication.token,
+    };
+    const timing = { lane, owner: ownerOf(caller, request), byKey, reservation, ...due };
+    return { key: logKey, isNamed, timing, content };
+  }
+
+  #dueOf(when: Exclude<When, { type: "cancel" }>): Pick<Timing, "dueMs" | "cron" | "timeZone"> {
+    const { earliestMs, latestMs } = this.#options.now;
+    if (when.type === "now") return { dueMs: Math.floor(earliestMs) };
+    if (when.type === "at") return { dueMs: when.dueMs };
+    const { timeZone } = when;
+    const portable = this.#ports.calendar.check(when.cron, timeZone);
+    const cron =
+      this.#options.image().metadataVersion < JOBS_METADATA_VERSION ? portable : when.cron;
+    return { dueMs: this.nextRun(when, latestMs), cron, timeZone };
   }
 }
 
+function checkStoredSize(sizeBytes: number): void {
+  if (sizeBytes <= STORED_BYTES) return;
+  const message = `the batch has more than ${STORED_BYTES} bytes when it is stored uncompressed`;
+  throw new OttlaError("MESSAGE_TOO_LARGE", message);
+}
+
+/** A record without a time is an ordinary write, whose right is checked only when it is sent. */
 function ownerOf(caller: Caller | undefined, { when }: ScheduleRequest): Owner | undefined {
-  if (caller === undefined) return undefined;
+  if (caller === undefined || when.type === "now") return undefined;
   const { clientId, host, principal } = caller;
   if (when.type !== "cron") return { principal, host };
   return { principal, host, clientId: clientId.slice(0, CLIENT_ID_CHARACTERS) };

@@ -2,6 +2,7 @@
  * The index of one replica of `__scheduled`. It is derived from the committed log, so it can be
  * deleted at any time. Followers keep one too, so that a new leader can deliver at once.
  */
+
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
@@ -26,6 +27,7 @@ import {
   unpackChange,
 } from "./core/index-draft.ts";
 import { type Packed, type Timing, unpack } from "./core/records.ts";
+import { type Holder, isExpiryLane } from "./core/reservations.ts";
 import { IndexStore } from "./index-store.ts";
 
 export interface IndexedRecord extends DuePlace {
@@ -48,9 +50,12 @@ const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
 export class ScheduleIndex {
   /** Called after a write, with the earliest new place of each lane. */
   onAdded: (added: ReadonlyMap<string, DuePlace>) => void = () => undefined;
+  /** The same for each expiry lane, which `onAdded` and `counts` leave out. */
+  onExpiring: (lane: string, place: DuePlace) => void = () => undefined;
   readonly #ports: Ports;
   readonly #options: IndexOptions;
   readonly #counts = new Map<string, number>();
+  readonly #expiringCounts = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
   readonly #opening: Promise<void>;
   #store: IndexStore | undefined;
@@ -80,6 +85,11 @@ export class ScheduleIndex {
   /** The number of pending records of each lane that has some. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
+  }
+
+  /** The number of reservations in each expiry lane that has some. */
+  get expiringCounts(): ReadonlyMap<string, number> {
+    return this.#expiringCounts;
   }
 
   /** Reads the log up to `highWatermark`, in the background. */
@@ -114,13 +124,30 @@ export class ScheduleIndex {
   }
 
   /** The entries that the ids have, by key. */
-  async entries(keys: readonly string[]): Promise<Map<string, Entry>> {
-    const entries = new Map<string, Entry>();
-    if (keys.length === 0) return entries;
+  entries(keys: readonly string[]): Promise<Map<string, Entry>> {
+    return this.heads<Entry>(keys);
+  }
+
+  /** Like `get`, in one read for all keys. */
+  async heads<Head>(keys: readonly string[]): Promise<Map<string, Head>> {
+    const heads = new Map<string, Head>();
+    if (keys.length === 0) return heads;
     for (const [at, value] of (await this.#opened.getMany(keys)).entries()) {
-      if (value !== undefined) entries.set(keys[at] as string, unpack<Entry>(value).head);
+      if (value !== undefined) heads.set(keys[at] as string, unpack<Head>(value).head);
     }
-    return entries;
+    return heads;
+  }
+
+  /** The timing of the id's pending record. */
+  async timing(key: string): Promise<Timing | undefined> {
+    // A transaction's marker may replace the record between the two reads.
+    for (let missed: Offset = NONE; ; ) {
+      const { offset = NONE, pending } = (await this.get<Entry>(key))?.head ?? {};
+      if (pending === undefined || offset === missed) return undefined;
+      const value = await this.#opened.get(dueKey(pending.lane, { dueMs: pending.dueMs, offset }));
+      if (value !== undefined) return unpack<Timing>(unpackChange(value)[1] as Uint8Array).head;
+      missed = offset;
+    }
   }
 
   /** Visits a lane's records in the order of delivery, until `visit` returns false. */
@@ -167,7 +194,8 @@ export class ScheduleIndex {
     if (position !== undefined && !hasLostWrites && this.#continues(position)) {
       this.#position = position;
       await this.#opened.scan({ gte: utf8("n"), lt: utf8("o") }, ({ key, value }) => {
-        this.#counts.set(text(key).slice(1), unpack<[number]>(value).head[0]);
+        const lane = text(key).slice(1);
+        this.#countsOf(lane).set(lane, unpack<[number]>(value).head[0]);
         return true;
       });
     } else if (position !== undefined || hasLostWrites) {
@@ -262,7 +290,8 @@ export class ScheduleIndex {
       changes.filter(({ change }) => needsEntry(change)).map(({ change }) => change[0]),
     );
     const entries = await this.entries([...keys]);
-    const draft = new IndexDraft(entries, this.#counts, this.#position.holds);
+    const counts = { get: (lane: string) => this.#countsOf(lane).get(lane) };
+    const draft = new IndexDraft(entries, counts, this.#position.holds);
     for (const change of changes) {
       if (committed === undefined) draft.add(change);
       else draft.endStaged(change, committed);
@@ -272,15 +301,25 @@ export class ScheduleIndex {
       epoch: last?.header.leaderEpoch ?? this.#position.epoch,
       holds: draft.holds,
     };
-    await this.#opened.write(draft.writes(position));
+    const holders = await this.heads<Holder>(draft.holderKeys);
+    await this.#opened.write(draft.writes(position, holders));
     this.#position = position;
     for (const [lane, count] of draft.counts) {
-      if (count > 0) this.#counts.set(lane, count);
-      else this.#counts.delete(lane);
+      if (count > 0) this.#countsOf(lane).set(lane, count);
+      else this.#countsOf(lane).delete(lane);
     }
     if (this.#closed) return;
+    for (const [lane, place] of draft.added) {
+      if (!isExpiryLane(lane)) continue;
+      draft.added.delete(lane);
+      this.onExpiring(lane, place);
+    }
     this.onAdded(draft.added);
     for (const look of [...this.#waiters]) look();
+  }
+
+  #countsOf(lane: string): Map<string, number> {
+    return isExpiryLane(lane) ? this.#expiringCounts : this.#counts;
   }
 
   #onStoreFailure(thrown: unknown): void {

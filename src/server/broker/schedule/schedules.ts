@@ -17,9 +17,9 @@ import type { PartitionLog } from "../../storage/log-api.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { Partitions } from "../partitions.ts";
 import type { ProduceOne, ProduceResult } from "../produce/produce-api.ts";
-import { Admission } from "./admission.ts";
-import { RecentWrites } from "./core/recent-writes.ts";
 import { SteadyClock } from "./core/steady-clock.ts";
+import { Expiry } from "./expiry.ts";
+import { Intake } from "./intake.ts";
 import type { BrokerServices } from "./lane.ts";
 import { stoppedLanes } from "./listing.ts";
 import type { CancelSchedule, ListSchedules, ScheduleApi, ScheduleList } from "./schedule-api.ts";
@@ -37,6 +37,7 @@ interface Replica {
   readonly log: PartitionLog;
   readonly index: ScheduleIndex;
   scheduler: Scheduler | undefined;
+  expiry?: Expiry | undefined;
   /** Where the index was at the last tick. */
   tickOffset: Offset;
 }
@@ -45,9 +46,6 @@ const FOLDER = "schedules";
 /** Followers read their logs this often, which costs less than reading each batch. */
 const TICK_MS = 250;
 const REOPEN_MS = 5_000;
-/** Producers slow down while the index is further behind, because deliveries wait for it. */
-const LAG_COUNT = 20_000;
-const LAG_WAIT_MS = 1_000;
 
 export class Schedules implements ScheduleApi {
   /** Pauses deliveries while a backup reads the ends of the logs. */
@@ -63,7 +61,7 @@ export class Schedules implements ScheduleApi {
   readonly #options: SchedulesOptions;
   readonly #broker: BrokerServices;
   readonly #replicas = new Map<PartitionIndex, Replica>();
-  readonly #writes = new WeakMap<LeaderReplica, RecentWrites>();
+  readonly #intakes = new WeakMap<LeaderReplica, Intake>();
   /** Closings and deletions of indexes, one after the other. Nothing is opened meanwhile. */
   #cleaning: Promise<void> | undefined;
   #timer: Timer | undefined;
@@ -127,29 +125,12 @@ export class Schedules implements ScheduleApi {
   }
 
   /** A client's batch for `__scheduled`. Never rejects. */
-  async produce(one: ProduceOne): Promise<ProduceResult> {
+  produce(one: ProduceOne): Promise<ProduceResult> {
     const { partitions, produce } = this.#options;
     const leader = partitions.leader(SCHEDULED_TOPIC, one.partition);
-    const keys: string[] = [];
-    const writes = leader && this.#writesOf(leader);
-    const admit: ProduceOne["admit"] = async (batch) => {
-      const { highWatermark, name } = leader as LeaderReplica;
-      await this.#replicas.get(one.partition)?.index.reach(highWatermark - LAG_COUNT, LAG_WAIT_MS);
-      return await new Admission(this.#ports, {
-        replica: name,
-        nowMs: this.#broker.now().latestMs,
-        caller: one.caller,
-        writeRefusal: one.writeRefusal,
-        onNamed: (key) => {
-          keys.push(key);
-          writes?.begin(key);
-        },
-        ...this.#broker,
-      }).admit(batch);
-    };
-    const result = await produce({ admit, ...one });
-    writes?.end(keys, leader?.log.logEndOffset ?? NONE);
-    return result;
+    if (leader !== undefined) return this.#intakeOf(leader).produce(one);
+    // Without a leader here, the batch is refused before its admission.
+    return produce({ admit: () => Promise.reject(new Error("not the leader")), ...one });
   }
 
   async listSchedules(request: ListSchedules): Promise<ScheduleList> {
@@ -179,10 +160,14 @@ export class Schedules implements ScheduleApi {
     );
   }
 
-  #writesOf(leader: LeaderReplica): RecentWrites {
-    const writes = this.#writes.get(leader) ?? new RecentWrites(leader.log.logEndOffset);
-    this.#writes.set(leader, writes);
-    return writes;
+  #intakeOf(leader: LeaderReplica): Intake {
+    const { produce } = this.#options;
+    const index = () => this.#replicas.get(leader.name.partition)?.index;
+    const intake =
+      this.#intakes.get(leader) ??
+      new Intake(this.#ports, { leader, index, produce, ...this.#broker });
+    this.#intakes.set(leader, intake);
+    return intake;
   }
 
   #tick(): void {
@@ -190,6 +175,7 @@ export class Schedules implements ScheduleApi {
     this.sync();
     for (const replica of this.#replicas.values()) {
       replica.scheduler?.writes.forget(replica.tickOffset);
+      replica.expiry?.tick();
       replica.tickOffset = replica.index.offset;
     }
   }
@@ -204,7 +190,9 @@ export class Schedules implements ScheduleApi {
       replica.scheduler?.close();
       const shared = { index: replica.index, broker: this.#broker };
       replica.scheduler =
-        leader && new Scheduler(this.#ports, { leader, writes: this.#writesOf(leader), ...shared });
+        leader &&
+        new Scheduler(this.#ports, { leader, writes: this.#intakeOf(leader).writes, ...shared });
+      replica.expiry = replica.scheduler && new Expiry(replica.scheduler);
     }
     replica.index.follow((host.leader ?? host.follower)?.highWatermark ?? 0);
   }
@@ -274,6 +262,7 @@ export class Schedules implements ScheduleApi {
   }
 
   #collect(set: SetGauge): void {
+    for (const { expiry } of this.#replicas.values()) expiry?.collect(set);
     const topics = new Map<string, { count: number; overdueMs: number }>();
     const add = (topic: string, count: number, overdueMs: number): void => {
       const known = topics.get(topic) ?? { count: 0, overdueMs: 0 };

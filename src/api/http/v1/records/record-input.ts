@@ -108,7 +108,7 @@ export function tooMany(most: number, what: "records" | "headers"): HttpError {
 function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonParts): InputRecord {
   const own = typeof json === "object" && json !== null ? withOwnFields(json as never) : json;
   const record = validated(NewRecord, own, place);
-  const { partition, timestamp } = record;
+  const { deduplication, partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
   // Only a line of `ottla consume --output json` has these fields. It wraps bytes in an object.
   const isDump = record.topic !== undefined && record.offset !== undefined;
@@ -132,6 +132,7 @@ function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonPart
     value: payload("value", record.valueEncoding),
     headers: record.headers && headersOf(own as NewRecord, `${prefix}headers`),
     partition,
+    deduplication,
     timestamp: timestamp === -1 ? undefined : timestamp,
   };
 }

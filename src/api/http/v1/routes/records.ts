@@ -25,6 +25,7 @@ import {
   RecordsQuery,
   TailEvent,
 } from "../contract.ts";
+import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
 import { RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
 import {
@@ -54,6 +55,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     name: "produce",
     summary: "Write records. The status is 207 if only some were written",
     query: ProduceQuery,
+    headers: { [IDEMPOTENCY_KEY]: "A repeated request with this key stores no record twice" },
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
@@ -61,6 +63,7 @@ export const RECORD_ROUTES: readonly Route[] = [
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
       for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
+      records = withIdempotencyKey(exchange, records, query.deduplicationTtlMs);
       const schedule = scheduleOf(query, records.length);
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);
@@ -68,10 +71,13 @@ export const RECORD_ROUTES: readonly Route[] = [
       if (errors.length > 0 && errors.length === sent.length) throw errors[0];
       const results = sent.map((each) => {
         if (each instanceof OttlaError) return errorBody(each);
-        return { partition: each.partition, offset: each.offset, timestamp: each.timestamp };
+        const { duplicate, offset, partition, timestamp } = each;
+        return { partition, offset, timestamp, duplicate };
       });
+      const areDeduplicated =
+        records.length > 0 && records.every((each) => each.deduplication !== undefined);
       const response: ProduceResponse = {
-        topic: schedule ? SCHEDULED_TOPIC : topic,
+        topic: schedule || areDeduplicated ? SCHEDULED_TOPIC : topic,
         failed: errors.length,
         results,
       };

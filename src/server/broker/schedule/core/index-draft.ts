@@ -8,12 +8,30 @@
  * | `n<lane>` | How many of those the lane has |
  * | `r<topic> <id>` | The id's `Entry` |
  * | `s<producer id><offset>` | A record of an open transaction |
+ * | `u<topic> <id>` | The `Holder` of a deduplication id |
  * | `c<lane>`, `b<lane>` | As in the log |
  */
+
 import { EMPTY_BYTES, readInt64, utf8, writeInt64 } from "../../../../core/base/bytes.ts";
 import type { LeaderEpoch, Offset, ProducerId } from "../../../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../../../core/model/schedules.ts";
-import { type Change, isFirstOfKey, isRecordKey, pack, type Timing, unpack } from "./records.ts";
+import {
+  type Change,
+  isFirstOfKey,
+  isRecordKey,
+  pack,
+  type Reservation,
+  type Timing,
+  unpack,
+} from "./records.ts";
+import {
+  changedHolders,
+  type Holder,
+  type HolderStep,
+  holderKey,
+  holderOf,
+  isPlaceholderKey,
+} from "./reservations.ts";
 import { encode } from "./slab.ts";
 
 export interface Position {
@@ -31,8 +49,15 @@ export interface Entry {
   /** Writes of open transactions. The record is not delivered until they have ended. */
   readonly holds: number;
   /** Absent if nothing is pending. */
-  readonly pending?: Pick<Timing, "lane" | "dueMs"> | undefined;
+  readonly pending?: Pending | undefined;
 }
+
+interface Pending extends Pick<Timing, "lane" | "dueMs"> {
+  /** Ends the record's reservation. */
+  readonly release?: HolderStep | undefined;
+}
+
+type Counts = Pick<ReadonlyMap<string, number>, "get">;
 
 export interface LoggedChange {
   readonly change: Change;
@@ -88,12 +113,13 @@ export class IndexDraft {
   /** The earliest place in each lane that became deliverable. */
   readonly added = new Map<string, DuePlace>();
   holds: number;
-  readonly #storedCounts: ReadonlyMap<string, number>;
+  readonly #storedCounts: Counts;
+  readonly #steps: HolderStep[] = [];
   readonly #entries: Map<string, Entry>;
   readonly #changed = new Set<string>();
   readonly #writes: IndexWrite[] = [];
 
-  constructor(entries: Map<string, Entry>, counts: ReadonlyMap<string, number>, holds: number) {
+  constructor(entries: Map<string, Entry>, counts: Counts, holds: number) {
     this.#entries = entries;
     this.#storedCounts = counts;
     this.holds = holds;
@@ -101,6 +127,7 @@ export class IndexDraft {
 
   add({ change, offset, producerId }: LoggedChange): void {
     const [key, value] = change;
+    if (isPlaceholderKey(key)) return;
     if (!isRecordKey(key)) this.#writes.push([utf8(key), value ?? undefined]);
     else if (producerId < 0) this.#apply(change, offset);
     else {
@@ -116,9 +143,20 @@ export class IndexDraft {
     if (needsEntry(change)) this.#hold(change[0], -1);
   }
 
+  /** The keys whose stored holders `writes` needs. */
+  get holderKeys(): string[] {
+    return [...new Set(this.#steps.map(({ key }) => key))];
+  }
+
   /** Ends the draft. */
-  writes(position: Position): readonly IndexWrite[] {
+  writes(
+    position: Position,
+    holders: ReadonlyMap<string, Holder> = new Map(),
+  ): readonly IndexWrite[] {
     const writes = this.#writes;
+    for (const [key, holder] of changedHolders(this.#steps, holders)) {
+      writes.push([encode(key), holder && pack(holder)]);
+    }
     for (const key of this.#changed) {
       const entry = this.#entries.get(key) as Entry;
       const isNeeded = entry.pending !== undefined || entry.holds > 0;
@@ -139,7 +177,8 @@ export class IndexDraft {
     const old = this.#entries.get(key) ?? NO_ENTRY;
     if (old.offset > offset) return;
     if (old.pending !== undefined) {
-      const { dueMs, lane } = old.pending;
+      const { dueMs, lane, release } = old.pending;
+      if (release !== undefined) this.#steps.push(release);
       this.#writes.push([dueKey(lane, { dueMs, offset: old.offset }), undefined]);
       this.#count(lane, -1);
     }
@@ -147,13 +186,22 @@ export class IndexDraft {
       this.#set(key, { offset, holds: old.holds });
       return;
     }
-    const { dueMs, lane } = unpack<Timing>(value).head;
+    const { dueMs, lane, reservation } = unpack<Timing>(value).head;
+    const release = reservation && this.#reserve(lane, reservation);
     const place = { dueMs, offset };
     this.#writes.push([dueKey(lane, place), packChange(change)]);
     this.#count(lane, 1);
-    this.#set(key, { offset, holds: old.holds, pending: { lane, dueMs } });
+    this.#set(key, { offset, holds: old.holds, pending: { lane, dueMs, release } });
     const earliest = this.added.get(lane);
     if (earliest === undefined || compareDue(place, earliest) < 0) this.added.set(lane, place);
+  }
+
+  /** Returns the step that undoes it. */
+  #reserve(lane: string, reservation: Reservation): HolderStep {
+    const { id, serial } = reservation;
+    const key = holderKey(lane, id);
+    this.#steps.push({ key, serial, holder: holderOf(lane, reservation) });
+    return { key, serial };
   }
 
   #hold(key: string, step: number): void {

@@ -4,6 +4,8 @@
  * | Key | Value |
  * |---|---|
  * | `r<topic> <id>` | A pending record: its `Timing` and its content |
+ * | `r <id>` | The `Reservation` of a delivered record, until it ends |
+ * | `v<id>`, `v` | Always a tombstone, in the place of a duplicate or of a retry |
  * | `c<lane>` | The `Claim` that the lane is delivering, with the records of its batch |
  * | `b<lane>` | The lane's `Binding`, after a restore |
  *

@@ -1,30 +1,48 @@
 /** Reads the headers of a record that a client wrote to `__scheduled`. Throws INVALID_RECORD. */
+
 import type { TopicConfig } from "../../../../config/topic-config.ts";
-import { text } from "../../../../core/base/bytes.ts";
+import { text, utf8 } from "../../../../core/base/bytes.ts";
 import { isoTime } from "../../../../core/base/iso-time.ts";
+import {
+  DEDUPLICATED_HEADER,
+  DEDUPLICATION_HEADERS,
+  DEDUPLICATION_LIMITS,
+  deduplicationIdProblem,
+  isDeduplicationHeader,
+} from "../../../../core/model/deduplication.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import {
   DELIVERY_HEADERS,
-  SCHEDULE_HEADERS as HEADERS,
+  SCHEDULE_HEADERS,
   SCHEDULE_LIMITS,
   scheduleIdProblem,
 } from "../../../../core/model/schedules.ts";
 import { BATCH_HEADER_BYTES } from "../../../../core/record/batch.ts";
 import type { RecordHeader } from "../../../../core/record/records.ts";
 
+const HEADERS = { ...SCHEDULE_HEADERS, ...DEDUPLICATION_HEADERS };
 type Name = keyof typeof HEADERS;
 
 export type When =
   | { readonly type: "cancel" }
+  /** A deduplicated record without a time. */
+  | { readonly type: "now" }
   | { readonly type: "at"; readonly dueMs: number }
   | { readonly type: "cron"; readonly cron: string; readonly timeZone: string };
+
+export interface DeduplicationRequest {
+  readonly id: string;
+  readonly ttlMs: number;
+  readonly token: string | undefined;
+}
 
 export interface ScheduleRequest {
   readonly topic: string;
   readonly partition: number | undefined;
   readonly id: string | undefined;
   readonly when: When;
-  /** The record's own. */
+  readonly deduplication?: DeduplicationRequest;
+  /** Those to deliver. */
   readonly headers: readonly RecordHeader[];
 }
 
@@ -48,15 +66,16 @@ export function readRequest(all: readonly RecordHeader[], nowMs: number): Schedu
         throw refusal(`the header ${key} must be text of at most ${VALUE_BYTES} bytes`);
       }
       given[name] = text(value);
-    } else if (key.startsWith(PREFIX)) {
+    } else if (key.startsWith(PREFIX) || isDeduplicationHeader(header)) {
       const known = Object.values(HEADERS).join(", ");
       throw refusal(`the header ${key.slice(0, 100)} is not known; expected one of ${known}`);
     } else if (key !== DELIVERY_HEADERS.at && key !== DELIVERY_HEADERS.id) headers.push(header);
   }
   const { id, topic } = given;
   if (topic === undefined) throw refusal(`the header ${HEADERS.topic} is missing`);
+  const deduplication = deduplicationOf(given);
   const when = whenOf(given, nowMs);
-  if (id === undefined && when.type !== "at") {
+  if (id === undefined && when.type !== "at" && when.type !== "now") {
     throw refusal(`${HEADERS[when.type]} needs the header ${HEADERS.id}`);
   }
   const problem = id === undefined ? undefined : scheduleIdProblem(id, when.type === "cancel");
@@ -65,13 +84,41 @@ export function readRequest(all: readonly RecordHeader[], nowMs: number): Schedu
     throw invalid("partition", given.partition, "an integer of at least 0");
   }
   const partition = given.partition === undefined ? undefined : Number(given.partition);
-  return { topic, partition, id, when, headers };
+  if (deduplication === undefined) return { topic, partition, id, when, headers };
+  const own = headers.filter(({ key }) => key !== DEDUPLICATED_HEADER);
+  own.push({ key: DEDUPLICATED_HEADER, value: utf8(deduplication.id) });
+  return { topic, partition, id, when, deduplication, headers: own };
+}
+
+function deduplicationOf(given: Partial<Record<Name, string>>): DeduplicationRequest | undefined {
+  const { deduplicationId: id, token, ttlMs } = given;
+  if ((id ?? ttlMs ?? token) === undefined) return undefined;
+  if (id === undefined || ttlMs === undefined) {
+    throw refusal(
+      `deduplication needs the headers ${HEADERS.deduplicationId} and ${HEADERS.ttlMs}`,
+    );
+  }
+  const other = (["id", "cron", "cancel"] as const).find((name) => given[name] !== undefined);
+  if (other !== undefined) {
+    throw refusal(`${HEADERS.deduplicationId} cannot be combined with ${HEADERS[other]}`);
+  }
+  const problem = deduplicationIdProblem(id);
+  if (problem !== undefined) throw invalid("deduplicationId", id, problem);
+  const { tokenCharacters, ttlMs: mostMs } = DEDUPLICATION_LIMITS;
+  if (!/^\d{1,16}$/.test(ttlMs) || Number(ttlMs) < 1 || Number(ttlMs) > mostMs) {
+    throw invalid("ttlMs", ttlMs, `an integer of 1 to ${mostMs}`);
+  }
+  if (token !== undefined && token.length > tokenCharacters) {
+    throw invalid("token", token, `at most ${tokenCharacters} characters`);
+  }
+  return { id, ttlMs: Number(ttlMs), token };
 }
 
 function whenOf(given: Partial<Record<Name, string>>, nowMs: number): When {
   const { at, cancel, cron, delayMs, timeZone } = given;
   const { aheadMs, cronCharacters, earliestAtMs } = SCHEDULE_LIMITS;
-  if (WHENS.filter((name) => given[name] !== undefined).length !== 1) {
+  const { length: count } = WHENS.filter((name) => given[name] !== undefined);
+  if (count > 1 || (count === 0 && given.deduplicationId === undefined)) {
     throw refusal(
       `expected exactly one of the headers ${WHENS.map((name) => HEADERS[name]).join(", ")}`,
     );
@@ -79,6 +126,7 @@ function whenOf(given: Partial<Record<Name, string>>, nowMs: number): When {
   if (timeZone !== undefined && cron === undefined) {
     throw refusal(`${HEADERS.timeZone} needs the header ${HEADERS.cron}`);
   }
+  if (count === 0) return { type: "now" };
   if (cancel !== undefined) {
     if (cancel !== "true") throw invalid("cancel", cancel, "true");
     return { type: "cancel" };

@@ -1,0 +1,87 @@
+/** Decides what is stored for each record of a client's batch, given what the partition already has. */
+import { recreated } from "./next-run.ts";
+import { type Change, pack, type Timing } from "./records.ts";
+import { type Holder, holderKey, holderOf, placeholder, verdictOf } from "./reservations.ts";
+import type { TimeBounds } from "./steady-clock.ts";
+
+/** A client's record, as it would be stored if the partition held no other. */
+export interface Candidate {
+  readonly key: string;
+  /** The client gave its id. */
+  readonly isNamed: boolean;
+  /** Undefined for a cancellation. */
+  readonly timing: Timing | undefined;
+  readonly content: Uint8Array;
+}
+
+export interface DecisionOptions {
+  readonly now: TimeBounds;
+  /** The pending records that the batch's recurring records replace. */
+  readonly timings: ReadonlyMap<string, Timing>;
+  readonly holders: ReadonlyMap<string, Holder>;
+  readonly nextRun: (timing: Timing, afterMs: number) => number;
+}
+
+/** The keys of the timings and holders that a decision needs, each with its record's lane. */
+export function lookupsOf(
+  candidates: readonly Candidate[],
+): Record<"timings" | "holders", Map<string, string>> {
+  const timings = new Map<string, string>();
+  const holders = new Map<string, string>();
+  for (const { key, timing } of candidates) {
+    if (timing === undefined) continue;
+    const { cron, lane, reservation } = timing;
+    if (cron !== undefined) timings.set(key, lane);
+    if (reservation !== undefined) holders.set(holderKey(lane, reservation.id), lane);
+  }
+  return { timings, holders };
+}
+
+export class BatchDecision {
+  /** The ids that the batch reserves. */
+  readonly holders = new Map<string, Holder>();
+  /** Indexes of records. */
+  readonly duplicates: number[] = [];
+  readonly #options: DecisionOptions;
+  readonly #timings: Map<string, Timing | undefined>;
+
+  constructor(options: DecisionOptions) {
+    this.#options = options;
+    this.#timings = new Map(options.timings);
+  }
+
+  /** Each record sees those before it. The fields are complete after the last change. */
+  *changes(candidates: readonly Candidate[]): Generator<Change> {
+    for (const [index, candidate] of candidates.entries()) {
+      yield candidate.isNamed ? this.#replace(candidate) : this.#add(candidate, index);
+    }
+  }
+
+  #replace({ content, key, timing: wanted }: Candidate): Change {
+    const { nextRun, now } = this.#options;
+    const timing =
+      wanted?.cron === undefined
+        ? wanted
+        : recreated(wanted, this.#timings.get(key), now.latestMs, (ms) => nextRun(wanted, ms));
+    this.#timings.set(key, timing);
+    return [key, timing === undefined ? null : pack(timing, content)];
+  }
+
+  #add({ content, key, timing }: Candidate, index: number): Change {
+    // A cancellation is always named.
+    const { lane, reservation } = timing as Timing;
+    if (reservation !== undefined) {
+      const { holders, now } = this.#options;
+      const name = holderKey(lane, reservation.id);
+      const verdict = verdictOf(
+        reservation,
+        this.holders.get(name) ?? holders.get(name),
+        now.earliestMs,
+      );
+      if (verdict === "duplicate") this.duplicates.push(index);
+      if (verdict !== "original") return placeholder(key, verdict);
+      this.holders.set(name, holderOf(lane, reservation));
+    }
+    return [key, pack(timing as Timing, content)];
+  }
+}

@@ -600,6 +600,7 @@ describe("jobs", () => {
       Array.from({ length: 21 }, (_, at) => ({ key: MARKUP, value: `job ${at}` })),
     );
     await expect.poll(counts).toEqual(["0", "0", "1", "21"]);
+    await page.keyboard.press("Escape");
     await page.getByLabel("Older letters").click();
     await expect
       .poll(() => errors.locator("bdi.mono").allTextContents())

@@ -73,9 +73,16 @@ export function grpcStreamCases(topicId: string): Readonly<Record<string, readon
 
 /** The routes that need no right. Their answers are filtered. */
 export const OPEN_ROUTES: ReadonlySet<string> = new Set([
-  ...["", "/openapi.json", "/cluster", "/groups", "/subjects", "/topics", "/transactions"].map(
-    (path) => `GET /api/v1${path}`,
-  ),
+  ...[
+    "",
+    "/openapi.json",
+    "/cluster",
+    "/groups",
+    "/queues",
+    "/subjects",
+    "/topics",
+    "/transactions",
+  ].map((path) => `GET /api/v1${path}`),
   ...["GET", "POST", "DELETE"].map((method) => `${method} /api/v1/session`),
   ...[
     "/",

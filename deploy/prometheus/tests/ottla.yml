@@ -752,6 +752,27 @@ tests:
               summary: "Queue mail has lost unfinished jobs"
               description: "Retention, compaction or DeleteRecords removed them within the last hour."
               runbook: "docs/runbook.md#ottlaqueuelostjobs"
+  - name: "a schedule with the problem unauthorized"
+    interval: 15s
+    input_series:
+      - series: 'ottla_scheduled_stopped_records{topic="mail",reason="unauthorized",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 270s
+        alertname: OttlaSchedulesStopped
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: OttlaSchedulesStopped
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              topic: mail
+              reason: unauthorized
+              cluster: ottla
+            exp_annotations:
+              summary: "Scheduled records for mail are stopped: unauthorized"
+              description: "They are kept, and delivery resumes when the cause is gone."
+              runbook: "docs/runbook.md#ottlaschedulesstopped"
   - name: "a transaction that stays open until its timeout"
     interval: 15s
     input_series:

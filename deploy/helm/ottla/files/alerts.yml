@@ -311,6 +311,15 @@ groups:
           summary: "Queue {{ $labels.group }} has lost unfinished jobs"
           description: Retention, compaction or DeleteRecords removed them within the last hour.
           runbook: docs/runbook.md#ottlaqueuelostjobs
+      - alert: OttlaSchedulesStopped
+        expr: sum by (cluster, topic, reason) (ottla_scheduled_stopped_records) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Scheduled records for {{ $labels.topic }} are stopped: {{ $labels.reason }}"
+          description: They are kept, and delivery resumes when the cause is gone.
+          runbook: docs/runbook.md#ottlaschedulesstopped
 
   - name: ottla-transactions
     rules:

@@ -214,7 +214,9 @@ export class ShareService implements ShareApi {
       session.partitions.delete(partitionKey(topicId, partition));
     }
     const all = [...session.partitions.values()];
-    const first = session.fetchesCount++ % Math.max(1, all.length);
+    const first = session.fetchesCount % Math.max(1, all.length);
+    // A busy worker alternates watches and fetches, and would otherwise skip every second partition.
+    if (request.isWatch !== true && request.maxRecords > 0) session.fetchesCount++;
     return [...unkept, ...all.slice(first), ...all.slice(0, first)];
   }
 

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from "vitest";
 import { JOBS_METADATA_VERSION } from "../../../../../src/core/model/metadata-version.ts";
 import { ACKNOWLEDGE } from "../../../../../src/core/share-partition/acknowledgements.ts";
 import { OFFER_MS } from "../../../../../src/core/share-partition/offers.ts";
-import { image, partition } from "../../replication/cluster-image.ts";
+import { image, partition, TOPIC_ID } from "../../replication/cluster-image.ts";
 import { ShareFixture } from "./share-fixture.ts";
 
 const WATCH = { isWatch: true, maxRecords: 1, maxWaitMs: 30_000 };
@@ -100,4 +100,20 @@ test("a worker keeps its locks when the broker ends its stream", async () => {
     "",
     "",
   ]);
+});
+
+test("watches between fetches take no partition's turn", async () => {
+  await share.produce(2);
+  const a = worker("a");
+  const partitions = [0, 7].map((partition) => ({
+    topicId: TOPIC_ID,
+    partition,
+    acknowledgements: [],
+  }));
+  await a.fetch(WATCH);
+  const first = await a.fetch({ partitions, maxRecords: 1 });
+  await a.fetch({ ...WATCH, maxRecords: 0 });
+  const second = await a.fetch({ maxRecords: 1 });
+  // A fetch reaches the missing partition only if it begins there.
+  expect([first, second]).toEqual(["0-0#1", "1-1#1 UNKNOWN_TOPIC_OR_PARTITION"]);
 });

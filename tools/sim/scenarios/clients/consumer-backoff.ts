@@ -29,6 +29,7 @@ function backoffScenario(name: string, title: string, order: KeyOrderOptions): S
       autoCommitIntervalMs: 500,
       // The failing partition's backlog could fill it.
       prefetchBytes: 65_536,
+      maxPartitionFetchBytes: 16_384,
     });
     await stage.done(consumer.subscribe({ topics: TOPICS }));
     const attemptTimes: number[] = [];

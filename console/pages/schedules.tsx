@@ -168,19 +168,22 @@ function Schedules({ topic }: { topic: string | undefined }): VNode {
 
 /** The sums cover deliveries that are held up. A listed record may have another reason, or not be due yet. */
 function Stops({ page }: { page: SchedulePage }): VNode | null {
-  const lines = new Map(
-    page.stopped.map((each) => [each.message, `${count(each.count, "record")} for ${each.topic}`]),
-  );
+  const lines = page.stopped.map(({ count: records, message, topic }) => ({
+    topic,
+    message,
+    what: count(records, "record"),
+  }));
   for (const { scheduleId, stopped, topic } of page.schedules) {
-    if (stopped && !lines.has(stopped.message))
-      lines.set(stopped.message, `${scheduleId} for ${topic}`);
+    const isSaid = lines.some((line) => line.topic === topic && line.message === stopped?.message);
+    if (stopped && !isSaid) lines.push({ topic, message: stopped.message, what: scheduleId });
   }
-  if (lines.size === 0) return null;
+  if (lines.length === 0) return null;
   return (
     <Notice tone="warn">
-      {[...lines].map(([message, what]) => (
-        <div key={message}>
-          <strong>{printable(what)}</strong> cannot be delivered: {printable(message)}.
+      {lines.map(({ message, topic, what }) => (
+        <div key={`${topic} ${message}`}>
+          <strong>{printable(`${what} for ${topic}`)}</strong> cannot be delivered:{" "}
+          {printable(message)}.
         </div>
       ))}
     </Notice>

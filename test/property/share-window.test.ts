@@ -8,6 +8,8 @@ import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
 interface Model {
   count: number;
   isSuspect?: boolean;
+  startedMs?: number | undefined;
+  probationMs?: number;
   isStarted?: boolean;
   lock?: { owner: string; deadlineMs: number } | undefined;
   outcome?: "accepted" | "dying" | "dead";
@@ -49,6 +51,8 @@ function run(seed: number): number {
     if (record.count >= settings.deliveryCountLimit) record.outcome = "dying";
   };
   const lose = (record: Model): void => {
+    if (record.isStarted)
+      record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
     const isSpared = !record.isSuspect && record.count === settings.deliveryCountLimit;
     if (!record.isStarted || isSpared) record.count--;
     const isSuspect = record.isSuspect === true || record.isStarted === true;
@@ -95,6 +99,7 @@ function run(seed: number): number {
         );
         record.lock = lockOf(owner);
         record.isStarted = owner !== WORKER;
+        record.startedMs = undefined;
         deliveries++;
       }
     }
@@ -107,6 +112,7 @@ function run(seed: number): number {
     if (notHeld !== undefined) return;
     for (const [index, type] of types.entries()) {
       const record = recordAt(first + index);
+      if (type === ACKNOWLEDGE.start && !record.isStarted) record.startedMs = nowMs;
       if (type === ACKNOWLEDGE.start) record.isStarted = true;
       else record.lock = type === ACKNOWLEDGE.renew ? lockOf(owner) : undefined;
       if (type === ACKNOWLEDGE.accept) record.outcome = "accepted";
@@ -136,9 +142,12 @@ function run(seed: number): number {
     } else if (choice < 80) {
       nowMs += random.below(700);
       window.expire(nowMs);
-      for (const [, record] of locked()) if ((record.lock?.deadlineMs ?? 0) <= nowMs) lose(record);
+      for (const [, record] of locked())
+        if ((record.lock?.deadlineMs ?? 0) <= nowMs) lose(record);
+        else if ((record.startedMs ?? Infinity) + (record.probationMs ?? 0) <= nowMs)
+          record.isSuspect = false;
     } else if (choice < 85) {
-      window.releaseAll(owner);
+      window.releaseAll(owner, nowMs);
       for (const [, record] of locked()) if (record.lock?.owner === owner) lose(record);
     } else if (choice < 92) writeLetters();
     else if (choice < 95) removed.add(random.below(END));
@@ -151,6 +160,8 @@ function run(seed: number): number {
         if (record.lock?.owner === WORKER) record.lock = lockOf(WORKER);
         else Object.assign(record, { lock: undefined, count: record.count - 1 });
       }
+      for (const record of records.values())
+        Object.assign(record, { startedMs: undefined, probationMs: Infinity });
       continue;
     }
     const stored = window.stored();

@@ -55,7 +55,7 @@ export function acquireFrom(
     isRecordLimitStrict: true,
     deliveryCountLimit: window.settings.deliveryCountLimit,
     isWorker: false,
-    takesIsolated: () => !window.holdsIsolated(owner),
+    holding: () => window.holding(owner),
     ...options,
   });
   const taken: Acquisition<LogBatch> = { batches: [], acquired: [] };

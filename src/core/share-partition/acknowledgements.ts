@@ -35,6 +35,8 @@ export interface AcquiredRange {
   readonly suspect?: boolean;
   /** For a worker: the record should run apart from others. */
   readonly isolated?: boolean;
+  /** The isolation ends when the record has run this long. Default: never. */
+  readonly isolationMs?: number;
 }
 
 /** Why the batches of one partition are an invalid request, or undefined. `highest` is a type. */

@@ -1,5 +1,6 @@
 /** What one fetch may still acquire, across all of its partitions. */
-import { companyLimit, type History } from "./suspects.ts";
+import { SUSPICION } from "../model/share-state.ts";
+import { companyLimit, type History, HOLDING } from "./suspects.ts";
 
 export interface ClaimOptions {
   /** The member that gets the locks. */
@@ -13,8 +14,8 @@ export interface ClaimOptions {
   readonly deliveryCountLimit: number;
   /** See `ShareAcknowledgeRequest.isWorker`. */
   readonly isWorker: boolean;
-  /** False while the member holds an isolated record, in any partition. */
-  readonly takesIsolated: () => boolean;
+  /** The highest `HOLDING` among the member's records, in any partition. */
+  readonly holding: () => number;
 }
 
 /** A claim holds only records with the same `companyLimit`. */
@@ -23,7 +24,7 @@ export class Claim {
   #recordsCount = 0;
   #bytesCount = 0;
   #companyLimit = Infinity;
-  #takesIsolated: boolean | undefined;
+  #holding: number | undefined;
   #isOutOfBytes = false;
 
   constructor(options: ClaimOptions) {
@@ -44,11 +45,12 @@ export class Claim {
     const { isRecordLimitStrict, maxRecords } = this.options;
     const limit = this.#limitOf(history);
     if (!this.isEmpty && limit !== this.#companyLimit) return 0;
-    if (limit === Infinity && !isRecordLimitStrict) return Infinity;
-    if (limit === 1) {
-      this.#takesIsolated ??= this.options.takesIsolated();
-      if (!this.#takesIsolated) return 0;
+    if (history.suspicion >= SUSPICION.ran) {
+      // Another suspect could kill the member, and the isolated record would take the blame.
+      this.#holding ??= this.options.holding();
+      if (this.#holding >= (limit === 1 ? HOLDING.suspect : HOLDING.isolated)) return 0;
     }
+    if (limit === Infinity && !isRecordLimitStrict) return Infinity;
     return Math.min(maxRecords, limit) - this.#recordsCount;
   }
 

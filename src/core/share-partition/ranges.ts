@@ -15,6 +15,10 @@ export interface Range {
   owner: string;
   isWorker: boolean;
   isStarted: boolean;
+  /** When a worker started the range, if this leader saw that. */
+  startedMs: number | undefined;
+  /** A suspect that runs this long is cleared. It is not stored. */
+  probationMs: number;
   /** When the lock or the delay ends, on the clock of the locks. */
   deadlineMs: number;
   /** Of a delayed range. */
@@ -34,6 +38,8 @@ export function newRange(first: Offset, last: Offset, state: Range["state"]): Ra
     owner: "",
     isWorker: false,
     isStarted: false,
+    startedMs: undefined,
+    probationMs: Infinity,
     deadlineMs: 0,
     delay: undefined,
     reason: "",
@@ -52,8 +58,9 @@ export function isFinished({ state }: Range): boolean {
 function areAlike(a: Range, b: Range): boolean {
   if (isFinished(a) && isFinished(b)) return true;
   if (a.state !== b.state || a.deliveryCount !== b.deliveryCount) return false;
-  if (a.suspicion !== b.suspicion) return false;
+  if (a.suspicion !== b.suspicion || a.probationMs !== b.probationMs) return false;
   if (a.state === "acquired") {
+    if (a.startedMs !== b.startedMs) return false;
     return a.owner === b.owner && a.deadlineMs === b.deadlineMs && a.isStarted === b.isStarted;
   }
   if (a.state === "delayed") {

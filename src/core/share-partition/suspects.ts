@@ -12,6 +12,8 @@ export const UNDELIVERED: History = { deliveryCount: 0, suspicion: SUSPICION.non
 
 /** Each delivery of a suspect comes with this many times fewer records than the one before. */
 const NARROWING = 8;
+const PROBATION_SLACK_MS = 1_000;
+const LONGEST_PROBATION_MS = 0x7fff_ffff;
 
 /**
  * How many such records one fetch may take. 1 isolates the record. A member that is no worker
@@ -48,4 +50,27 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
   if (suspicion >= SUSPICION.ran) return { deliveryCount, suspicion: SUSPICION.ranTwice };
   const isSpared = deliveryCount >= deliveryCountLimit && (isWorker || deliveryCountLimit > 1);
   return { deliveryCount: deliveryCount - (isSpared ? 1 : 0), suspicion: SUSPICION.ran };
+}
+
+/**
+ * A record that runs twice as long as it did before its worker's death was hardly the cause. A
+ * poisonous record could stay clear only by doubling its time again and again.
+ */
+export function probationAfter({ startedMs }: Range, diedMs: number): number {
+  if (startedMs === undefined) return Infinity;
+  const lengthMs = Math.ceil(2 * Math.max(0, diedMs - startedMs)) + PROBATION_SLACK_MS;
+  return lengthMs > LONGEST_PROBATION_MS ? Infinity : lengthMs;
+}
+
+/** When a locked range stops being a suspect, or Infinity. */
+export function clearedAtMs({ probationMs, startedMs = Infinity, suspicion }: Range): number {
+  return suspicion < SUSPICION.ran ? Infinity : startedMs + probationMs;
+}
+
+/** What a member holds, in rising order of the company that it excludes. */
+export const HOLDING = { ordinary: 0, suspect: 1, isolated: 2 } as const;
+
+export function holdingOf(locked: Range, deliveryCountLimit: number): number {
+  if (locked.suspicion < SUSPICION.ran) return HOLDING.ordinary;
+  return isIsolated(locked, deliveryCountLimit) ? HOLDING.isolated : HOLDING.suspect;
 }

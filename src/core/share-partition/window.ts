@@ -15,7 +15,15 @@ import type { Claim } from "./claim.ts";
 import { isFinished, type Range, Ranges, sizeOf } from "./ranges.ts";
 import { lockGraceMs, type SharePartitionSettings } from "./settings.ts";
 import { storedRanges } from "./stored-ranges.ts";
-import { afterDeath, isIsolated, UNDELIVERED } from "./suspects.ts";
+import {
+  afterDeath,
+  clearedAtMs,
+  HOLDING,
+  holdingOf,
+  isIsolated,
+  probationAfter,
+  UNDELIVERED,
+} from "./suspects.ts";
 
 export type WindowSettings = Pick<
   SharePartitionSettings,
@@ -149,7 +157,7 @@ export class ShareWindow {
     return this.#archivingCount;
   }
 
-  /** When the first lock expires, or Infinity. */
+  /** When the first lock or probation ends, or Infinity. */
   get nextDeadlineMs(): number {
     return this.#nextDeadlineMs;
   }
@@ -274,9 +282,15 @@ export class ShareWindow {
   expire(nowMs: number): void {
     if (nowMs < this.#nextDeadlineMs) return;
     for (const range of this.#ranges.all) {
-      if (range.state !== "acquired" || range.deadlineMs > nowMs) continue;
+      if (range.state !== "acquired") continue;
+      if (range.deadlineMs > nowMs) {
+        if (clearedAtMs(range) > nowMs) continue;
+        range.suspicion = SUSPICION.none;
+        this.#locksVersion++;
+        continue;
+      }
       this.#count("expired", sizeOf(range));
-      this.#onDeath(range, "its lock expired");
+      this.#onDeath(range, nowMs, "its lock expired");
     }
     this.#tidy();
   }
@@ -298,20 +312,22 @@ export class ShareWindow {
     this.#tidy();
   }
 
-  releaseAll(owner: string): void {
+  releaseAll(owner: string, nowMs = Infinity): void {
     for (const range of this.#ranges.all) {
       if (range.state !== "acquired" || range.owner !== owner) continue;
       this.#count("released", sizeOf(range));
-      this.#onDeath(range, "its consumer disconnected or closed");
+      this.#onDeath(range, nowMs, "its consumer disconnected or closed");
     }
     this.#tidy();
   }
 
-  holdsIsolated(owner: string): boolean {
-    const limit = this.settings.deliveryCountLimit;
-    return this.#ranges.all.some(
-      (range) => range.state === "acquired" && range.owner === owner && isIsolated(range, limit),
-    );
+  holding(owner: string): number {
+    let highest: number = HOLDING.ordinary;
+    for (const range of this.#ranges.all) {
+      if (range.state !== "acquired" || range.owner !== owner) continue;
+      highest = Math.max(highest, holdingOf(range, this.settings.deliveryCountLimit));
+    }
+    return highest;
   }
 
   /** Archives what retention has removed. Locked records can still be acknowledged. */
@@ -357,6 +373,7 @@ export class ShareWindow {
     range.owner = holder.owner;
     range.isWorker = holder.isWorker;
     range.isStarted = holder.isStarted;
+    range.startedMs = undefined;
     this.#renew(range, nowMs);
   }
 
@@ -427,7 +444,9 @@ export class ShareWindow {
         this.#renew(range, nowMs);
         return;
       case ACKNOWLEDGE.start:
-        if (!range.isStarted) this.#locksVersion++;
+        if (range.isStarted) return;
+        this.#locksVersion++;
+        range.startedMs = nowMs;
         range.isStarted = true;
         return;
       case ACKNOWLEDGE.release:
@@ -455,7 +474,8 @@ export class ShareWindow {
     this.#version++;
   }
 
-  #onDeath(range: Range, cause: string): void {
+  #onDeath(range: Range, nowMs: number, cause: string): void {
+    if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
     const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
     range.suspicion = suspicion;
     if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
@@ -514,7 +534,7 @@ export class ShareWindow {
       }
       if (range.state !== "acquired") continue;
       this.#lockedCount += sizeOf(range);
-      this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, range.deadlineMs);
+      this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, range.deadlineMs, clearedAtMs(range));
     }
   }
 }
@@ -535,7 +555,9 @@ function acquiredOf(range: Range, deliveryCountLimit: number): AcquiredRange {
   const { first: firstOffset, last: lastOffset, deliveryCount } = range;
   const acquired = { firstOffset, lastOffset, deliveryCount };
   if (!range.isWorker || range.suspicion === SUSPICION.none) return acquired;
-  return { suspect: true, isolated: isIsolated(range, deliveryCountLimit), ...acquired };
+  const isolated = isIsolated(range, deliveryCountLimit);
+  const ends = isolated && range.probationMs !== Infinity;
+  return { suspect: true, isolated, ...(ends && { isolationMs: range.probationMs }), ...acquired };
 }
 
 /** Joins `range` to the previous one, unless that has `maxSize` records already. */

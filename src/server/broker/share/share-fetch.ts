@@ -28,7 +28,7 @@ export interface ShareFetchOptions {
   readonly targets: readonly TopicPartition[];
   readonly partitions: SharePartitions;
   readonly settings: SharePartitionSettings;
-  readonly takesIsolated: () => boolean;
+  readonly holding: () => number;
   readonly countBytesOut: (topic: string, bytesCount: number) => void;
 }
 
@@ -103,7 +103,7 @@ export class ShareFetch {
   };
 
   async #round(): Promise<SharePartitionResult[]> {
-    const { request, owner, partitions, settings, takesIsolated } = this.#options;
+    const { request, owner, partitions, settings, holding } = this.#options;
     // One record wakes every idle worker's watch, so each looks only at the partitions that woke it.
     const isPartial = request.isWatch === true && this.#wakers.size > 0;
     const targets = isPartial ? [...this.#wakers] : this.#options.targets;
@@ -117,7 +117,7 @@ export class ShareFetch {
       batchSize: request.batchSize,
       deliveryCountLimit: settings.deliveryCountLimit,
       isWorker: request.isWorker === true,
-      takesIsolated,
+      holding,
     });
     const results: SharePartitionResult[] = [];
     for (const id of targets) {

@@ -14,6 +14,7 @@ import type { Claim } from "../../../core/share-partition/claim.ts";
 import { Offers } from "../../../core/share-partition/offers.ts";
 import { Receipts, receiptOf } from "../../../core/share-partition/receipts.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
+import { HOLDING } from "../../../core/share-partition/suspects.ts";
 import { ShareWindow, type WindowEvent } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderListener, ReadableReplica } from "../../replication/readable-replica.ts";
@@ -217,8 +218,8 @@ export class SharePartition implements LeaderListener {
     return report;
   }
 
-  holdsIsolated(owner: string): boolean {
-    return this.#current()?.holdsIsolated(owner) ?? false;
+  holding(owner: string): number {
+    return this.#current()?.holding(owner) ?? HOLDING.ordinary;
   }
 
   /** Returns how many ready records the claim's member should be told of. */
@@ -289,7 +290,7 @@ export class SharePartition implements LeaderListener {
     const window = this.#current();
     if (window === undefined) return;
     const before = window.version;
-    window.releaseAll(owner);
+    window.releaseAll(owner, this.#context.nowMs());
     if (window.version !== before) await this.#commit(window);
   }
 

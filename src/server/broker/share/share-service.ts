@@ -9,6 +9,7 @@ import {
   runsOf,
 } from "../../../core/share-partition/acknowledgements.ts";
 import { lockGraceMs } from "../../../core/share-partition/settings.ts";
+import { HOLDING } from "../../../core/share-partition/suspects.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { storesLocks } from "./read-state.ts";
 import {
@@ -99,9 +100,10 @@ export class ShareService implements ShareApi {
       targets,
       partitions: this.#partitions,
       settings: this.#options.settingsOf(groupId),
-      takesIsolated: () =>
-        request.skipsIsolated !== true &&
-        !this.#partitions.ofGroup(groupId).some((one) => one.holdsIsolated(session.owner)),
+      holding: () =>
+        request.skipsIsolated === true
+          ? HOLDING.isolated
+          : Math.max(...this.#partitions.ofGroup(groupId).map((one) => one.holding(session.owner))),
       countBytesOut: this.#options.countBytesOut,
     });
     session.fetch = fetch;

@@ -74,3 +74,33 @@ test("locks are stored in a new version of the record, and only they need it", (
     expect(record.value?.[1]).toBe(version);
   }
 });
+
+test("a record that outlives its probation frees its worker, and survives a later death", () => {
+  const window = windowOver(log, { deliveryCountLimit: 1, lockDurationMs: 30_000 });
+  window.acknowledge("a", as(start, take(window)), 0);
+  window.releaseAll("a", 200);
+  const first = take(window);
+  expect(first).toMatchObject([{ lastOffset: 0, isolationMs: 1_400 }]);
+  window.acknowledge("a", as(start, first), 1_000);
+  window.expire(2_399);
+  expect(take(window)).toMatchObject([{ firstOffset: 10 }]);
+  window.expire(2_400);
+  window.acknowledge("a", as(start, take(window)), 2_400);
+  window.releaseAll("a", 2_600);
+  expect(window.deadRanges(Infinity)).toMatchObject([{ first: 1, last: 1 }]);
+});
+
+test.each([
+  [2, 3],
+  [3, 2],
+])("an isolated record and another suspect never share a worker (%i, %i)", (...suspicions) => {
+  const ranges = suspicions.map((suspicion, offset) => ({
+    firstOffset: offset,
+    lastOffset: offset,
+    state: "available" as const,
+    deliveryCount: 2,
+    suspicion,
+  }));
+  const window = windowOver(log, {}, { startOffset: 0, ranges });
+  expect(["a", "a", "b"].map((owner) => take(window, 1, owner)[0]?.firstOffset)).toEqual([0, 2, 1]);
+});

@@ -1,6 +1,6 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
 import { expect, test } from "vitest";
-import { Admin, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import { Admin, OttlaError, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const topic = "jobs";
@@ -110,5 +110,77 @@ test("the broker's diagnosis reaches the status and the events, and ends with it
     await admin.deleteTopics(["dead"]);
     await admin.createTopics([{ name: "dead" }], { ifNotExists: true });
     await sim.until(() => queue.status().warnings.length === 0);
+  });
+});
+
+test("a refused release fails the attempt, although the handler returns", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    let runsCount = 0;
+    void queue.run({
+      eachMessage: ({ release }) => release({ delayMs: -1 }).catch(() => runsCount++),
+    });
+    await sim.until(() => runsCount === 2);
+  });
+});
+
+test("decoding gets the run's backoff, and spends no attempt on an outage or a close", async () => {
+  await simulate(small, async (sim) => {
+    const errors = [new Error("bad"), new OttlaError("SCHEMA_REGISTRY_UNAVAILABLE", "down")];
+    let callsCount = 0;
+    const valueDeserializer = (_: unknown, { signal }: { signal: AbortSignal }) =>
+      new Promise((_resolve, reject) => {
+        const error = errors[callsCount++];
+        if (error === undefined) signal.addEventListener("abort", () => reject(signal.reason));
+        else reject(error);
+      });
+    const { queue } = await workerOf(sim, 1, { valueDeserializer });
+    void queue.run({ retry: { backoff: () => 5_000 }, eachMessage: () => undefined });
+    await sim.runFor(4_000);
+    expect(callsCount).toBe(1);
+    await sim.until(() => callsCount === 3);
+    expect(queue.status().problems).toEqual(["jobs cannot be decoded: down"]);
+    await queue.close();
+    const next = new QueueConsumer({ ...sim.clientOptions, groupId: topic, topics: [topic] });
+    expect((await next.messages().next()).value.deliveryCount).toBe(2);
+  });
+});
+
+test("a lock and an outcome outlast a long outage, and close waits for the broker", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 2);
+    const messages = queue.messages();
+    const [first, second] = [(await messages.next()).value, (await messages.next()).value];
+    await sim.runFor(1_000);
+    await sim.killBroker(1);
+    const early = first.ack();
+    await sim.runFor(45_000);
+    const all = Promise.all([early, second.ack(), queue.close()]);
+    await sim.runFor(7_000);
+    await sim.startBroker(1);
+    await all;
+  });
+});
+
+test("jobs behind one that kills the process spend no attempt", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 3);
+    let hasDied = false;
+    const fragile = sim.process("fragile", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      const eachMessage = () => {
+        if (!hasDied) fragile.crash({ downMs: MINUTE_MS });
+        hasDied = true;
+        return new Promise(() => undefined);
+      };
+      return new QueueConsumer({ ...clientOptions, ...group }).run({ concurrency: 3, eachMessage });
+    });
+    await sim.until(() => hasDied);
+    const counts = [0, 0, 0];
+    void queue.run({
+      eachMessage: ({ deliveryCount, offset }) => counts.splice(offset, 1, deliveryCount),
+    });
+    await sim.until(() => !counts.includes(0));
+    expect(counts).toEqual([2, 1, 1]);
   });
 });

@@ -11,13 +11,14 @@ import { closedError, errorFrom } from "../errors.ts";
 import { WakeTimer } from "../wake-timer.ts";
 import type { HeldRecord, Outcome, QueuePartition } from "./core/held-record.ts";
 import { QueueCore } from "./core/queue-core.ts";
-import { Inbox, type Taken } from "./inbox.ts";
+import { Inbox, type Outage, type Taken } from "./inbox.ts";
 import { Membership } from "./membership.ts";
-import type { Delivery } from "./message.ts";
+import { type Delivery, doubledDelayMs } from "./message.ts";
 import type { ResolvedQueueOptions } from "./options.ts";
 
 /** A leader that is cut off from its cluster keeps answering, so metadata is also checked on a timer. */
 const METADATA_MS = 5_000;
+const RETRY_DELAY_MS = 1_000;
 const REFRESH_PAUSE_MS = 50;
 /** A step that is this late shows that the event loop was blocked. */
 const BLOCKED_MS = 250;
@@ -35,6 +36,9 @@ export class QueueDriver<Key, Value> {
   failure: OttlaError | undefined;
   /** Active runs and loops. Nothing is prefetched without one. */
   readersCount = 0;
+  /** Releases a record that could not be decoded. A run replaces it, to apply its own backoff. */
+  retryUndecoded = (record: HeldRecord, error: OttlaError): void =>
+    this.releaseAfter(record, error.message, doubledDelayMs(record, RETRY_DELAY_MS));
   readonly #cluster: ClusterClient;
   readonly #options: ResolvedQueueOptions;
   readonly #inbox: Inbox<Key, Value>;
@@ -87,6 +91,7 @@ export class QueueDriver<Key, Value> {
       settle: this.settle,
       releaseAfter: this.releaseAfter,
       postpone: this.postpone,
+      retry: (record, error) => this.retryUndecoded(record, error),
       onChange: () => this.#touch(),
       onBegun: (delivery) => this.#deliveries.set(delivery.record, delivery),
       onUndecodable: (record, error) => this.report("process", record, error),
@@ -96,6 +101,10 @@ export class QueueDriver<Key, Value> {
   /** Aborts when the consumer stops fetching. */
   get stopping(): AbortSignal {
     return this.#stopping.signal;
+  }
+
+  get decodingOutage(): Outage | undefined {
+    return this.#inbox.outage;
   }
 
   /** Whether a run or a loop has begun, so that the group's settings are stored or being stored. */
@@ -163,6 +172,7 @@ export class QueueDriver<Key, Value> {
   /** Stops fetching. Messages that have begun can still be settled. */
   stop(): void {
     this.#stopping.abort();
+    this.core.stop();
     this.#metadataTimer?.cancel();
     this.#inbox.cancel(undefined);
     this.#touch();

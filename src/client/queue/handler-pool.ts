@@ -42,6 +42,7 @@ export class HandlerPool<Key, Value> {
 
   /** Resolves when the run has stopped, and all handlers but the hung ones have returned. */
   run(): Promise<unknown> {
+    this.#options.driver.retryUndecoded = (record, error) => this.#retry(record, error, true);
     return Promise.all(Array.from({ length: this.#options.concurrency }, () => this.#work()));
   }
 
@@ -64,14 +65,16 @@ export class HandlerPool<Key, Value> {
     }
   }
 
-  async #handle({ delivery: { record }, message }: Taken<Key, Value>): Promise<void> {
+  async #handle({ delivery, message }: Taken<Key, Value>): Promise<void> {
     const { cluster, driver, eachMessage, running } = this.#options;
     const { tracing } = cluster.observer;
+    const { record } = delivery;
     running.add(record);
     try {
       await (tracing === undefined
         ? eachMessage(message)
         : tracing.process(message, () => eachMessage(message)));
+      if (delivery.misuse !== undefined && record.state === "begun") throw delivery.misuse;
       driver.settle(record, "accept", "");
     } catch (thrown) {
       driver.report("process", record, thrown);
@@ -113,13 +116,13 @@ export class HandlerPool<Key, Value> {
     });
   }
 
-  #retry(record: HeldRecord, error: unknown, isTimeout: boolean): void {
+  #retry(record: HeldRecord, error: unknown, skipsRetryIf: boolean): void {
     const { cluster, driver, retry, retryDelayMs } = this.#options;
     if (record.state !== "begun") return;
     const reason = reasonOf(error);
     let delayMs = doubledDelayMs(record, retryDelayMs);
     try {
-      if (retry !== undefined && !isTimeout && !retry.retryIf(error)) {
+      if (retry !== undefined && !skipsRetryIf && !retry.retryIf(error)) {
         driver.settle(record, "reject", reason);
         return;
       }

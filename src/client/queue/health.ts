@@ -33,7 +33,7 @@ interface Finding {
 
 type Driver = Pick<
   QueueDriver<unknown, unknown>,
-  "assignment" | "core" | "failure" | "membership" | "missingTopics" | "stopping"
+  "assignment" | "core" | "decodingOutage" | "failure" | "membership" | "missingTopics" | "stopping"
 >;
 
 const CHECK_MS = 1_000;
@@ -108,7 +108,7 @@ export class QueueHealth {
   }
 
   #findings(jobs: readonly HeldRecord[], options?: StatusOptions): Finding[] {
-    const { core, membership, stopping } = this.#driver;
+    const { core, decodingOutage, membership, stopping } = this.#driver;
     const { groupId, maxProcessingMs, slowProcessingMs } = this.#options;
     const nowMs = this.#cluster.nowMs();
     const sinceMs = nowMs - unhealthyAfterMs(options);
@@ -121,6 +121,10 @@ export class QueueHealth {
       if (KNOWN_HERE.has(reason)) continue;
       const key = `${reason} ${topic}`;
       findings.push({ key, text: `${message} ${remedy}`, isProblem: FAULTS.has(reason) });
+    }
+    if (decodingOutage !== undefined && nowMs < decodingOutage.untilMs) {
+      const text = `jobs cannot be decoded: ${decodingOutage.error.message}`;
+      findings.push({ key: "decoding", text, isProblem: true });
     }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {

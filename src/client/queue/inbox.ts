@@ -7,28 +7,33 @@ import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { Locks } from "./core/locks.ts";
 import type { Acquired } from "./core/queue-core.ts";
 import { recordsOf } from "./decoding.ts";
-import {
-  DeliveredMessage,
-  Delivery,
-  doubledDelayMs,
-  type QueueMessage,
-  type Settler,
-} from "./message.ts";
+import { DeliveredMessage, Delivery, type QueueMessage, type Settler } from "./message.ts";
 
-/** The first delay before a record that could not be decoded is delivered again. */
-const RETRY_DELAY_MS = 1_000;
+/** How long a record is postponed while a service that its deserializer needs is down. */
+const OUTAGE_DELAY_MS = 5_000;
+/** An outage counts as over after this long without a failure, even if no record was decoded. */
+const OUTAGE_MS = 60_000;
+/** An unconfirmed start holds up the next one for this long, and its handler for `START_LIMIT_MS`. */
+const START_TURN_MS = 500;
+const START_LIMIT_MS = 5_000;
 /** Above this rate, only suspects wait for their start, because the round trip would cost throughput. */
-const BUSY_STARTS_PER_SECOND = 50;
+const BUSY_RECORDS_PER_SECOND = 10;
 
 export interface Taken<Key, Value> {
   readonly message: QueueMessage<Key, Value>;
   readonly delivery: Delivery;
 }
 
+export interface Outage {
+  readonly error: OttlaError;
+  readonly untilMs: number;
+}
+
 export interface InboxOptions<Key, Value> extends Settler {
   readonly cluster: ClusterClient;
   readonly locks: Locks;
   readonly deserializers: Deserializers<Key, Value>;
+  readonly retry: (record: HeldRecord, error: OttlaError) => void;
   readonly onChange: () => void;
   readonly onBegun: (delivery: Delivery) => void;
   readonly onUndecodable: (record: HeldRecord, error: OttlaError) => void;
@@ -51,14 +56,16 @@ interface Starting<Key, Value> {
 }
 
 export class Inbox<Key, Value> {
+  /** Set while deserializers cannot reach their schema registry. */
+  outage: Outage | undefined;
   readonly #options: InboxOptions<Key, Value>;
   readonly #ready: Ready<Key, Value>[] = [];
   /** Records that wait until the broker has counted their delivery, in case they kill the process. */
   readonly #starting = new Map<HeldRecord, Starting<Key, Value>>();
   #takers: Taker<Key, Value>[] = [];
-  /** A moving average, as of `#startedMs`. */
-  #startsPerSecond = 0;
-  #startedMs = Number.NEGATIVE_INFINITY;
+  /** A moving average, as of `#addedMs`. */
+  #recordsPerSecond = 0;
+  #addedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: InboxOptions<Key, Value>) {
     this.#options = options;
@@ -93,13 +100,15 @@ export class Inbox<Key, Value> {
 
   /** Delivers the records whose start is confirmed, and frees the callers of those that are gone. */
   checkStarts(): void {
+    const { cluster, onChange, postpone } = this.#options;
     for (const [record, starting] of this.#starting) {
       const { ready, taker } = starting;
+      if (record.isStarting && cluster.nowMs() - record.sinceMs > START_LIMIT_MS)
+        postpone(record, 0);
       if (record.state !== "begun") {
         this.#starting.delete(record);
         this.#takers.unshift(taker);
-        this.#match();
-        this.#options.onChange();
+        onChange();
       } else if (ready !== undefined && !record.isStarting) {
         starting.ready = undefined;
         const deliver = (message: Message<Key, Value>): void => {
@@ -111,6 +120,9 @@ export class Inbox<Key, Value> {
         else deliver(ready.message);
       }
     }
+    const readyCount = this.#ready.length;
+    this.#match();
+    if (this.#ready.length < readyCount) onChange();
   }
 
   /** Never rejects. */
@@ -118,6 +130,10 @@ export class Inbox<Key, Value> {
     const { environment, observer } = this.#options.cluster;
     const { place } = records[0] as HeldRecord;
     observer.metrics?.onFetched(place.topic, records.length);
+    const nowMs = environment.clock.monotonicMs();
+    this.#recordsPerSecond *= Math.exp((this.#addedMs - nowMs) / 1_000);
+    this.#recordsPerSecond += records.length;
+    this.#addedMs = nowMs;
     const wanted = new Map(records.map((record) => [record.offset, record]));
     let failure: OttlaError | undefined;
     for (const bytes of batches) {
@@ -143,7 +159,7 @@ export class Inbox<Key, Value> {
     this.#ready.push(ready);
     this.#match();
     const { cluster, locks } = this.#options;
-    if (this.#ready.length > 0) locks.keepAhead(ready.record, cluster.nowMs());
+    if (this.#ready.length > this.#takers.length) locks.keepAhead(ready.record, cluster.nowMs());
     this.#options.onChange();
   }
 
@@ -167,25 +183,39 @@ export class Inbox<Key, Value> {
   }
 
   #refuse(record: HeldRecord, outcome: "release" | "reject", error: OttlaError): void {
-    const { cluster, locks, onUndecodable, releaseAfter, settle } = this.#options;
+    const { cluster, deserializers, locks, onUndecodable, postpone, retry, settle } = this.#options;
+    // A deserializer fails when `close` aborts its signal, which is no fault of the record.
+    if (deserializers.signal?.aborted === true) postpone(record, 0);
     if (record.state !== "begun" && !locks.begin(record, cluster.nowMs())) return;
     onUndecodable(record, error);
+    const { cause } = error;
+    const { keepsDelays, servesWorkers } = record.terms;
+    const isOutage = cause instanceof OttlaError && cause.code === "SCHEMA_REGISTRY_UNAVAILABLE";
+    if (isOutage) this.outage = { error: cause, untilMs: cluster.nowMs() + OUTAGE_MS };
     if (outcome === "reject") settle(record, outcome, error.message);
-    else releaseAfter(record, error.message, doubledDelayMs(record, RETRY_DELAY_MS));
+    else if (isOutage && keepsDelays && servesWorkers) postpone(record, OUTAGE_DELAY_MS);
+    else retry(record, error);
+  }
+
+  /** Starts take turns, so that a job that kills the process costs those behind it no attempt. */
+  #isStartPending(nowMs: number): boolean {
+    return [...this.#starting].some(
+      ([{ sinceMs }, { ready }]) => ready !== undefined && nowMs - sinceMs < START_TURN_MS,
+    );
   }
 
   #match(): void {
     const { cluster, locks } = this.#options;
     while (this.#takers.length > 0) {
-      const next = this.#ready.shift();
+      const next = this.#ready[0];
       if (next === undefined) return;
       const { record } = next;
       const nowMs = cluster.nowMs();
+      const isQuiet = this.#recordsPerSecond < BUSY_RECORDS_PER_SECOND;
+      const waits = record.isSuspect || (isQuiet && record.terms.servesWorkers);
+      if (waits && this.#isStartPending(nowMs)) return;
+      this.#ready.shift();
       if (!locks.begin(record, nowMs)) continue;
-      this.#startsPerSecond =
-        this.#startsPerSecond * Math.exp((this.#startedMs - nowMs) / 1_000) + 1;
-      this.#startedMs = nowMs;
-      const waits = record.isStarting && this.#startsPerSecond < BUSY_STARTS_PER_SECOND;
       const taker = this.#takers.shift() as Taker<Key, Value>;
       if (waits || "raw" in next) this.#starting.set(record, { taker, ready: next });
       else this.#deliver(record, next.message, taker);
@@ -193,6 +223,7 @@ export class Inbox<Key, Value> {
   }
 
   #deliver(record: HeldRecord, decoded: Message<Key, Value>, taker: Taker<Key, Value>): void {
+    this.outage = undefined;
     const delivery = new Delivery(record, this.#options);
     this.#options.onBegun(delivery);
     taker.resolve({ message: new DeliveredMessage(decoded, delivery), delivery });

@@ -61,6 +61,8 @@ export class Delivery {
   readonly record: HeldRecord;
   /** Set by `run`, which releases the record with its backoff at `maxProcessingMs`. */
   onTimeout: ((error: OttlaError) => void) | undefined;
+  /** Why a `release` was refused. A handler that returns after it has not finished its job. */
+  misuse: OttlaError | undefined;
   readonly #settler: Settler;
   #lost: OttlaError | undefined;
   #controller: AbortController | undefined;
@@ -165,7 +167,8 @@ export class DeliveredMessage<Key, Value> implements QueueMessage<Key, Value> {
         const { delayMs, reason } = releaseOf(given);
         return this.#delivery.settle("release", reason, delayMs);
       } catch (thrown) {
-        return Promise.reject(toOttlaError(thrown));
+        this.#delivery.misuse = toOttlaError(thrown);
+        return Promise.reject(this.#delivery.misuse);
       }
     };
   }

@@ -37,7 +37,7 @@ export interface QueueCloseOptions {
 
 /** How long `close` waits by default for messages that a loop may have forgotten to settle. */
 const LEFT_BEHIND_MS = 30_000;
-/** How long `close` waits for brokers to confirm the last outcomes. */
+/** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
 /**
@@ -217,6 +217,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };
+    // An outcome has a deadline of its own once the consumer stops.
+    await abortable(confirmed(), this.#overdue.signal).catch(() => undefined);
     await waitAtMost(confirmed(), CONFIRM_MS, timers);
     driver.close();
     await left;

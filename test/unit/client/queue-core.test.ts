@@ -71,7 +71,16 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
       acquired:
         count === 0
           ? []
-          : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount, isolated, suspect: isolated }],
+          : [
+              {
+                firstOffset: 0,
+                lastOffset: count - 1,
+                deliveryCount,
+                isolated,
+                suspect: isolated,
+                isolationMs: isolated ? 2_000 : 0,
+              },
+            ],
     };
     const response = {
       correlationId: ids.get(call)!,
@@ -221,6 +230,7 @@ describe("with brokers that serve workers", () => {
     const [second] = answer("3 fetch 1", { count: 1, isolated: true });
     expect(second).toMatchObject({ outcome: "release", uncounted: true });
     expect(step(1)).toContain("1 fetch 1 ordinary");
+    expect(step(1, 2_100)).toContain("2 fetch 1");
   });
 
   it("returns a record that waits for a handler, and stops prefetching", () => {
@@ -240,7 +250,7 @@ describe("with brokers that serve workers", () => {
     expect(lost).toEqual([0]);
   });
 
-  it("repeats an unanswered outcome with the same id, and gives up in the end", () => {
+  it("repeats an unanswered outcome with the same id, and gives up only when it stops", () => {
     const { core, moveTo, outcomeIds, record, step } = running();
     core.locks.settle(record, "accept", "");
     step(0);
@@ -252,6 +262,9 @@ describe("with brokers that serve workers", () => {
     ]);
     core.onStreamEnd(2, reset, 30_000);
     step(0, 30_000);
+    expect(endOf(record)).toBe("settling");
+    core.stop();
+    step(0, 60_000);
     expect(endOf(record)).toBe("NETWORK_EXCEPTION");
   });
 
@@ -267,6 +280,7 @@ describe("with brokers that serve workers", () => {
   it("blames no broker for the time in which the process was blocked", () => {
     const { core, lost, step } = running();
     expect(step(0, 25)).toEqual(["1 watch 0"]);
+    core.stop();
     core.onBlocked(40_000);
     expect([step(0, 40_000), lost]).toEqual([["1 renew 0-0"], []]);
     step(0, 43_000);

@@ -18,12 +18,22 @@ export interface QueuePartition {
 export interface LedPartition extends QueuePartition {
   /** The current leader, or -1 if it is not known. */
   readonly leader: BrokerId;
+  /**
+   * Whether locks and outcomes wait for its leader without a limit, because the leader restores the
+   * locks after any outage. False once the partition is revoked or deleted, or the member stops.
+   */
+  readonly isAwaited: boolean;
 }
 
 /** What a broker promises for the locks that it gives. */
 export type LockTerms = Pick<
   ShareResponse,
-  "keepsDelays" | "keepsLocks" | "lockDurationMs" | "lockGraceMs" | "servesWorkers"
+  | "forbidsRenewals"
+  | "keepsDelays"
+  | "keepsLocks"
+  | "lockDurationMs"
+  | "lockGraceMs"
+  | "servesWorkers"
 >;
 
 export interface HeldRecord {
@@ -35,6 +45,8 @@ export interface HeldRecord {
   readonly isSuspect: boolean;
   /** The record may be what kills its workers. */
   readonly isIsolated: boolean;
+  /** The isolation ends when the record has run this long. With 0, it does not end. */
+  readonly isolationMs: number;
   readonly terms: LockTerms;
   /** The broker that gave the lock. Without `terms.keepsLocks`, only its stream can acknowledge. */
   readonly brokerId: BrokerId;

@@ -13,6 +13,7 @@ const OPENING = { partitions: [], maxRecords: 0, maxWaitMs: 0, watch: false, ski
 
 export interface PartitionState extends QueuePartition {
   leader: BrokerId;
+  isAwaited: boolean;
   failure: Failure | undefined;
 }
 

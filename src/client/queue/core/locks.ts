@@ -15,7 +15,9 @@ const REASON_CHARACTERS = 1_024;
 /** Half of a character is not valid in a protobuf string. */
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 /** How long an isolated record on its last delivery keeps the member from fetching others. */
-const ISOLATION_MS = 1_000;
+const ISOLATION_MS = { usual: 1_000, longest: 10_000 } as const;
+/** The broker times an isolation from the arrival of START, so it ends a little later there. */
+const ISOLATION_SLACK_MS = 100;
 /** A record that has waited this long for a handler goes back, because another worker may be free. */
 const AHEAD_MS = 250;
 /** The broker's grace is longer than the time between renewals, so a block may last a whole lock. */
@@ -29,6 +31,7 @@ export type Acquisition = Pick<
   | "isLastDelivery"
   | "isSuspect"
   | "isIsolated"
+  | "isolationMs"
   | "terms"
   | "brokerId"
 >;
@@ -81,10 +84,23 @@ export class Locks {
    */
   isolatedUntilMs(): number {
     let untilMs = 0;
-    for (const { isLastDelivery, sinceMs } of this.#isolated) {
-      if (isLastDelivery) untilMs = Math.max(untilMs, sinceMs + ISOLATION_MS);
+    for (const { isLastDelivery, isolationMs, sinceMs } of this.#isolated) {
+      const aloneMs = Math.min(isolationMs || ISOLATION_MS.usual, ISOLATION_MS.longest);
+      if (isLastDelivery) untilMs = Math.max(untilMs, sinceMs + aloneMs);
     }
     return untilMs;
+  }
+
+  /** Ends the isolation of the records that have run long enough, and returns when the next one has. */
+  endIsolations(nowMs: number): number {
+    let nextMs = NEVER;
+    for (const record of this.#isolated) {
+      if (record.state !== "begun" || record.isolationMs === 0) continue;
+      const endMs = record.sinceMs + record.isolationMs + ISOLATION_SLACK_MS;
+      if (endMs <= nowMs) this.#isolated.delete(record);
+      else nextMs = Math.min(nextMs, endMs);
+    }
+    return nextMs;
   }
 
   /** The lock began no earlier than `lockedMs`. */
@@ -99,6 +115,7 @@ export class Locks {
       isLastDelivery: acquisition.isLastDelivery,
       isSuspect: acquisition.isSuspect,
       isIsolated,
+      isolationMs: acquisition.isolationMs,
       terms,
       brokerId: acquisition.brokerId,
       state: "waiting",
@@ -257,6 +274,9 @@ export class Locks {
     this.dueAtMs = NEVER;
     const renewals: HeldRecord[] = [];
     for (const record of this.open()) {
+      if (nowMs >= record.expiresAtMs && awaitsLeader(record)) {
+        record.expiresAtMs = nowMs + record.terms.lockDurationMs;
+      }
       if (nowMs >= record.expiresAtMs) this.end(record, lockError(record, "has an expired lock"));
       else if (nowMs >= record.limitAtMs) this.#onLimit(record);
       if (!isOpen(record)) continue;
@@ -293,6 +313,11 @@ export class Locks {
 
 export function isOpen({ state }: HeldRecord): boolean {
   return state !== "settling" && state !== "ended";
+}
+
+/** Whether only a leader's answer can tell that the lock is lost. */
+function awaitsLeader({ place, state, terms }: HeldRecord): boolean {
+  return state === "begun" && place.isAwaited && terms.keepsLocks && !terms.forbidsRenewals;
 }
 
 function lockError(record: HeldRecord, what: string): OttlaError {

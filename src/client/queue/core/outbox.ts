@@ -19,7 +19,7 @@ export interface Parcel {
   readonly id: number;
   /** Whether it follows the partition's leader. */
   readonly isMovable: boolean;
-  readonly giveUpAtMs: number;
+  giveUpAtMs: number;
   records: HeldRecord[];
   /** Where and when it was last sent. */
   brokerId: BrokerId;
@@ -141,6 +141,9 @@ export class Outbox {
 
   /** Removes the records that the parcel is too late for. Returns whether any is left. */
   #prune(parcel: Parcel, nowMs: number): boolean {
+    if (parcel.isMovable && parcel.place.isAwaited) {
+      parcel.giveUpAtMs = Math.max(parcel.giveUpAtMs, nowMs + this.#options.requestTimeoutMs);
+    }
     const { failure, giveUpAtMs, kind, place, records } = parcel;
     if (nowMs >= giveUpAtMs) {
       const message = `no leader of ${place.topic}-${place.partition} can be reached`;

@@ -63,6 +63,7 @@ export class QueueCore {
   #wakeAtMs = NEVER;
   #fullSinceMs: number | undefined;
   #recoveredAtMs = 0;
+  #isStopped = false;
 
   constructor(options: QueueCoreOptions, effects: QueueEffects) {
     this.#options = options;
@@ -84,13 +85,16 @@ export class QueueCore {
         topicId,
         partition,
         leader: NONE,
+        isAwaited: false,
         failure: undefined,
       };
       this.#partitions.set(key, state);
       return state;
     });
+    const awaited = new Set(this.#isStopped ? [] : this.#assigned);
     const moved = new Set<QueuePartition>();
     for (const state of this.#partitions.values()) {
+      state.isAwaited = awaited.has(state);
       const leader = leaderOf(state);
       if (leader === state.leader) continue;
       state.leader = leader;
@@ -129,6 +133,7 @@ export class QueueCore {
     for (const [brokerId, own] of groupBy(parcels, (parcel) => parcel.brokerId)) {
       this.#leaders.get(brokerId)?.acknowledge(own);
     }
+    this.#isBefore(locks.endIsolations(nowMs), nowMs);
     const isShut = takersCount === undefined || this.#isBefore(locks.isolatedUntilMs(), nowMs);
     this.#fetchAll(
       isShut ? 0 : Math.max(0, takersCount + locks.aheadCount - locks.waitingCount),
@@ -181,6 +186,12 @@ export class QueueCore {
     this.#doubtLocks(brokerId, undefined, error, nowMs);
     if (isDenied(error) || FATAL.has(error.code)) this.#effects.onFatal(error);
     else this.#effects.refreshMetadata();
+  }
+
+  /** From now on, locks and outcomes wait for a leader only until their deadlines. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const state of this.#assigned) state.isAwaited = false;
   }
 
   /** Closes every stream, and ends every record with `error`. */
@@ -304,15 +315,24 @@ export class QueueCore {
     }
     const {
       deliveryCountLimit,
+      forbidsRenewals,
       keepsDelays,
       keepsLocks,
       lockDurationMs,
       lockGraceMs,
       servesWorkers,
     } = response;
-    const terms = { keepsDelays, keepsLocks, lockDurationMs, lockGraceMs, servesWorkers };
+    const terms = {
+      forbidsRenewals,
+      keepsDelays,
+      keepsLocks,
+      lockDurationMs,
+      lockGraceMs,
+      servesWorkers,
+    };
     const records: HeldRecord[] = [];
-    for (const { deliveryCount, firstOffset, isolated, lastOffset, suspect } of result.acquired) {
+    for (const range of result.acquired) {
+      const { deliveryCount, firstOffset, isolated, isolationMs, lastOffset, suspect } = range;
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
       // An older broker does not know why the earlier deliveries failed.
       const isIsolated = servesWorkers ? isolated : isLastDelivery && deliveryCount > 1;
@@ -324,6 +344,7 @@ export class QueueCore {
           isLastDelivery,
           isSuspect: suspect,
           isIsolated,
+          isolationMs,
           terms,
           brokerId,
         };

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
 import {
+  JOBS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
@@ -40,6 +41,8 @@ const SECURITY_SETTINGS = {
   "super.users": "User:ANONYMOUS",
 };
 
+const JOBS_SETTINGS = { "group.share.min.record.lock.duration.ms": "1000" };
+
 const STORE_SETTINGS = {
   "backup.retention.ms": "-1",
   "remote.log.manager.task.interval.ms": "200",
@@ -51,6 +54,7 @@ export function clusterFor(formatVersion: number): Promise<MixedCluster> {
   const settings = {
     ...BROKER_SETTINGS,
     ...(formatVersion >= SECURITY_METADATA_VERSION && SECURITY_SETTINGS),
+    ...(formatVersion >= JOBS_METADATA_VERSION && JOBS_SETTINGS),
     ...(objectStore && STORE_SETTINGS),
   };
   return MixedCluster.create(1, settings, { objectStore });

@@ -1,4 +1,5 @@
 /** The current build opens the data directories of each release and each format. */
+
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -6,6 +7,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  JOBS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   SCHEDULES_METADATA_VERSION,
@@ -28,6 +30,7 @@ import {
   storedGroupSettings,
   withKafka,
 } from "./groups.ts";
+import { INVOICES, invoice, invoiceQueue } from "./jobs.ts";
 import {
   type Contents,
   clusterFor,
@@ -180,6 +183,26 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
       await using queue = retryQueue(build, cluster.bootstrapServers);
       const { value: job } = await queue.messages().next();
       expect(job).toMatchObject({ offset: 0, deliveryCount: 2 });
+      await job?.ack();
+    });
+  }
+
+  if (contents.metadataVersion >= JOBS_METADATA_VERSION) {
+    it("has the deduplication ids and the schedule's owner", async () => {
+      const { bootstrapServers } = cluster;
+      await using writer = new build.sdk.Producer({ bootstrapServers });
+      expect(await writer.send(invoice("done"))).toMatchObject({ duplicate: true });
+      await using admin = new build.sdk.Admin({ bootstrapServers });
+      expect((await admin.listSchedules()).schedules).toMatchObject([{ owner: "User:ANONYMOUS" }]);
+    });
+
+    it("has the count of lost jobs, and the lock of the job that was running", async () => {
+      const { bootstrapServers } = cluster;
+      await using queues = new build.sdk.QueueAdmin({ bootstrapServers });
+      await expect.poll(async () => (await queues.describe(INVOICES)).lost).toBe(1);
+      await using queue = invoiceQueue(build, bootstrapServers);
+      const { value: job } = await queue.messages().next();
+      expect(job).toMatchObject({ offset: 1, deliveryCount: 2 });
       await job?.ack();
     });
   }

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  JOBS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   SCHEDULES_METADATA_VERSION,
@@ -16,6 +17,7 @@ import type { Build, FixtureSet } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
 import { archive } from "./archive.ts";
 import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
+import { writeJobs } from "./jobs.ts";
 import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
 import { writeReassignmentJob } from "./reassignment-job.ts";
 import { writeTieredTopic } from "./remote-storage.ts";
@@ -90,6 +92,10 @@ export async function writeFixture(
     if (formatVersion >= SHARE_GROUPS_METADATA_VERSION)
       await writeShareGroup(build, bootstrapServers, client);
   });
+  const worker =
+    formatVersion >= JOBS_METADATA_VERSION
+      ? await writeJobs(build, bootstrapServers, admin)
+      : undefined;
   if (formatVersion >= SCHEDULES_METADATA_VERSION) {
     await writeDelayedRetry(build, bootstrapServers, admin);
     await writeSchedules(build, bootstrapServers, admin);
@@ -103,6 +109,7 @@ export async function writeFixture(
   if (hasStore) await admin.createBackup();
   await (shutdown === "killed" ? cluster.kill(1) : cluster.stop(1));
   await open?.close({ timeoutMs: 0 });
+  await worker?.close({ timeoutMs: 0 });
   const files = filesOf(fixtures, shutdown);
   archive(cluster, cluster.dataOf(1), files.archive, [/\/values$/, /^snapshots\//, /\.ldb$/]);
   if (hasStore) archive(cluster, cluster.store, files.store, [/\.point$/]);

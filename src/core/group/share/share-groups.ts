@@ -202,6 +202,7 @@ export class ShareGroups implements GroupKind {
     for (const group of this.#groups.values()) {
       group.isStale = true;
       this.#states.dropDeletedTopics(group, records);
+      this.#states.startNewTopics(group, now, records);
     }
     this.#propose(records, now);
   }

@@ -124,6 +124,26 @@ export class ShareStates {
     }
   }
 
+  /**
+   * A join assigns the topics that exist, so a subscribed topic that no member was assigned is newer
+   * than its subscribers. It starts at offset 0, or `latest` would skip its first records.
+   */
+  startNewTopics(group: ShareGroup, now: Now, records: ProposedRecord[]): void {
+    const members = [...group.members.values()];
+    for (const topic of [...new Set(members.map(({ topics }) => topics))].flat()) {
+      const known = this.#topics.byName(topic);
+      if (known === undefined || group.states.has(known.id)) continue;
+      if (members.some(({ target }) => target.has(known.id))) continue;
+      const stateEpoch = this.#nextStateEpoch(now, records);
+      const value = { stateEpoch, leaderEpoch: NONE, sequence: NONE, state: ADDED_PARTITION };
+      for (let partition = 0; partition < known.partitionsCount; partition++) {
+        const id = { groupId: group.id, topicId: known.id, partition };
+        group.setState(id, value);
+        records.push(stateRecord(id, value));
+      }
+    }
+  }
+
   /** Null describes every partition that has state. */
   describe(
     group: ShareGroup | undefined,

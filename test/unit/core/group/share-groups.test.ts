@@ -51,6 +51,17 @@ describe("a partition that no leader has read", () => {
   const startOf = (partition: number) =>
     world.access(world.request("t", 0, 0, partition)).state.startOffset;
 
+  test("starts at 0 if its topic was created, or created again, after a member joined", () => {
+    world.heartbeat("a", 0, ["late", "t"]);
+    world.setTopic("late", 1);
+    expect(world.access(world.request("late", 0, 0)).state.startOffset).toBe(0);
+    expect(startOf(0)).toBe(-1);
+    world.setTopic("t", 0);
+    world.setTopic("t", 2);
+    world.failOver();
+    expect([startOf(0), startOf(1)]).toEqual([0, 0]);
+  });
+
   test.each([
     ["a read", () => read(0, 0)],
     ["a reset", () => world.alter("t", 7)],

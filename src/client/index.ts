@@ -4,8 +4,8 @@
 
 export { COMPRESSIONS, type Compression } from "../core/model/compression.ts";
 export { type ErrorCode, type ErrorDetails, OttlaError } from "../core/model/errors.ts";
-export type { ScheduleStop, StoppedSchedules } from "../core/model/schedules.ts";
 export type { QueueProblem } from "../core/model/queue-problems.ts";
+export type { ScheduleStop, StoppedSchedules } from "../core/model/schedules.ts";
 export {
   Admin,
   type AdminCloseOptions,

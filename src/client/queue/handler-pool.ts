@@ -38,6 +38,7 @@ export class HandlerPool<Key, Value> {
       sleep: (ms: number, until: AbortSignal) => cluster.environment.timers.sleep(ms, until),
     };
     this.#limiter = rateLimit && new RateLimiter(rateLimit, clock, this.#stopping);
+    driver.membership.isRateLimited = () => this.#limiter?.isSpent ?? false;
   }
 
   /** Resolves when the run has stopped, and all handlers but the hung ones have returned. */

@@ -21,6 +21,7 @@ const RETRY = { minMs: 50, maxMs: 1_000 };
 
 export class Membership {
   readonly memberId: string;
+  isRateLimited: () => boolean = () => false;
   /** Since when heartbeats have failed. */
   failure: { readonly error: OttlaError; readonly sinceMs: number } | undefined;
   /** The coordinator's diagnosis of the whole queue, from the last heartbeat. */
@@ -94,7 +95,13 @@ export class Membership {
   #heartbeat(memberEpoch: number, options: CallOptions): Promise<ShareGroupHeartbeatResponse> {
     const { groupId, topics } = this.#options;
     // With the topics in each request, a lost response cannot hide an assignment.
-    const request = { groupId, memberId: this.memberId, memberEpoch, topics };
+    const request = {
+      groupId,
+      memberId: this.memberId,
+      memberEpoch,
+      topics,
+      rateLimited: this.isRateLimited(),
+    };
     return this.#link.call(
       {
         send: (connection, attempt) => {

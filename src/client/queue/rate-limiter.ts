@@ -32,6 +32,11 @@ export class RateLimiter {
     this.#signal = signal;
   }
 
+  /** Whether every permit of the current period is used. */
+  get isSpent(): boolean {
+    return (this.#freeAtMs.at(-this.#limit.max) ?? 0) > this.#clock.nowMs();
+  }
+
   /** Resolves with false if the signal has aborted. Callers take turns, so only one has a timer. */
   acquire(): Promise<boolean> {
     const turn = this.#lastTurn.then(() => this.#wait());

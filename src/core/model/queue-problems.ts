@@ -39,9 +39,7 @@ export const QUEUE_REASONS = {
   "handlers-busy": stops(
     "If the handlers hang, restart the workers and set maxProcessingMs. Otherwise add workers.",
   ),
-  "not-fetching": stops(
-    "Check that the workers run, are not paused or rate-limited, and can reach the leader.",
-  ),
+  "not-fetching": stops("Check that the workers run, are not paused, and can reach the leader."),
   "job-held-long": warns("If its handler hangs, restart that worker and set maxProcessingMs."),
   "dead-letter-topic-missing": warns("Create the topic, or name another."),
   "dead-letter-topic-compacted": warns("Set its cleanup.policy to delete."),

@@ -18,6 +18,8 @@ export interface QueueFacts {
   >;
   /** Why the coordinator takes no writes. */
   readonly writeRefusal: string | undefined;
+  /** A worker has recently waited for its own `rateLimit`. */
+  readonly isRateLimited?: boolean;
   /** Topics that workers subscribe to. */
   readonly missingTopics: readonly string[];
   readonly deadLetterTopic: "usable" | "missing" | "compacted";
@@ -39,6 +41,8 @@ export interface PartitionFacts {
 export const STALL_MS = 10_000;
 /** A loss stays a problem for this long. Its count stays for good. */
 export const RECENT_LOSS_MS = 3_600_000;
+/** Slow workers take the partitions in turns. */
+const TURN_MS = 300_000;
 const NEAR_RETENTION = 0.75;
 /** A job is held unusually long at this multiple of the longest one that was finished. */
 const UNUSUAL_FACTOR = 3;
@@ -172,7 +176,7 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
 function ofStall(
   one: PartitionFacts,
   { failures, jobs, obstacle }: PartitionReport,
-  { settings, writeRefusal }: QueueFacts,
+  { isRateLimited, settings, writeRefusal }: QueueFacts,
   pace: Pace,
 ): Finding | undefined {
   if (jobs === undefined || (writeRefusal ?? failures.state ?? failures.log)) return undefined;
@@ -189,13 +193,15 @@ function ofStall(
   if (jobs.isFull && jobs.lockedCount > 0) {
     return ["lock-limit", `${has}, and is at its limit of ${settings.maxRecordLocks} locks.`];
   }
+  if (isRateLimited) return undefined;
   const stalled = span(jobs.stalledMs);
   if (pace.lockedCount > 0 && Math.min(pace.quietMs, jobs.stalledMs) >= pace.unusualMs) {
     const held = count(pace.lockedCount, "job");
     const message = `${has}. The workers hold ${held}, and have finished none for ${span(pace.quietMs)}.`;
     return ["handlers-busy", message];
   }
-  if (pace.lockedCount > 0) return undefined;
+  const awaitsTurn = pace.quietMs < STALL_MS && jobs.stalledMs < TURN_MS;
+  if (pace.lockedCount > 0 || awaitsTurn) return undefined;
   return ["not-fetching", `${has}, and no worker has taken one for ${stalled}.`];
 }
 

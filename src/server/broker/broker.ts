@@ -608,6 +608,9 @@ export class Broker implements ListenerApi, BrokerAccess {
     ...[request]: Parameters<ShareGroupApi["shareGroupHeartbeat"]>
   ): ReturnType<ShareGroupApi["shareGroupHeartbeat"]> {
     const result = await this.#shareGroups.coordinator.shareGroupHeartbeat(request);
+    if (request.isRateLimited && result.error === undefined) {
+      this.#queues.monitor.noteRateLimit(request.groupId, 3 * result.heartbeatIntervalMs);
+    }
     const problems = this.#queues.monitor.problemsForWorkers(request.groupId);
     return problems.length === 0 ? result : { problems, ...result };
   }

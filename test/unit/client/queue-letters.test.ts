@@ -14,9 +14,12 @@ function letter(
   group: string,
   value: string | null = null,
 ): RawRecord {
-  const headers = Object.entries({ group, partition, offset, topic: "jobs" }).map(
-    ([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(`${text}`) }),
-  );
+  const headers = Object.entries({
+    group,
+    partition,
+    offset,
+    topic: value === "gone" ? value : "jobs",
+  }).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(`${text}`) }));
   const content = { key: null, value: value && Buffer.from(value), headers };
   return { partition, offset, timestamp: (offset * 7) % 11, ...content } as unknown as RawRecord;
 }
@@ -53,8 +56,10 @@ test.each([1, 7, 1_000])(
   },
 );
 
-test("a redrive compresses, fetches missing content, and repeats no job after a refusal", async () => {
-  const dead = ["zipped", "huge", null].map((value, at) => letter(0, at, "g", value));
+test("a redrive compresses, fetches missing content, and passes refused letters without repeating a job", async () => {
+  const dead = ["zipped", "huge", null, "gone", ...Array(2_000).fill("more")].map((value, at) =>
+    letter(0, at, "g", value),
+  );
   let marks: unknown = [];
   let isRefusing = true;
   const sent: string[] = [];
@@ -64,7 +69,7 @@ test("a redrive compresses, fetches missing content, and repeats no job after a 
     describeTopics: async () => [{ partitions: [{ leader: 1 }] }],
     listShareGroupOffsets: async () => [{ topic: "jobs" }],
     listOffsets: async ([one]: [{ offset: string }]) => [
-      { partition: 0, offset: one.offset === "end" ? 3 : 0 },
+      { partition: 0, offset: one.offset === "end" ? dead.length : 0 },
     ],
     listGroupOffsets: async () => marks,
     alterGroupOffsets: async (_: string, given: unknown) => {
@@ -82,10 +87,13 @@ test("a redrive compresses, fetches missing content, and repeats no job after a 
       sent.push(`${value}`);
     },
   };
-  await expect(redrive(clients, "g", undefined)).rejects.toThrow("dead letter 0:1 is too large");
+  await expect(redrive(clients, "g", undefined)).rejects.toThrow(
+    /0:3 names the topic "gone".*back: 2002/,
+  );
   isRefusing = false;
-  expect(await redrive(clients, "g", undefined)).toEqual({ sent: 1, skipped: 0 });
-  expect(sent.sort()).toEqual(["huge", "original", "zipped"]);
+  await expect(redrive(clients, "g", undefined)).rejects.toThrow("sent back: 1)");
+  expect(marks).toMatchObject([{ offset: 3, metadata: "4-2003" }]);
+  expect(sent.filter((value) => value !== "more").sort()).toEqual(["huge", "original", "zipped"]);
 });
 
 test("text stays text when it is cut, and other bytes become base64", () => {

@@ -32,6 +32,7 @@ async function heartbeat(
     memberId: request.memberId ?? "",
     memberEpoch: request.memberEpoch ?? 0,
     rackId: null,
+    isRateLimited: request.rateLimited === true,
     clientId: broker.caller.clientId,
     clientHost: broker.caller.clientAddress,
     subscribedTopicNames: topics.length === 0 ? null : topics,

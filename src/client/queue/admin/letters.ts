@@ -32,6 +32,9 @@ export interface Backlog extends LetterRange {
   readonly sent: Set<number>;
 }
 
+/** The most letters that are marked above the offset, and the size of an offset's metadata. */
+const MARKED_COUNT = 100_000;
+const METADATA_BYTES = 4_096;
 export const HEADER = "__dlq.errors.";
 
 /** A missing topic has no letters. Rejects at once if a partition has no leader. */
@@ -66,27 +69,37 @@ export async function backlogsOf(
     const isOwn = (each: { readonly partition: number }): boolean => each.partition === partition;
     const marked = marks.find(isOwn);
     const from = Math.min(to, Math.max(starts.find(isOwn)?.offset ?? 0, marked?.offset ?? 0));
-    const listed = (marked?.metadata.match(/\d+/g) ?? []).map(Number);
-    return {
-      topic,
-      partition,
-      from,
-      to,
-      sent: new Set(listed.filter((each) => from <= each && each < to)),
-    };
+    const sent = new Set<number>();
+    for (const [, first, last = first] of marked?.metadata.matchAll(/(\d+)(?:-(\d+))?/g) ?? []) {
+      const end = Math.min(to, Number(last) + 1);
+      for (
+        let offset = Math.max(from, Number(first));
+        offset < end && sent.size < MARKED_COUNT;
+        offset++
+      )
+        sent.add(offset);
+    }
+    return { topic, partition, from, to, sent };
   });
 }
 
-export async function mark(
-  admin: Admin,
-  groupId: string,
-  { partition, sent, topic }: Backlog,
+/** The offset and metadata that mark `sent` and all below `below`. Undefined if they are too many. */
+export function marksOf(
+  sent: ReadonlySet<number>,
   below: number,
-): Promise<void> {
+): { offset: number; metadata: string } | undefined {
   let offset = below;
   while (sent.has(offset)) offset++;
-  const metadata = [...sent].filter((each) => each > offset).join();
-  await admin.alterGroupOffsets(`${groupId}.redrive`, [{ topic, partition, offset, metadata }]);
+  const above = [...sent].filter((each) => each > offset).sort((left, right) => left - right);
+  if (above.length > MARKED_COUNT) return undefined;
+  // Release 0.3.0 reads single offsets only, so runs are written only where those do not fit.
+  let metadata = above.slice(0, METADATA_BYTES).join();
+  if (metadata.length > METADATA_BYTES) {
+    const part = (one: number): string =>
+      !sent.has(one - 1) ? `,${one}` : sent.has(one + 1) ? "" : `-${one}`;
+    metadata = above.map(part).join("").slice(1);
+  }
+  return metadata.length > METADATA_BYTES ? undefined : { offset, metadata };
 }
 
 export async function* pagesOf(

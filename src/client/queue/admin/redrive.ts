@@ -10,19 +10,22 @@ import {
   type Job,
   jobOf,
   letterOf,
-  mark,
+  marksOf,
   pagesOf,
   type QueueClients,
 } from "./letters.ts";
 import { deadLetterTopicOf } from "./operations.ts";
 import type { DeadLetterId, RedriveResult } from "./types.ts";
 
-/** Their offsets must fit into the 4,096 bytes of an offset's metadata. */
-const SELECTED_LETTERS = 250;
+const REFUSALS = /^(MESSAGE_TOO_LARGE|INVALID_RECORD|TOPIC_AUTHORIZATION_FAILED)$/;
+const STEP_COUNT = 250;
 /** A job may have fitted into its topic only because its producer compressed it. */
 const COMPRESSIONS = ["none", "gzip", "zstd", "lz4"] as const;
 
-/** A letter is marked after its job is written, so a call that fails may have sent some unmarked. */
+/**
+ * A letter is marked after its job is written, so a call that fails may have sent some unmarked. A
+ * letter that its topic cannot take stays a dead letter, and fails the call after the others are sent.
+ */
 export async function redrive(
   clients: QueueClients,
   groupId: string,
@@ -31,69 +34,113 @@ export async function redrive(
   const { admin } = clients;
   const backlogs = await backlogsOf(admin, groupId, await deadLetterTopicOf(admin, groupId));
   const topics = new Set((await admin.listShareGroupOffsets(groupId)).map(({ topic }) => topic));
-  const result = { sent: 0, skipped: 0 };
-  const send = async (
-    backlog: Backlog,
-    letters: readonly RawRecord[],
-    below: number,
-  ): Promise<void> => {
-    const jobs = await jobsOf(clients, groupId, topics, letters);
-    const outcomes = await Promise.allSettled(
-      letters.map(async (letter, at) => {
-        const job = jobs[at];
-        backlog.sent.delete(letter.offset);
-        if (job !== undefined) await sendJob(clients, letter, job);
-        result[job === undefined ? "skipped" : "sent"]++;
-        backlog.sent.add(letter.offset);
-      }),
-    );
-    const failedAt = outcomes.findIndex(({ status }) => status === "rejected");
-    await mark(admin, groupId, backlog, Math.min(below, letters[failedAt]?.offset ?? below));
-    if (failedAt >= 0) throw (outcomes[failedAt] as PromiseRejectedResult).reason;
-  };
-  if (selection !== undefined) {
+  const run = new Redrive(clients, groupId, topics);
+  if (selection === undefined) for (const backlog of backlogs) await run.sendAll(backlog);
+  else {
     for (const [backlog, letters] of await selected(clients, groupId, backlogs, selection)) {
-      await send(backlog, letters, backlog.from);
+      for (const { offset } of letters) backlog.sent.delete(offset);
+      await run.send(backlog, letters, backlog.from);
     }
-    return result;
   }
-  for (const backlog of backlogs) {
-    for await (const page of pagesOf(clients, backlog)) {
-      for (let at = 0; at < page.length; at += SELECTED_LETTERS) {
-        const some = page.slice(at, at + SELECTED_LETTERS);
-        const below = (some.at(-1) as RawRecord).offset + 1;
-        await send(
-          backlog,
-          some.filter((each) => isDead(each, groupId, backlog)),
-          below,
-        );
-        for (const { offset } of some) backlog.sent.delete(offset);
+  return run.result();
+}
+
+class Redrive {
+  readonly #clients: QueueClients;
+  readonly #groupId: string;
+  readonly #topics: ReadonlySet<string>;
+  readonly #counts = { sent: 0, skipped: 0 };
+  #refusal: OttlaError | undefined;
+
+  constructor(clients: QueueClients, groupId: string, topics: ReadonlySet<string>) {
+    this.#clients = clients;
+    this.#groupId = groupId;
+    this.#topics = topics;
+  }
+
+  result(): RedriveResult {
+    if (this.#refusal === undefined) return this.#counts;
+    const { code, message } = this.#refusal;
+    const text = `${message}; it stays a dead letter (other letters sent back: ${this.#counts.sent})`;
+    throw new OttlaError(code, text, { cause: this.#refusal });
+  }
+
+  async sendAll(backlog: Backlog): Promise<void> {
+    const { sent } = backlog;
+    /** The first letter that stays. */
+    let left: number | undefined;
+    for await (const page of pagesOf(this.#clients, backlog)) {
+      for (let at = 0; at < page.length; at += STEP_COUNT) {
+        const some = page.slice(at, at + STEP_COUNT);
+        const dead = some.filter((each) => isDead(each, this.#groupId, backlog));
+        for (const each of some) if (!dead.includes(each)) sent.add(each.offset);
+        const below = left ?? (some.at(-1) as RawRecord).offset + 1;
+        if (!(await this.send(backlog, dead, below))) return;
+        left ??= dead.find(({ offset }) => !sent.has(offset))?.offset;
+        if (left === undefined) for (const { offset } of some) sent.delete(offset);
       }
     }
   }
-  return result;
+
+  /** False if too many letters stay to remember further ones that were sent. */
+  async send(backlog: Backlog, letters: readonly RawRecord[], below: number): Promise<boolean> {
+    const { partition, sent, topic } = backlog;
+    const marksFor = (done: ReadonlySet<number>) =>
+      marksOf(
+        done,
+        letters.reduce(
+          (least, { offset }) => (done.has(offset) ? least : Math.min(least, offset)),
+          below,
+        ),
+      );
+    const own = letters.filter((letter) => this.#isOwn(letter));
+    if (marksFor(new Set([...sent, ...own.map(({ offset }) => offset)])) === undefined)
+      return false;
+    const jobs: (Job | undefined)[] = [];
+    for (const letter of own) jobs.push(await this.#jobOf(letter));
+    const outcomes = await Promise.allSettled(
+      own.map(async (letter, at) => {
+        const job = jobs[at];
+        if (job !== undefined) await sendJob(this.#clients, letter, job);
+        this.#counts[job === undefined ? "skipped" : "sent"]++;
+        sent.add(letter.offset);
+      }),
+    );
+    const marks = marksFor(sent);
+    if (marks !== undefined) {
+      await this.#clients.admin.alterGroupOffsets(`${this.#groupId}.redrive`, [
+        { topic, partition, ...marks },
+      ]);
+    }
+    for (const outcome of outcomes) {
+      if (outcome.status === "fulfilled") continue;
+      const error = toOttlaError(outcome.reason);
+      if (!REFUSALS.test(error.code)) throw error;
+      this.#refusal ??= error;
+    }
+    return marks !== undefined;
+  }
+
+  /** Anyone who can write a letter chooses its headers, and the caller may have wider rights. */
+  #isOwn(letter: RawRecord): boolean {
+    const { topic } = letterOf(letter);
+    if (this.#topics.has(topic) || isEmpty(jobOf(letter))) return true;
+    const message = `the dead letter ${nameOf(letter)} names the topic "${topic}", which share group ${this.#groupId} does not read`;
+    this.#refusal ??= new OttlaError("INVALID_REQUEST", message);
+    return false;
+  }
+
+  async #jobOf(letter: RawRecord): Promise<Job | undefined> {
+    const job = jobOf(letter);
+    if (!isEmpty(job)) return job;
+    return this.#topics.has(letterOf(letter).topic)
+      ? await originalOf(this.#clients, letter)
+      : undefined;
+  }
 }
 
-async function jobsOf(
-  clients: QueueClients,
-  groupId: string,
-  topics: ReadonlySet<string>,
-  letters: readonly RawRecord[],
-): Promise<(Job | undefined)[]> {
-  const jobs: (Job | undefined)[] = [];
-  for (const letter of letters) {
-    const job = jobOf(letter);
-    const { topic } = letterOf(letter);
-    const isEmpty = job.key === null && job.value === null && job.headers.length === 0;
-    // Anyone who can write a letter chooses its headers, and the caller may have wider rights.
-    if (!topics.has(topic) && !isEmpty) {
-      const message = `the dead letter ${nameOf(letter)} names the topic "${topic}", which share group ${groupId} does not read`;
-      throw new OttlaError("INVALID_REQUEST", message);
-    }
-    if (!isEmpty) jobs.push(job);
-    else jobs.push(topics.has(topic) ? await originalOf(clients, letter) : undefined);
-  }
-  return jobs;
+function isEmpty({ headers, key, value }: Job): boolean {
+  return key === null && value === null && headers.length === 0;
 }
 
 /** The record that a letter without content points to, if its topic still has it. */
@@ -155,9 +202,9 @@ async function selected(
     if (backlog === undefined || letter === undefined || !isDead(letter, groupId, backlog)) {
       throw refuse(`${nameOf(id)} is not a dead letter of ${groupId}, or was sent back before`);
     }
-    if (backlog.sent.add(offset).size > SELECTED_LETTERS) {
+    if (marksOf(backlog.sent.add(offset), backlog.from) === undefined) {
       throw refuse(
-        `at most ${SELECTED_LETTERS} letters of a partition can be sent back ahead of an older one; send that one too, or all`,
+        "too many letters of a partition were sent back ahead of an older one; send that one too, or all",
       );
     }
     found.set(backlog, [...(found.get(backlog) ?? []), letter]);

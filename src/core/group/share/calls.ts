@@ -25,6 +25,8 @@ export interface ShareGroupHeartbeat {
   readonly clientHost: string;
   /** Null if they have not changed. A join must name at least one. */
   readonly subscribedTopicNames: readonly string[] | null;
+  /** The member leaves jobs waiting on purpose. */
+  readonly isRateLimited?: boolean;
 }
 
 export interface ShareGroupHeartbeatResult {

@@ -45,6 +45,7 @@ export class QueueMonitor {
   readonly #options: QueueMonitorOptions;
   readonly #settings: GroupConfigs;
   readonly #health = new WeakMap<ShareGroup, Health>();
+  readonly #rateLimitedUntilMs = new WeakMap<ShareGroup, number>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -68,6 +69,11 @@ export class QueueMonitor {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+  }
+
+  noteRateLimit(groupId: string, forMs: number): void {
+    const group = this.#find(groupId)?.group;
+    if (group) this.#rateLimitedUntilMs.set(group, this.#ports.clock.monotonicMs() + forMs);
   }
 
   /** As of the last inspection, which may have come before the first worker joined. */
@@ -114,6 +120,7 @@ export class QueueMonitor {
       wallMs,
       settings,
       partitions,
+      isRateLimited: this.#ports.clock.monotonicMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
       writeRefusal: writeRefusal?.message,
       missingTopics: [...subscriptionOf(group)].filter((topic) => !image.topicIds.has(topic)),
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",

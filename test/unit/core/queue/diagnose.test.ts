@@ -40,7 +40,7 @@ function partition(jobs: Partial<JobsReport>, more: Partial<PartitionReport> = {
   };
 }
 
-function problemsOf(...partitions: PartitionFacts[]) {
+function problemsOf(partitions: PartitionFacts[], isRateLimited = false) {
   const settings = {
     isPaused: false,
     deadLetterTopic: "",
@@ -51,6 +51,7 @@ function problemsOf(...partitions: PartitionFacts[]) {
   return diagnose({
     wallMs: RECENT_LOSS_MS + 1,
     settings,
+    isRateLimited,
     partitions,
     writeRefusal: undefined,
     missingTopics: [],
@@ -62,6 +63,7 @@ test.each<[string, string, ...PartitionFacts[]]>([
   ["a backlog that moves", "", partition({})],
   ["a full window that moves", "", partition({ isFull: true, lockedCount: 100 })],
   ["idle workers", "not-fetching", partition(STALLED)],
+  ["slow workers that take turns", "", partition(STALLED), partition({})],
   ["hung handlers", "handlers-busy job-held-long", partition(HELD)],
   ["jobs that always take long", "", partition({ ...HELD, longestJobMs: 20_000 })],
   ["workers that are busy elsewhere", "", partition(STALLED), partition({ lockedCount: 1 })],
@@ -80,7 +82,7 @@ test.each<[string, string, ...PartitionFacts[]]>([
   ["a loss long ago", "", partition({ losses: { ...noLosses(0), count: 1 } })],
 ])("%s: %j", (_, reasons, ...partitions) => {
   expect(
-    problemsOf(...partitions)
+    problemsOf(partitions)
       .map(({ reason }) => reason)
       .join(" "),
   ).toBe(reasons);
@@ -88,7 +90,7 @@ test.each<[string, string, ...PartitionFacts[]]>([
 
 test("the partitions of a topic share one problem for each reason", () => {
   const one = partition({ ...STALLED, losses: { ...noLosses(0), count: 2, lastAtMs: 5 } });
-  expect(problemsOf(one, one).map(({ message }) => message)).toEqual([
+  expect(problemsOf([one, one]).map(({ message }) => message)).toEqual([
     "Partition mail-0 has 5 waiting jobs, and no worker has taken one for 40 s. This also affects 1 other partition.",
     "Topic mail has lost 4 unfinished jobs, most recently to retention or DeleteRecords.",
   ]);
@@ -103,4 +105,8 @@ test("a lock's age starts anew with each delivery, and only a finished job count
   expect(ages.sample([range], 60)).toEqual({ oldestLock: undefined, longestJobMs: 0 });
   ages.sample([range], 80);
   expect(ages.sample([], 90).longestJobMs).toBe(20);
+});
+
+test("workers at their rate limit are not stuck", () => {
+  expect(problemsOf([partition(STALLED)], true)).toEqual([]);
 });

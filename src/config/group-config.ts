@@ -37,6 +37,7 @@ export interface ShareGroupConfig extends MembershipConfig {
   readonly deadLetterTopic: string;
   readonly copiesDeadRecords: boolean;
   readonly retentionHoldMs: number;
+  readonly maxRetentionHoldMs: number;
 }
 
 /** Each part applies while the group is of that type. */
@@ -68,6 +69,7 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       isRenewalEnabled: configBoolean("group", "share.renew.acknowledge.enable", sources),
       autoOffsetReset: parseOffsetReset(text(AUTO_OFFSET_RESET)),
       isolationLevel: text("share.isolation.level") as ShareGroupConfig["isolationLevel"],
+      maxRetentionHoldMs: boundOf("max", RETENTION_HOLD, sources),
       retentionHoldMs: retentionHoldOf(sources),
       deadLetterTopic: text(DEAD_LETTER_TOPIC),
       copiesDeadRecords: configBoolean(

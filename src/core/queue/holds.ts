@@ -15,6 +15,8 @@ interface HoldingGroup {
   readonly sinceMs: number;
   /** Start offsets rise, so an old answer only keeps too much. */
   starts: ReadonlyMap<TopicId, TopicStarts["offsets"]> | undefined;
+  /** It outlasts the delay that caused it by `holdMs`, because the due job has yet to run. */
+  extra?: { readonly ms: number; readonly seenMs: number };
 }
 
 export class JobHolds {
@@ -32,20 +34,25 @@ export class JobHolds {
     );
   }
 
-  answered(groupId: string, starts: readonly TopicStarts[]): void {
+  answered(groupId: string, starts: readonly TopicStarts[], nowMs: number): void {
     const group = this.#groups.get(groupId);
-    if (group) group.starts = new Map(starts.map(({ offsets, topicId }) => [topicId, offsets]));
+    if (group === undefined) return;
+    const { extra, holdMs } = group;
+    const ms = starts[0]?.extraMs ?? 0;
+    if (!extra || ms >= extra.ms || nowMs - extra.seenMs > holdMs)
+      group.extra = { ms, seenMs: nowMs };
+    group.starts = new Map(starts.map(({ offsets, topicId }) => [topicId, offsets]));
   }
 
   holdMs({ partition, topicId }: TopicPartition, endOffset: Offset, nowMs: number): number {
     let longestMs = 0;
-    for (const { holdMs, sinceMs, starts } of this.#groups.values()) {
+    for (const { extra, holdMs, sinceMs, starts } of this.#groups.values()) {
       const offsets = starts?.get(topicId);
       const isNeeded =
         starts === undefined
           ? nowMs - sinceMs < UNANSWERED_MS
           : offsets !== undefined && (offsets[partition] ?? 0) < endOffset;
-      if (isNeeded) longestMs = Math.max(longestMs, holdMs);
+      if (isNeeded) longestMs = Math.max(longestMs, holdMs + (extra?.ms ?? Infinity));
     }
     return longestMs;
   }

@@ -47,6 +47,8 @@ export interface JobsReport {
 export interface TopicStarts {
   readonly topicId: TopicId;
   readonly offsets: Readonly<Record<PartitionIndex, Offset>>;
+  /** What the group's delayed jobs add to its hold. */
+  readonly extraMs?: number;
 }
 
 /** Each call has a list of items. Its reply has an answer for each, or null from the wrong broker. */

@@ -1,4 +1,5 @@
 /** A queue's partitions as its coordinator knows them: those with state, and those that workers want. */
+import type { ShareGroupConfig } from "../../config/group-config.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import type { DescribedShareOffset } from "../group/share/calls.ts";
 import type { ShareGroup } from "../group/share/group.ts";
@@ -46,11 +47,31 @@ export function partitionsOf(
   });
 }
 
-export function startsOf(group: ShareGroup, image: MetadataImage): TopicStarts[] {
+/** A job must outlive its delay, so the longest delay extends a hold, up to the brokers' maximum. */
+export function extraHoldMs(
+  { states }: ShareGroup,
+  { maxRetentionHoldMs, retentionHoldMs }: ShareGroupConfig,
+): number {
+  if (retentionHoldMs === 0) return 0;
+  let longestMs = 0;
+  for (const partitions of states.values()) {
+    for (const { state } of partitions.values()) {
+      for (const { delay } of state.ranges) longestMs = Math.max(longestMs, delay?.lengthMs ?? 0);
+    }
+  }
+  return Math.min(longestMs, maxRetentionHoldMs - retentionHoldMs);
+}
+
+export function startsOf(
+  group: ShareGroup,
+  image: MetadataImage,
+  settings: ShareGroupConfig,
+): TopicStarts[] {
+  const extraMs = extraHoldMs(group, settings);
   return topicsOf(group, image).map(({ id: topicId }) => {
     const states = [...(group.states.get(topicId) ?? [])];
     const offsets = states.map(([partition, { state }]) => [partition, state.startOffset]);
-    return { topicId, offsets: Object.fromEntries(offsets) };
+    return { topicId, extraMs, offsets: Object.fromEntries(offsets) };
   });
 }
 

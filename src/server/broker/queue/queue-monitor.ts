@@ -14,6 +14,7 @@ import { diagnose } from "../../../core/queue/diagnose.ts";
 import type { TopicStarts } from "../../../core/queue/messages.ts";
 import {
   describedOffsets,
+  extraHoldMs,
   partitionsOf,
   startsOf,
   subscriptionOf,
@@ -87,7 +88,8 @@ export class QueueMonitor {
   startsOf(groupId: string): readonly TopicStarts[] | null {
     const found = this.#find(groupId);
     if (found === undefined) return null;
-    return found.group ? startsOf(found.group, this.#options.lifecycle.loader.image) : [];
+    const { image } = this.#options.lifecycle.loader;
+    return found.group ? startsOf(found.group, image, this.#settings.of(image, groupId).share) : [];
   }
 
   /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */
@@ -118,7 +120,10 @@ export class QueueMonitor {
     const wallMs = this.#ports.clock.wallMs();
     const problems = diagnose({
       wallMs,
-      settings,
+      settings: {
+        ...settings,
+        retentionHoldMs: settings.retentionHoldMs + extraHoldMs(group, settings),
+      },
       partitions,
       isRateLimited: this.#ports.clock.monotonicMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
       writeRefusal: writeRefusal?.message,

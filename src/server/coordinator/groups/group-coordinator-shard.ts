@@ -14,6 +14,7 @@ import {
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
+import { holdsRedriveMarks } from "../../../core/queue/redrive-marks.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
@@ -91,6 +92,7 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
       this.machine.expireProducers((id) => producers.get(id) !== undefined);
       let sliceMs = clock.monotonicMs();
       for (const groupId of this.machine.groupIds()) {
+        if (holdsRedriveMarks(this.#options.image(), groupId)) continue;
         this.machine.expire(groupId, this.#context.now());
         if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
         this.afterChange();

@@ -1,14 +1,17 @@
 import { expect, test } from "vitest";
 import { retentionHoldOf } from "../../../../src/config/group-config.ts";
+import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
+import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { JobHolds, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
 import { LossLedger, noLosses } from "../../../../src/core/queue/loss-ledger.ts";
+import { holdsRedriveMarks } from "../../../../src/core/queue/redrive-marks.ts";
 
 test("a group holds every topic for a while, until its coordinator names its own", () => {
   const holds = new JobHolds();
   const id = { topicId: "t", partition: 0 };
   holds.configure([["g", 9]], 0);
-  expect([0, UNANSWERED_MS].map((nowMs) => holds.holdMs(id, 1, nowMs))).toEqual([9, 0]);
-  holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }]);
+  expect([0, UNANSWERED_MS].map((nowMs) => holds.holdMs(id, 1, nowMs))).toEqual([Infinity, 0]);
+  holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }], 0);
   expect([5, 6].map((end) => holds.holdMs(id, end, 0))).toEqual([0, 9]);
   expect(holds.holdMs({ ...id, partition: 1 }, 1, 0)).toBe(9);
   expect(holds.holdMs({ ...id, topicId: "other" }, 6, 0)).toBe(0);
@@ -35,3 +38,21 @@ test.each([false, true])(
     expect(ledger.losses).toMatchObject({ count: 10, isUpperBound: has });
   },
 );
+
+test("a delay extends the hold, until the hold has passed after the delay", () => {
+  const holds = new JobHolds();
+  holds.configure([["g", 9]], 0);
+  const after = (extraMs: number, nowMs: number): number => {
+    holds.answered("g", [{ topicId: "t", offsets: {}, extraMs }], nowMs);
+    return holds.holdMs({ topicId: "t", partition: 0 }, 1, nowMs);
+  };
+  expect([after(100, 0), after(0, 9), after(0, 10)]).toEqual([109, 109, 9]);
+});
+
+test("only the redrive marks of a queue with a dead-letter topic never expire", () => {
+  const own = new Map([["errors.deadletterqueue.topic.name", "dead"]]);
+  const image = { ...EMPTY_IMAGE, configs: new Map([[configResource("group", "a.b"), own]]) };
+  expect(["a.b", "a.b.redrive", "c.redrive"].filter((id) => holdsRedriveMarks(image, id))).toEqual([
+    "a.b.redrive",
+  ]);
+});

@@ -1,4 +1,5 @@
 /** Writes records that could not be processed to a dead-letter topic. */
+import { isDeduplicationHeader } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { describeValue } from "../arguments.ts";
@@ -68,7 +69,7 @@ export function deadLetterOf(
   };
   const headers = [
     // A replayed dead letter that fails again carries only its latest cause.
-    ...raw.headers.filter(({ key }) => !key.startsWith(PREFIX)),
+    ...raw.headers.filter((each) => !each.key.startsWith(PREFIX) && !isDeduplicationHeader(each)),
     ...Object.entries(cause)
       .filter(([, value]) => value !== undefined)
       .map(([name, value]) => ({ key: `${PREFIX}${name}`, value: String(value) })),

@@ -1,6 +1,7 @@
 /** What the producer refuses before a job can run at the wrong time, or twice. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Producer } from "../../../src/client/index.ts";
+import { jobOf } from "../../../src/client/queue/admin/letters.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const job = { topic: "t", value: "v" };
@@ -56,6 +57,12 @@ test("a consumed message is forwarded, also with a header that an older release 
   const message = { ...job, headers, offset: 7, deliveryCount: 2, delay: 0 };
   expect((await producer.send(message)).offset).toBe(0);
   await expect(producer.send({ ...job, headers })).rejects.toThrow("set deduplication");
+  const letter = {
+    key: null,
+    value: null,
+    headers: [{ key: "ottla.deduplication.id", value: null }],
+  };
+  expect(jobOf(letter as never).headers).toEqual([]);
 });
 
 test.each([

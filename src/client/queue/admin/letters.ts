@@ -2,6 +2,7 @@
  * Finds a queue's dead letters. Which ones were sent back is stored as offsets of the consumer group
  * `<group>.redrive`: all below the offset, and those that its metadata lists.
  */
+import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Admin } from "../../admin/admin.ts";
@@ -134,5 +135,11 @@ export function letterOf(record: RawRecord): QueueDeadLetter {
 }
 
 export function jobOf({ headers, key, value }: RawRecord): Job {
-  return { key, value, headers: headers.filter((header) => !header.key.startsWith(HEADER)) };
+  return {
+    key,
+    value,
+    headers: headers.filter(
+      (header) => !header.key.startsWith(HEADER) && !isDeduplicationHeader(header),
+    ),
+  };
 }

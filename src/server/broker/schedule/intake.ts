@@ -1,5 +1,6 @@
 /** Takes the batches that clients write to one partition of `__scheduled`, for one leadership. */
 import { text } from "../../../core/base/bytes.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
 import { decodeRecords } from "../../../core/record/records.ts";
@@ -25,11 +26,15 @@ interface Write {
   /** The ids that lanes must skip until the result. */
   keys: readonly string[];
   duplicates: readonly number[];
-  isAppended: boolean;
+  state: "waiting" | "appended" | "timed out";
 }
 
 /** How long an acks=0 batch, which has no timeout, waits for the index. */
 const UNACKNOWLEDGED_WAIT_MS = 30_000;
+/** Leaves time for a step that watches the timeout itself, and has the more specific error. */
+const LATE_MS = 500;
+/** The most that a timer can wait. */
+const LONGEST_MS = 2 ** 31 - 1;
 
 export class Intake {
   readonly writes: RecentWrites;
@@ -44,21 +49,41 @@ export class Intake {
     this.#stored = new StoredState(ports, options);
   }
 
-  /** Never rejects. */
-  async produce(one: ProduceOne): Promise<ProduceResult> {
+  /** Never rejects. A batch times out also while the index, or a batch ahead of it, is stuck. */
+  produce(one: ProduceOne): Promise<ProduceResult> {
+    const { clock, timers } = this.#ports;
+    const write: Write = {
+      one,
+      arrivedMs: clock.monotonicMs(),
+      keys: [],
+      duplicates: [],
+      state: "waiting",
+    };
+    if (one.acks === 0) return this.#resultOf(write);
+    return new Promise((resolve) => {
+      const timer = timers.after(Math.min(Math.max(0, one.timeoutMs) + LATE_MS, LONGEST_MS), () => {
+        if (write.state === "waiting") write.state = "timed out";
+        resolve(timedOut(one, `not completed within ${one.timeoutMs} ms`));
+      });
+      void this.#resultOf(write).then((result) => {
+        timer.cancel();
+        resolve(result);
+      });
+    });
+  }
+
+  async #resultOf(write: Write): Promise<ProduceResult> {
     const { leader, produce } = this.#options;
-    const arrivedMs = this.#ports.clock.monotonicMs();
-    const write: Write = { one, arrivedMs, keys: [], duplicates: [], isAppended: false };
+    const { one } = write;
     const result = await produce({ admit: (batch) => this.#admit(write, batch), ...one });
     this.writes.end(write.keys, leader.log.logEndOffset);
     if (result.error !== undefined) return result;
-    if (write.isAppended || result.baseOffset === NONE)
+    if (write.state === "appended" || result.baseOffset === NONE)
       return { duplicates: write.duplicates, ...result };
     try {
       return { duplicates: await this.#duplicatesAt(result.baseOffset), ...result };
     } catch {
-      const message = `${one.topic}-${one.partition}: appended earlier, but the batch cannot be read now`;
-      return { ...result, baseOffset: NONE, error: { code: "REQUEST_TIMED_OUT", message } };
+      return timedOut(one, "appended earlier, but the batch cannot be read now");
     }
   }
 
@@ -68,6 +93,7 @@ export class Intake {
     const { acks, caller, timeoutMs, writeRefusal } = write.one;
     const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
     const stored = this.#stored;
+    checkAwaited(write);
     await stored.waitForIndex(write.arrivedMs);
     const now = this.#options.now();
     const admission = new Admission(this.#ports, {
@@ -92,13 +118,14 @@ export class Intake {
       nextRun: (timing, afterMs) => admission.nextRun(timing, afterMs),
     });
     const rewritten = await admission.rewrite(batch, decision.changes(candidates));
+    checkAwaited(write);
     write.duplicates = decision.duplicates;
     return {
       batch: rewritten,
       // A duplicate follows its original in the log, so its commit is the original's too.
       mustCommit: lookups.holders.size > 0,
       onAppended: () => {
-        write.isAppended = true;
+        write.state = "appended";
         stored.onAppended(decision.holders);
         if (lookups.holders.size === 0) return;
         this.#ports.meter.count(
@@ -119,4 +146,20 @@ export class Intake {
       .filter(({ key }) => key !== null && isDuplicateKey(text(key)))
       .map(({ offset }) => offset - baseOffset);
   }
+}
+
+/** A client without idempotence would otherwise get both this batch and its retry. */
+function checkAwaited({ state }: Write): void {
+  if (state === "timed out") throw new OttlaError("REQUEST_TIMED_OUT", "the batch has timed out");
+}
+
+function timedOut({ partition, topic }: ProduceOne, why: string): ProduceResult {
+  const error = { code: "REQUEST_TIMED_OUT", message: `${topic}-${partition}: ${why}` } as const;
+  return {
+    error,
+    baseOffset: NONE,
+    logAppendTimeMs: NONE,
+    logStartOffset: NONE,
+    leader: undefined,
+  };
 }

@@ -1,9 +1,10 @@
 /** Deduplication by headers, as a Kafka client asks for it. */
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { utf8 } from "../../../../../src/core/base/bytes.ts";
 import { partitionOfDeduplication } from "../../../../../src/core/model/deduplication.ts";
 import { BatchBuilder } from "../../../../../src/core/record/records.ts";
 import type { ProduceOne } from "../../../../../src/server/broker/produce/produce-api.ts";
+import { ScheduleIndex } from "../../../../../src/server/broker/schedule/schedule-index.ts";
 import { aclOf, GuardedBroker } from "../guard/guard-fixture.ts";
 
 const partition = partitionOfDeduplication("mine", 3);
@@ -92,4 +93,16 @@ test("the headers are refused in the wrong place, unless a broker copies the rec
   const direct = () => ({ ...request("e"), topic: "mine", partition: 0 });
   expect(await outcome(direct())).toMatch(/^INVALID_RECORD.*write the record to __scheduled/);
   expect((await broker.settle(broker.bare.produce(direct()))).error).toBeUndefined();
+});
+
+test("a batch behind a stuck lookup times out, and is not stored afterwards", async () => {
+  await broker.sleep(10_000);
+  const { timers } = broker.brokers.machine(1).ports;
+  const lookups = vi.spyOn(ScheduleIndex.prototype, "heads");
+  onTestFinished(() => lookups.mockRestore());
+  lookups.mockImplementationOnce(() => timers.sleep(3_000).then(() => new Map()));
+  const stuck = broker.as("ann").produce(request("f"));
+  expect(await outcome({ ...request("g"), timeoutMs: 100 })).toMatch(/^REQUEST_TIMED_OUT/);
+  expect((await broker.settle(stuck)).error).toBeUndefined();
+  expect(await outcome(request("g"))).toBe("stored");
 });

@@ -4,6 +4,7 @@
  * that is safe to ignore, causes a warning.
  */
 import { OttlaError } from "../../core/model/errors.ts";
+import { isObject } from "../arguments.ts";
 import { warnOnce } from "../check-options.ts";
 import { normalizedName } from "../foreign-options.ts";
 
@@ -58,8 +59,15 @@ const RULES: readonly (readonly [names: RegExp, rule: Rule])[] = [
     ["never", "set retry: { attempts, backoffMs } in QueueConsumer.run()"],
   ],
 ];
-/** BullMQ's containers of such options. */
-const NESTED: ReadonlySet<string> = new Set(["opts", "jobOptions", "defaultJobOptions"]);
+/** Containers of such options. */
+const NESTED: ReadonlySet<string> = new Set([
+  "opts",
+  "options",
+  "schedule",
+  "jobOptions",
+  "defaultJobOptions",
+]);
+const LIKE_CRON = /^(?:@[a-z]+ly|[\d*][^ ]*(?: +[^ ]+){4,5})$/;
 
 /** Bounds the memory of the cache, in case an application computes its keys. */
 const CACHED_COUNT = 1_000;
@@ -69,26 +77,40 @@ const cache = new Map<string, Rule | undefined>();
 export function checkJobOptions(
   given: object,
   { call, known }: { readonly call: string; readonly known: object },
-  prefix = "",
 ): void {
   const fields = given as Readonly<Record<string, unknown>>;
   const { cron } = fields;
+  const mayBeData = cron === undefined && Object.hasOwn(known, "cron");
   for (const key in fields) {
-    if (Object.hasOwn(known, key)) continue;
-    if (NESTED.has(key) && prefix === "")
-      checkJobOptions(Object(fields[key]), { call, known: {} }, `${key}.`);
-    const rule = ruleOf(key);
-    if (rule === undefined || !fields[key] || typeof fields[key] === "function") continue;
-    const [refused, advice] = rule;
-    const isConsumed = key === "offset" && "partition" in fields;
-    const isData = cron === undefined && Object.hasOwn(known, "cron");
-    if (refused === "with cron" && (isData || isConsumed)) continue;
-    const field = prefix + key.slice(0, 100);
-    const problem = `${field} is not an option of ${call}`;
-    if (refused !== "never")
-      throw new OttlaError("INVALID_ARGUMENT", `${problem}; ${advice}`, { field });
-    warnOnce(`${problem} and is ignored; ${advice}`);
+    // A consumed message has an offset and a partition.
+    if (Object.hasOwn(known, key) || (key === "offset" && "partition" in fields)) continue;
+    const value = fields[key];
+    checkOption(key, value, { call, mayBeData, prefix: "" });
+    if (!NESTED.has(key) || !isObject(value)) continue;
+    for (const [inner, each] of Object.entries(value)) {
+      checkOption(inner, each, { call, mayBeData, prefix: `${key}.` });
+    }
   }
+}
+
+function checkOption(
+  key: string,
+  value: unknown,
+  {
+    call,
+    mayBeData,
+    prefix,
+  }: { readonly call: string; readonly mayBeData: boolean; readonly prefix: string },
+): void {
+  const rule = ruleOf(key);
+  if (rule === undefined || !value || typeof value === "function") return;
+  const [refused, advice] = rule;
+  const isCron = typeof value === "string" && LIKE_CRON.test(value);
+  if (refused === "with cron" && mayBeData && !isCron) return;
+  const field = prefix + key.slice(0, 100);
+  const problem = `${field} is not an option of ${call}`;
+  if (refused === "never") warnOnce(`${problem} and is ignored; ${advice}`);
+  else throw new OttlaError("INVALID_ARGUMENT", `${problem}; ${advice}`, { field });
 }
 
 function ruleOf(key: string): Rule | undefined {

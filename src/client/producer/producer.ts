@@ -239,8 +239,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       const prepared = isScheduled
         ? this.#prepareScheduled(record.topic, record)
         : prepareRecord(topic, record, this.#format);
-      // A deduplicated record that waits for its topic must not hold up those of other topics.
-      const line = isScheduled && isDeduplicated(record) ? record.topic : topic;
+      const line = record.topic;
       if (prepared instanceof Promise || this.#serializing.has(line)) {
         return this.#sendLater({ topic, line }, prepared, signal);
       }
@@ -272,11 +271,8 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
         prepared.push(each);
       }
       const submit = (all: PreparedRecord[]) => this.#submitMixed(topic, all, places, signal);
-      const onlyTimed =
-        places.size > 0 && places.size === records.length && !records.some(isDeduplicated);
-      const line = onlyTimed ? SCHEDULED_TOPIC : topic;
-      if (!mustWait && !this.#serializing.has(line)) return submit(prepared as PreparedRecord[]);
-      return this.#serializing.add(line, Promise.all(prepared.map(retained)), submit, signal);
+      if (!mustWait && !this.#serializing.has(topic)) return submit(prepared as PreparedRecord[]);
+      return this.#serializing.add(topic, Promise.all(prepared.map(retained)), submit, signal);
     } catch (thrown) {
       return Promise.reject(toOttlaError(thrown));
     }
@@ -392,7 +388,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     return this.#driver.touch() + this.#options.maxBlockMs;
   }
 
-  /** The record waits behind the earlier sends to the topic `line`. */
+  /** The record waits behind the earlier sends to its own topic, `line`, even if it is scheduled. */
   #sendLater(
     { line, topic }: { readonly topic: string; readonly line: string },
     prepared: PreparedRecord | Promise<PreparedRecord>,

@@ -13,6 +13,7 @@ import {
 } from "../../core/model/schedules.ts";
 import type { RecordHeader } from "../../core/record/records.ts";
 import { invalidArgument } from "../arguments.ts";
+import { warnOnce } from "../check-options.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { checkTopicName } from "../topic-name.ts";
 import { recordBytes } from "./core/producer-core.ts";
@@ -42,6 +43,10 @@ interface Found {
 /** Records with neither id, key nor partition go to one partition this many at a time. */
 const STICKY_COUNT = 256;
 const COUNT_MAX_AGE_MS = 60_000;
+/** A time less far in the past probably means "now". */
+const PAST_MS = 1_000;
+const PAST_WARNING =
+  "a record with a scheduleId and a past deliverAt is delivered each time it is sent; to deliver it once, use producer.send() with deliverAt and deduplication";
 
 /** Throws INVALID_ARGUMENT. The broker checks the rest, such as the cron expression. */
 export function scheduleHeaders(
@@ -73,6 +78,7 @@ export function scheduleHeaders(
         "a Date or ms since the Unix epoch, after 2001 and at most ten years ahead",
       );
     }
+    if (scheduleId !== undefined && atMs < nowMs - PAST_MS) warnOnce(PAST_WARNING);
     headers.push(header("at", Math.ceil(atMs)));
   }
   if (cron !== undefined) {

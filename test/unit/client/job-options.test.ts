@@ -1,6 +1,7 @@
 /** What the producer refuses before a job can run at the wrong time, or twice. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Producer } from "../../../src/client/index.ts";
+import { scheduleHeaders } from "../../../src/client/producer/scheduled-sends.ts";
 import { jobOf } from "../../../src/client/queue/admin/letters.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -40,7 +41,17 @@ test("an application's data, and options that change no time, only cause a warni
   const data = { priority: 1, attempts: 3, limit: 2, count: 2, timezone: "UTC", scheduled: true };
   expect((await producer.send({ ...job, ...data })).offset).toBe(0);
   expect(warnings.mock.calls.join()).toMatch(/a topic for each priority.*set retry/);
-  await expect(producer.send({ ...job, delay: 5 } as never)).rejects.toThrow("delayMs");
+  const timings = [
+    { delay: 5 },
+    { pattern: "0 9 * * *" },
+    { options: { delay: 5 } },
+    { schedule: { delayMs: 5 } },
+  ];
+  for (const timing of timings) {
+    await expect(producer.send({ ...job, ...timing })).rejects.toThrow("on the record");
+  }
+  scheduleHeaders("t", { ...job, scheduleId: "s", deliverAt: 1.5e12 }, 1.6e12);
+  expect(warnings.mock.calls.join()).toContain("to deliver it once");
 });
 
 test("a record's own options are refused anywhere else", async () => {

@@ -2,8 +2,9 @@
  * Finds a queue's dead letters. Which ones were sent back is stored as offsets of the consumer group
  * `<group>.redrive`: all below the offset, and those that its metadata lists.
  */
-import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
+
 import type { Compression } from "../../../core/model/compression.ts";
+import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";

@@ -210,7 +210,9 @@ export class Admission {
     if (image().metadataVersion < JOBS_METADATA_VERSION) {
       return { key: logKey, isNamed, timing: { lane, ...due }, content };
     }
-    const byKey = (key !== null && request.partition === undefined) || undefined;
+    // A record without a time stays in its lane, where no later record of its key can overtake it.
+    const byKey =
+      (key !== null && request.partition === undefined && when.type !== "now") || undefined;
     const reservation = deduplication && {
       id: deduplication.id,
       // The clock reads whole milliseconds, so up to one more may have passed.

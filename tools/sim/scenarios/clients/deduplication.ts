@@ -115,7 +115,17 @@ const uncommitted = appScenario(
     script.resume(SUCCESSOR);
     await app.expectDuplicates(first, []);
     await other.expectDuplicates(second, ["b 2"]);
-    await expectValues(script, ["a 1", "b 1"]);
+    // A new producer's first sends wait for different lookups, and must keep their order.
+    const { producer } = new App(script, "new");
+    const timed = { topic: TARGET, scheduleId: "x", delayMs: 300 };
+    const mixed = [
+      { value: "a 4", deduplication: { id: "a", ttlMs: 1 } },
+      { ...timed, value: "old" },
+    ];
+    await app.done(
+      Promise.all([producer.sendBatch(TARGET, mixed), producer.send({ ...timed, value: "new" })]),
+    );
+    await expectValues(script, ["a 1", "b 1", "new"]);
   },
 );
 

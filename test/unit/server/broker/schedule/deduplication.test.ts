@@ -4,6 +4,7 @@ import { utf8 } from "../../../../../src/core/base/bytes.ts";
 import { partitionOfDeduplication } from "../../../../../src/core/model/deduplication.ts";
 import { BatchBuilder } from "../../../../../src/core/record/records.ts";
 import type { ProduceOne } from "../../../../../src/server/broker/produce/produce-api.ts";
+import { Admission } from "../../../../../src/server/broker/schedule/admission.ts";
 import { ScheduleIndex } from "../../../../../src/server/broker/schedule/schedule-index.ts";
 import { aclOf, GuardedBroker } from "../guard/guard-fixture.ts";
 
@@ -31,7 +32,7 @@ function request(
     value === undefined ? [] : { key: `ottla.${name}`, value: utf8(value) },
   );
   const builder = new BatchBuilder(0);
-  builder.appendFields(0, null, "v", headers);
+  builder.appendFields(0, "k", "v", headers);
   const { crc32c } = broker.brokers.machine(1).ports.codecs;
   const batch = builder.seal({ codec: "none", crc32c, ...NO_PRODUCER, ...identity });
   return { topic: "__scheduled", partition, batch, acks: -1, timeoutMs: 5_000 };
@@ -105,4 +106,15 @@ test("a batch behind a stuck lookup times out, and is not stored afterwards", as
   expect(await outcome({ ...request("g"), timeoutMs: 100 })).toMatch(/^REQUEST_TIMED_OUT/);
   expect((await broker.settle(stuck)).error).toBeUndefined();
   expect(await outcome(request("g"))).toBe("stored");
+});
+
+test("only a delayed record moves with its key when partitions are added", async () => {
+  const reads = vi.spyOn(Admission.prototype, "read");
+  onTestFinished(() => reads.mockRestore());
+  await outcome(request("h"));
+  await outcome(request("i", { "schedule.delay.ms": "1" }));
+  expect(reads.mock.settledResults.map(({ value }) => value[0].timing.byKey)).toEqual([
+    undefined,
+    true,
+  ]);
 });

@@ -75,6 +75,11 @@ const RENAMED: Readonly<Record<string, readonly string[]>> = {
   signal: ["abortSignal"],
 };
 
+function hasBackoff({ retry, retryDelayMs }: Options): boolean {
+  const { backoff, backoffMs } = (retry ?? {}) as Options;
+  return (backoff ?? backoffMs ?? retryDelayMs) !== undefined;
+}
+
 /**
  * BullMQ's worker options, and Ottla's own in the wrong call. The latter only warn, because one object
  * may be passed to both calls.
@@ -88,12 +93,13 @@ const WORKER_OPTIONS: readonly ForeignOption[] = [
   {
     names: ["backoff", "backoffMs", "backoffStrategy"],
     advice: "set retry: { attempts, backoffMs } or retry: { backoff } in QueueConsumer.run()",
-    isUnsafe: without("retry"),
+    isUnsafe: (_: unknown, options: Options) => !hasBackoff(options),
   },
   {
     names: ["settings"],
     advice: "for a backoffStrategy, set retry: { backoff } in QueueConsumer.run()",
-    isUnsafe: without("retry", (value) => Object.hasOwn(value as object, "backoffStrategy")),
+    isUnsafe: (value: unknown, options: Options) =>
+      Object.hasOwn(value as object, "backoffStrategy") && !hasBackoff(options),
   },
   {
     names: ["lockDuration"],

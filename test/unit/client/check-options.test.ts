@@ -24,6 +24,7 @@ describe("an option that is unsafe to ignore", () => {
     { fromBeginning: true },
     { autoOffsetReset: "earliest" },
     { autoAck: false },
+    { backoffMs: 3_600_000, retry: { attempts: 3 } },
   ])("%j would cost a queue its jobs", async (options) => {
     await using queue = new QueueConsumer({ groupId: "g", topics: ["t"], ...base });
     await expect(queue.run({ eachMessage: () => {}, ...options })).rejects.toMatchObject({

@@ -39,8 +39,13 @@ export type ClientDown =
     };
 
 export type ClientEnd = PeerStream<ClientUp, ClientDown>;
-export type ServerEnd = PeerStream<ClientDown, ClientUp>;
+export type ServerEnd = PeerStream<ClientDown, ClientUp> & {
+  /** The simulated network's streams have it. */
+  keepAliveFor?(durationMs: number): void;
+};
 
+/** As by default in the real listener, a silent worker keeps its stream for longer than its locks. */
+export const SHARE_KEEPALIVE_MS = 90_000;
 export const CLIENT_CHANNEL = "client";
 
 interface ClientNetwork {

@@ -27,7 +27,12 @@ import { AnswerMemory } from "../../server/broker/answer-memory.ts";
 import type { ListenerApi } from "../../server/broker/broker-api.ts";
 import { anonymousCaller } from "../../server/broker/caller.ts";
 import { CallerApi } from "../../server/broker/caller-api.ts";
-import { type ClientUp, listenForClients, type ServerEnd } from "./client-channel.ts";
+import {
+  type ClientUp,
+  listenForClients,
+  type ServerEnd,
+  SHARE_KEEPALIVE_MS,
+} from "./client-channel.ts";
 
 const { v1 } = ottla;
 
@@ -92,6 +97,7 @@ class SimGrpcServer {
         const { ports } = this.#options;
         this.#bidi(end, v1.GroupCalls, (stream) => serveGroups({ broker, ports, stream }));
       } else if (first.type === "open" && first.method === "ShareSession") {
+        end.keepAliveFor?.(SHARE_KEEPALIVE_MS);
         const memory = this.#memory;
         this.#bidi(end, v1.ShareRequest, (stream) => serveShare({ broker, stream, memory }));
       } else end.send({ type: "status", code: 0, details: "", metadata: {} });

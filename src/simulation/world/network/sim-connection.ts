@@ -44,6 +44,8 @@ export class Connection {
   readonly deliverLabel: string;
   readonly #host: string;
   acceptor: StreamEnd | undefined;
+  /** How long it outlasts a freeze or a cut, if not as long as the network's keepalive. */
+  keepaliveMs: number | undefined;
 
   constructor(network: Carrier, opener: Incarnation, host: string, channel: PeerChannel) {
     this.network = network;
@@ -165,6 +167,10 @@ export class StreamEnd implements PeerStream<unknown, unknown> {
     this.#name = name;
     this.#peerName = peerName;
     this.link = connection.network.link(peerName, name);
+  }
+
+  keepAliveFor(durationMs: number): void {
+    this.#connection.keepaliveMs = durationMs;
   }
 
   get identity(): StreamOfProcess {

@@ -208,7 +208,7 @@ export class SimNetwork {
     const { incarnation: boot, pausesCount } = node;
     for (const connection of this.#connections) {
       if (!connection.touches(node.name)) continue;
-      this.world.schedule(this.drawKeepaliveMs(), "keepalive", () => {
+      this.world.schedule(connection.keepaliveMs ?? this.drawKeepaliveMs(), "keepalive", () => {
         if (!node.paused || node.incarnation !== boot || node.pausesCount !== pausesCount) return;
         const frozen = connection.endOf(node.name);
         frozen?.peer?.breakAfter(0, "keepalive timed out");
@@ -385,7 +385,7 @@ export class SimNetwork {
     const { from, to } = connection.ends;
     const sinceMs = this.world.nowMs;
     const expire = (end: StreamEnd): void => {
-      this.world.schedule(this.drawKeepaliveMs(), "keepalive", () => {
+      this.world.schedule(connection.keepaliveMs ?? this.drawKeepaliveMs(), "keepalive", () => {
         const there = this.link(from, to).heldSince(sinceMs);
         const back = this.link(to, from).heldSince(sinceMs);
         if (there || back) end.breakAfter(0, "keepalive timed out");

@@ -48,8 +48,6 @@ export class ScriptedWorkers {
   }
 
   static async start(script: Script): Promise<ScriptedWorkers> {
-    // A real broker keeps a silent client's connection for longer than any lock.
-    script.cluster.network.keepaliveMs = [2 * LOCK_MS, 3 * LOCK_MS];
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
     const topics = [{ name: NAME, ...counts, assignment: ASSIGNMENT, configs: {} }];
     await ask(script, 1, "create topic", (api) =>

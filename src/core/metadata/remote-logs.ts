@@ -10,7 +10,7 @@ import type {
   TopicId,
   TopicPartition,
 } from "../model/ids.ts";
-import type { Marker } from "../record/markers.ts";
+import type { Marker } from "../model/marker.ts";
 import { byCodeUnits } from "../security/order.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 

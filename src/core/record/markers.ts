@@ -7,7 +7,7 @@
  */
 import { readInt16, readInt32, writeInt16, writeInt32 } from "../base/bytes.ts";
 import { OttlaError } from "../model/errors.ts";
-import type { ProducerEpoch, ProducerId } from "../model/ids.ts";
+import type { Marker } from "../model/marker.ts";
 import {
   type Batch,
   type BatchHeader,
@@ -18,14 +18,7 @@ import {
 } from "./batch.ts";
 import { BatchBuilder, decodeRecords } from "./records.ts";
 
-export interface Marker {
-  readonly producerId: ProducerId;
-  readonly producerEpoch: ProducerEpoch;
-  /** False for an abort. */
-  readonly committed: boolean;
-  /** The leader epoch of the producer's partition of `__transaction_state`. */
-  readonly coordinatorEpoch: number;
-}
+export type { Marker };
 
 const KEY_BYTES = 4;
 const VALUE_BYTES = 6;

@@ -29,7 +29,7 @@ export interface KeyedRunSettings<Key, Value> extends RetryPolicy {
   readonly taskOf: (state: PartitionState, message: Pending<Key, Value>["message"]) => Task;
 }
 
-/** A job is interrupted if a pause, a rebalance, a seek or the end of the run stopped its retries. */
+/** A job is interrupted if a rebalance, a seek or the end of the run stopped its retries. */
 type Outcome = "finished" | "interrupted" | Thrown;
 
 /** Bounds the memory of a run over many partitions in which every message fails. */
@@ -55,12 +55,16 @@ export class KeyedRun<Key, Value> {
   async run(): Promise<void> {
     const { change, reader } = this.#parts;
     const cursor = new Cursor<Key, Value>(() => this.#hasFreeHandler());
+    // One key's `onError` pauses the partition, and must not restart the attempts of the others.
+    this.#settings.slots.outlastsPause = true;
     const watching = this.#watch();
     try {
       await this.#read(cursor);
     } finally {
       reader.closeCursor(cursor);
       this.#phase = "finishing";
+      this.#settings.slots.outlastsPause = false;
+      change.notify();
       while (this.#startedCount > 0) await change.next;
       this.#phase = "ended";
       for (const window of this.#windows.values()) window.close();

@@ -52,7 +52,13 @@ export class PartitionRetries {
     const { hasMoved, putBack } = rewinding(this.#parts, failures, state);
     const { from } = delivery;
     const isDue = await this.#wait(delivery, slots.takeAfter(0, state, hasMoved));
-    if (isDue && !hasMoved() && !isInterrupted(this.#parts, state, failures.signal)) return true;
+    if (
+      isDue &&
+      !state.paused &&
+      !hasMoved() &&
+      !isInterrupted(this.#parts, state, failures.signal)
+    )
+      return true;
     if (!hasMoved()) putBack(from);
     delivery.waiting = true;
     slots.release();

@@ -49,15 +49,13 @@ export interface Redelivery {
 /** Lets other messages run during a backoff. Resolves false if the backoff was interrupted. */
 export type Rest = (waitMs: number) => Promise<boolean>;
 
-/** Whether a pause, a rebalance or the end of the run forbids another handler call in the partition. */
+/** Whether a rebalance or the end of the run forbids another handler call in the partition. */
 export function isInterrupted(
   parts: RetryParts,
   state: PartitionState,
   signal: AbortSignal,
 ): boolean {
-  return (
-    state.held || state.paused || signal.aborted || parts.isClosing() || !isAssigned(parts, state)
-  );
+  return state.held || signal.aborted || parts.isClosing() || !isAssigned(parts, state);
 }
 
 /** Redelivers by moving the partition's position back. */
@@ -119,7 +117,9 @@ export class Retries {
     let failure = first;
     let attempts = 1;
     while (failure !== undefined && attempts < retry.attempts && this.#mayRetry(failure.error)) {
-      const isDue = await this.#backOff(attempts, failure.error);
+      let isDue = await this.#backOff(attempts, failure.error);
+      // Another key may have paused the partition since the backoff ended.
+      while (isDue && task.state.paused) isDue = await this.#redelivery.rest(0);
       if (!isDue || this.#isInterrupted()) return this.#putBack();
       failure = await this.#attempt(task);
       attempts++;
@@ -202,7 +202,11 @@ export class Retries {
 
   #isInterrupted(): boolean {
     const { signal } = this.#policy.failures;
-    return isInterrupted(this.#parts, this.#task.state, signal) || this.#redelivery.hasMoved();
+    return (
+      this.#task.state.paused ||
+      isInterrupted(this.#parts, this.#task.state, signal) ||
+      this.#redelivery.hasMoved()
+    );
   }
 
   #isStopping(): boolean {

@@ -1,5 +1,5 @@
 /** `run` with `orderBy: "key"`, against brokers in memory. */
-import { setImmediate } from "node:timers/promises";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { ChangeSignal } from "../../../src/client/change-signal.ts";
 import type { MessageFailure } from "../../../src/client/index.ts";
@@ -149,4 +149,27 @@ it.each([
   const consumer = await topic.consumer();
   const all = { ...keyed, eachMessage: () => undefined, ...options };
   await expect(consumer.run(all as never)).rejects.toThrow(message);
+});
+
+it("keeps the attempts of other keys while onError has the partition paused", async () => {
+  await using topic = new MemoryTopic();
+  await write(topic, numbers(20).map(String));
+  const consumer = await topic.consumer();
+  const attempts = numbers(20).map(() => 0);
+  let [skippedCount, pausedCalls] = [0, 0];
+  await consumer.run({
+    ...keyed,
+    retry: { attempts: 3, backoff: (_attempts, error) => Number((error as Error).message) },
+    eachMessage: ({ offset }) => {
+      attempts[offset] = (attempts[offset] ?? 0) + 1;
+      pausedCalls += consumer.paused().length;
+      throw new Error(`${offset}`);
+    },
+    onError: async ({ skip }) => {
+      await setTimeout(5);
+      skip();
+      if (++skippedCount === 20) void consumer.close();
+    },
+  });
+  expect([attempts, pausedCalls]).toEqual([Array(20).fill(3), 0]);
 });

@@ -235,9 +235,9 @@ export class Lane {
     claim: (records: readonly PendingRecord[]) => Result,
   ): Promise<Result> {
     const due = new DueRecords(untilMs, this.#partition() && this.#config().maxMessageBytes);
-    return this.#read(this.#state.beginRead(), due, ({ free, next, outcome }) => {
-      const result = claim(free);
-      this.#state.endRead(next, outcome);
+    return this.#read(this.#state.beginRead(), due, (taken) => {
+      const result = claim(taken.free);
+      this.#state.endRead(taken);
       return result;
     });
   }

@@ -24,7 +24,10 @@ export interface Taken {
   readonly free: readonly PendingRecord[];
   /** The first record that was not taken. */
   readonly next: DuePlace;
+  /** `stalled`: clients are changing most of the records. */
   readonly outcome: "stalled" | "full" | "complete";
+  /** Where more due records begin, which may pass those that clients are changing. */
+  readonly more?: DuePlace | undefined;
 }
 
 const BATCH_COUNT = 1_000;
@@ -76,8 +79,11 @@ export class DueRecords {
       if (!isHeld && writes.isSeen(record.key, indexOffset)) free.push(record);
       else next = earlier(next, record);
     }
-    if (free.length === 0 && this.#records.length > 0) return { free, next, outcome: "stalled" };
-    return { free, next, outcome: this.#next.dueMs <= this.#untilMs ? "full" : "complete" };
+    const isFull = this.#next.dueMs <= this.#untilMs;
+    // Below the floor every record is left out, also one without an id, whose order must hold.
+    const more = isFull && indexOffset >= writes.floor ? this.#next : undefined;
+    if (2 * free.length < this.#records.length) return { free, next, more, outcome: "stalled" };
+    return { free, next, more, outcome: isFull ? "full" : "complete" };
   }
 }
 

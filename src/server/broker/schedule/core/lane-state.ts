@@ -11,7 +11,7 @@ import type { ErrorCode } from "../../../../core/model/errors.ts";
 import type { ProducerId, TopicId } from "../../../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../../../core/model/schedules.ts";
 import { RETIRED_PRODUCER_IDS } from "../../../tiering/restore/core/batches.ts";
-import { earlier } from "./due-records.ts";
+import { earlier, type Taken } from "./due-records.ts";
 import { FIRST_PLACE, LAST_PLACE } from "./index-draft.ts";
 import type { Claim } from "./records.ts";
 
@@ -55,6 +55,8 @@ export class LaneState {
   #from = LAST_PLACE;
   /** Where the running step began to read. */
   #reading = LAST_PLACE;
+  /** Set while the lane reads on past records that clients are changing. It returns to them afterwards. */
+  #skipTo: DuePlace | undefined;
   #claim: "unsent" | "sent" | "none";
   #unsent: Claim | undefined;
   /** Each leadership takes new ids, so it needs no sequence from an earlier one. */
@@ -166,6 +168,7 @@ export class LaneState {
 
   /** Returns whether the next step may be earlier now. */
   onAdded(place: DuePlace): boolean {
+    this.#skipTo &&= earlier(this.#skipTo, place);
     if (compareDue(place, this.#from) >= 0) return false;
     this.#from = place;
     return true;
@@ -186,14 +189,16 @@ export class LaneState {
   beginRead(): DuePlace {
     this.#reading = this.#from;
     this.#from = LAST_PLACE;
-    return this.#reading;
+    return this.#skipTo ?? this.#reading;
   }
 
-  /** `next` is the first record that stays. The read is stalled if clients are changing all that it found. */
-  endRead(next: DuePlace, outcome: "stalled" | "full" | "complete"): void {
-    this.#from = earlier(this.#from, next);
+  endRead({ more, next, outcome }: Omit<Taken, "free">): void {
+    const hasSkipped = this.#skipTo !== undefined;
+    const skips = more !== undefined && (hasSkipped || outcome === "stalled");
+    this.#skipTo = skips ? earlier(this.#from, more) : undefined;
+    this.#from = earlier(this.#from, hasSkipped ? this.#reading : next);
     this.#reading = LAST_PLACE;
-    this.#stalls = outcome === "stalled" ? this.#stalls + 1 : 0;
+    this.#stalls = outcome === "stalled" && !skips ? this.#stalls + 1 : 0;
     if (outcome === "full") this.#notBeforeMs = 0;
     else this.#notBeforeMs += Math.min(this.#stalls * PACE_MS, 100);
   }

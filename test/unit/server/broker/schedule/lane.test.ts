@@ -106,7 +106,7 @@ describe("a lane", () => {
     lane.onAdded(place(5));
     lane.beginRead();
     lane.onAdded(place(8));
-    lane.endRead(LAST_PLACE, "complete");
+    lane.endRead({ next: LAST_PLACE, outcome: "complete" });
     expect(lane.beginRead()).toEqual(place(8));
     lane.onStepFailed(10, "down");
     expect(lane.beginRead()).toEqual(place(8));
@@ -125,6 +125,7 @@ describe("a claim", () => {
     expect(due.take(alone)).toEqual({
       free: [records[0]],
       next: place(records[1]!.dueMs),
+      more: outcome === "full" ? place(2) : undefined,
       outcome,
     });
   });
@@ -197,4 +198,24 @@ describe("parking", () => {
     const lane = laneOf({ isParking: true });
     expect([lane.waitMs(at(0)), lane.beginStep(at(600_000))]).toEqual([600_000, "end"]);
   });
+});
+
+test("pages of records that a transaction holds delay no later record, and are taken once it ends", () => {
+  let pending = Array.from({ length: 91 }, (_, index) => record(index + 1, { cron: "c" }));
+  const lane = laneOf();
+  lane.onAdded(place(1));
+  const readFivePages = (heldUpTo: number): number => {
+    for (let page = 0; page < 5; page++) {
+      const [due, from] = [new DueRecords(100), lane.beginRead()];
+      pending.every((each) => each.dueMs < from.dueMs || due.offer(each));
+      const entries = new Map(
+        pending.map(({ key, offset }) => [key, { offset, holds: Number(offset <= heldUpTo) }]),
+      );
+      const taken = due.take({ writes: new RecentWrites(0), indexOffset: 100, entries });
+      lane.endRead(taken);
+      pending = pending.filter((each) => !taken.free.includes(each));
+    }
+    return pending.length;
+  };
+  expect([readFivePages(90), readFivePages(0), lane.isEmpty]).toEqual([90, 0, true]);
 });

@@ -8,13 +8,13 @@ export interface ClockChange {
   readonly afterMs: number;
 }
 
-/** Node resolves many abbreviations, often to an unexpected place or without daylight saving. */
+/** Node resolves many abbreviations, often to an unexpected place. */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^BST$/, "Europe/London or Asia/Dhaka"],
   [/^IST$/, "Asia/Kolkata, Europe/Dublin or Asia/Jerusalem"],
-  [/^E[SD]T$/, "America/New_York or America/Panama"],
+  [/^EDT$/, "America/New_York"],
   [/^C[SD]T$/, "America/Chicago or Asia/Shanghai"],
-  [/^M[SD]T$/, "America/Denver or America/Phoenix"],
+  [/^MDT$/, "America/Denver"],
   [/^P[SD]T$/, "America/Los_Angeles or Asia/Manila"],
   [/^A[SD]T$/, "America/Halifax or Asia/Riyadh"],
   [/^N[SD]T$/, "America/St_Johns"],
@@ -23,7 +23,7 @@ const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^ECT$/, "America/Guayaquil or Europe/Paris"],
   [/^AE[SD]?T$/, "Australia/Sydney or Australia/Brisbane"],
 ];
-const CLEAR_SHORT_NAMES = /^(?:UCT|GMT|[CEMW]ET|[HJ]ST|[CE]AT)$/;
+const CLEAR_SHORT_NAMES = /^(?:UCT|GMT|[CEMW]ET|[EHJM]ST|[CE]AT)$/;
 
 /** By the name in upper case, so that clients cannot grow it with spellings. */
 const formats = new Map<string, Intl.DateTimeFormat>();

@@ -18,13 +18,13 @@ test.each([
   ["0 0 *,1 * 1", "UTC", /\* in a list/],
   ["@daily", "BST", /"BST" is an ambiguous abbreviation.*Europe\/London/],
   ["@daily", "ist", /Asia\/Kolkata/],
-  ["@daily", "EST", /America\/New_York/],
+  ["@daily", "EDT", /America\/New_York/],
   ["@daily", "CEST", /Europe\/Berlin/],
 ])("refuses %s in %s", (cron, timeZone, reason) => {
   expect(() => cronerCalendar.check(cron, timeZone)).toThrow(reason);
 });
 
-test.each(["UTC", "GMT", "CET", "Japan", "Egypt", "EST5EDT", "europe/london"])(
+test.each(["UTC", "GMT", "EST", "Japan", "Egypt", "EST5EDT", "europe/london"])(
   "accepts %s",
   (zone) => {
     expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(

@@ -96,6 +96,77 @@ const startOf = (topic: string, more = {}) => ({
   start: { groupId: topic, topics: [topic], fromBeginning: true, ...more },
 });
 
+test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {
+  const topic = await newTopic("once", 1);
+  const record = (n: number) => ({
+    value: Buffer.from(`${n}`),
+    deduplication: { id: `id${n}`, ttlMs: 3_600_000 },
+  });
+  const [stored, dropped] = [{ duplicate: false }, { duplicate: true }];
+  expect(await call("Send", { topic, records: [record(1), record(1)] })).toMatchObject({
+    responses: [{ results: [stored, dropped] }],
+  });
+
+  await using producer = new Producer(cluster.clientOptions);
+  expect(await producer.sendBatch(topic, [record(1), { value: "0" }, record(2)])).toMatchObject([
+    dropped,
+    { topic },
+    stored,
+  ]);
+
+  const post = (body: unknown, headers = {}) =>
+    callApi(cluster.httpUrl, "POST /topics/once/records", body, headers);
+  const keyed = () => post([{ value: "3" }, { value: "4" }], { "Idempotency-Key": '"request"' });
+  expect((await keyed()).json.results).toMatchObject([stored, stored]);
+  expect((await keyed()).json.results).toMatchObject([dropped, dropped]);
+  expect((await post({ ...record(2), value: "2" })).json.results).toMatchObject([
+    { ...dropped, topic: "__scheduled" },
+  ]);
+  expect((await post({ value: "9" }, { "Idempotency-Key": "" })).status).toBe(400);
+
+  const words = `produce once --deduplication-id request -b ${cluster.bootstrapServers}`;
+  const { stdout } = await command(words.split(" "), { input: "3\n4\n5\n" });
+  expect(jsonLines(stdout)).toMatchObject([{ acknowledged: 3, duplicates: 2, failed: 0 }]);
+
+  const byKey = kafkajs.Partitioners.DefaultPartitioner();
+  const client = new kafkajs.Kafka({
+    brokers: [...cluster.kafkaBootstrapServers],
+    logLevel: kafkajs.logLevel.NOTHING,
+  }).producer({
+    createPartitioner: () => (args) => byKey({ ...args, message: { key: topic, value: null } }),
+  });
+  await client.connect();
+  onTestFinished(() => client.disconnect());
+  const messages = [2, 6, 6, 7].map((n) => ({
+    value: `${n}`,
+    headers: {
+      "ottla.schedule.topic": topic,
+      "ottla.deduplication.id": `id${n}`,
+      "ottla.deduplication.ttl.ms": "3600000",
+    },
+  }));
+  await expect(client.send({ topic, messages })).rejects.toMatchObject({ type: "INVALID_RECORD" });
+  await client.send({ topic: "__scheduled", messages, compression: kafkajs.CompressionTypes.GZIP });
+
+  const read = async () => (await call("Read", { topic })).records;
+  await eventually(async () =>
+    expect(valuesOf(await read()).filter((n) => n > 0)).toEqual(numbers(1, 8)),
+  );
+  // Copies keep their headers, and are neither refused nor dropped.
+  expect(await call("Send", { topic, records: await read() })).toMatchObject({
+    responses: [{ failed: 0 }],
+  });
+  await eventually(async () => expect(await read()).toHaveLength(16));
+  await eventually(async () => {
+    const scrapes = cluster.brokerIds.map(async (id) =>
+      (await fetch(`${cluster.httpUrlOf(id)}/metrics`)).text(),
+    );
+    const all = (await Promise.all(scrapes)).join();
+    expect(all).toContain('ottla_deduplication_ids{topic="once"} 7');
+    expect(all).toMatch(/ottla_deduplication_duplicates_total [1-9]/);
+  });
+});
+
 describe("Send and Read", () => {
   test("keep null apart from empty, and report each record's place or error", async () => {
     const topic = await newTopic("plain", 3);
@@ -254,73 +325,4 @@ test("when its broker is killed, a subscriber gets its unacknowledged records fr
   expect(await member.ended).not.toBe("OK");
   const next = await call("Subscribe", startOf(topic, { autoAcknowledge: true, credit: 4 }));
   expect(valuesOf(next.records)).toEqual([2, 3, 4, 5]);
-});
-
-test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {
-  const topic = await newTopic("once", 1);
-  const record = (n: number) => ({
-    value: Buffer.from(`${n}`),
-    deduplication: { id: `id${n}`, ttlMs: 3_600_000 },
-  });
-  const [stored, dropped] = [{ duplicate: false }, { duplicate: true }];
-  expect(await call("Send", { topic, records: [record(1), record(1)] })).toMatchObject({
-    responses: [{ results: [stored, dropped] }],
-  });
-
-  await using producer = new Producer(cluster.clientOptions);
-  expect(await producer.sendBatch(topic, [record(1), { value: "0" }, record(2)])).toMatchObject([
-    dropped,
-    { topic },
-    stored,
-  ]);
-
-  const post = (body: unknown, headers = {}) =>
-    callApi(cluster.httpUrl, "POST /topics/once/records", body, headers);
-  const keyed = () => post([{ value: "3" }, { value: "4" }], { "Idempotency-Key": '"request"' });
-  expect((await keyed()).json.results).toMatchObject([stored, stored]);
-  expect((await keyed()).json.results).toMatchObject([dropped, dropped]);
-  expect((await post({ ...record(2), value: "2" })).json.results).toMatchObject([dropped]);
-  expect((await post({ value: "9" }, { "Idempotency-Key": "" })).status).toBe(400);
-
-  const words = `produce once --deduplication-id request -b ${cluster.bootstrapServers}`;
-  const { stdout } = await command(words.split(" "), { input: "3\n4\n5\n" });
-  expect(jsonLines(stdout)).toMatchObject([{ acknowledged: 3, duplicates: 2, failed: 0 }]);
-
-  const byKey = kafkajs.Partitioners.DefaultPartitioner();
-  const client = new kafkajs.Kafka({
-    brokers: [...cluster.kafkaBootstrapServers],
-    logLevel: kafkajs.logLevel.NOTHING,
-  }).producer({
-    createPartitioner: () => (args) => byKey({ ...args, message: { key: topic, value: null } }),
-  });
-  await client.connect();
-  onTestFinished(() => client.disconnect());
-  const messages = [2, 6, 6, 7].map((n) => ({
-    value: `${n}`,
-    headers: {
-      "ottla.schedule.topic": topic,
-      "ottla.deduplication.id": `id${n}`,
-      "ottla.deduplication.ttl.ms": "3600000",
-    },
-  }));
-  await expect(client.send({ topic, messages })).rejects.toMatchObject({ type: "INVALID_RECORD" });
-  await client.send({ topic: "__scheduled", messages, compression: kafkajs.CompressionTypes.GZIP });
-
-  const read = async () => (await call("Read", { topic })).records;
-  await eventually(async () =>
-    expect(valuesOf(await read()).filter((n) => n > 0)).toEqual(numbers(1, 8)),
-  );
-  // Copies keep their headers, and are neither refused nor dropped.
-  expect(await call("Send", { topic, records: await read() })).toMatchObject({
-    responses: [{ failed: 0 }],
-  });
-  await eventually(async () => expect(await read()).toHaveLength(16));
-  await eventually(async () => {
-    const scrapes = cluster.brokerIds.map(async (id) =>
-      (await fetch(`${cluster.httpUrlOf(id)}/metrics`)).text(),
-    );
-    const all = (await Promise.all(scrapes)).join();
-    expect(all).toContain('ottla_deduplication_ids{topic="once"} 7');
-    expect(all).toMatch(/ottla_deduplication_duplicates_total [1-9]/);
-  });
 });

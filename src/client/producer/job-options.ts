@@ -18,11 +18,16 @@ const OWN_ADVICE = {
   deduplication: `set deduplication: { id, ttlMs } ${ON_RECORD}`,
 } as const;
 
-/** `with cron`: on any other record, the name is more likely the application's data. */
-type Rule = readonly [refused: "always" | "with cron" | "never", advice: string];
+/**
+ * `with cron`: on any other record, the name is more likely the application's data.
+ * `as option`: on a record it may be data, and causes a warning.
+ */
+type Rule = readonly [refused: "always" | "as option" | "with cron" | "never", advice: string];
 
 /** The patterns match names in lower case and without punctuation. The first match counts. */
 const RULES: readonly (readonly [names: RegExp, rule: Rule])[] = [
+  [/^(?:scheduled(?:at|for)|startat)$/, ["as option", OWN_ADVICE.deliverAt]],
+  [/^jobid$/, ["as option", OWN_ADVICE.deduplication]],
   [
     /^(?:deliver|run|start|send|process|execute|perform|scheduled?)(?:at|for)(?:ms)?$|^(?:notbefore|(?:delay|wait)until)$/,
     ["always", OWN_ADVICE.deliverAt],
@@ -36,7 +41,7 @@ const RULES: readonly (readonly [names: RegExp, rule: Rule])[] = [
     ["always", OWN_ADVICE.cron],
   ],
   [
-    /^(?:jobid|debounce)$/,
+    /^debounce$/,
     [
       "always",
       `${OWN_ADVICE.deduplication} to keep the first record of an id, or scheduleId with delayMs to keep the last`,
@@ -109,7 +114,8 @@ function checkOption(
   if (refused === "with cron" && mayBeData && !isCron) return;
   const field = prefix + key.slice(0, 100);
   const problem = `${field} is not an option of ${call}`;
-  if (refused === "never") warnOnce(`${problem} and is ignored; ${advice}`);
+  if (refused === "never" || (refused === "as option" && mayBeData))
+    warnOnce(`${problem} and is ignored; ${advice}`);
   else throw new OttlaError("INVALID_ARGUMENT", `${problem}; ${advice}`, { field });
 }
 

@@ -38,7 +38,16 @@ test("an application's data, and options that change no time, only cause a warni
   const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
   onTestFinished(() => warnings.mockRestore());
   await using producer = producerWith();
-  const data = { priority: 1, attempts: 3, limit: 2, count: 2, timezone: "UTC", scheduled: true };
+  const data = {
+    priority: 1,
+    attempts: 3,
+    limit: 2,
+    count: 2,
+    timezone: "UTC",
+    scheduled: true,
+    jobId: "j",
+    scheduledAt: 1,
+  };
   expect((await producer.send({ ...job, ...data })).offset).toBe(0);
   expect(warnings.mock.calls.join()).toMatch(/a topic for each priority.*set retry/);
   const timings = [

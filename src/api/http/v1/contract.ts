@@ -410,12 +410,11 @@ export const ProduceResponse = z.object({
           partition: int,
           offset: int.describe("-1 with acks=0"),
           timestamp: timeMs,
+          topic: z.string().optional().describe("__scheduled, if the place is in that topic"),
           duplicate: z
             .boolean()
             .optional()
-            .describe(
-              "With deduplication: whether an earlier record had the id. The place is in __scheduled",
-            ),
+            .describe("With deduplication: whether an earlier record had the id"),
         }),
         ErrorResponse,
       ]),

@@ -206,9 +206,9 @@ export class Admission {
     const refused = targetRefusal(topic, topicConfig(topic), size);
     if (refused !== undefined) throw refused;
     const lane = laneName({ topic, topicId: target.id, partition, home: replica.topicId });
-    const due = this.#dueOf(when);
+    const { refusalIfNew, ...due } = this.#dueOf(when, index);
     if (image().metadataVersion < JOBS_METADATA_VERSION) {
-      return { key: logKey, isNamed, timing: { lane, ...due }, content };
+      return { key: logKey, isNamed, timing: { lane, ...due }, content, refusalIfNew };
     }
     // A record without a time stays in its lane, where no later record of its key can overtake it.
     const byKey =
@@ -221,18 +221,26 @@ export class Admission {
       token: deduplication.token,
     };
     const timing = { lane, owner: ownerOf(caller, request), byKey, reservation, ...due };
-    return { key: logKey, isNamed, timing, content };
+    return { key: logKey, isNamed, timing, content, refusalIfNew };
   }
 
-  #dueOf(when: Exclude<When, { type: "cancel" }>): Pick<Timing, "dueMs" | "cron" | "timeZone"> {
+  #dueOf(
+    when: Exclude<When, { type: "cancel" }>,
+    index: number,
+  ): Pick<Timing, "dueMs" | "cron" | "timeZone"> & Pick<Candidate, "refusalIfNew"> {
     const { earliestMs, latestMs } = this.#options.now;
     if (when.type === "now") return { dueMs: Math.floor(earliestMs) };
     if (when.type === "at") return { dueMs: when.dueMs };
     const { timeZone } = when;
-    const portable = this.#ports.calendar.check(when.cron, timeZone);
-    const cron =
-      this.#options.image().metadataVersion < JOBS_METADATA_VERSION ? portable : when.cron;
-    return { dueMs: this.nextRun(when, latestMs), cron, timeZone };
+    let { cron } = when;
+    let refusalIfNew: Error | undefined;
+    try {
+      const portable = this.#ports.calendar.check(cron, timeZone);
+      if (this.#options.image().metadataVersion < JOBS_METADATA_VERSION) cron = portable;
+    } catch (thrown) {
+      refusalIfNew = refusalOfRecord(index, thrown) as Error;
+    }
+    return { dueMs: this.nextRun(when, latestMs), cron, timeZone, refusalIfNew };
   }
 }
 

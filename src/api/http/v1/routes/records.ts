@@ -72,7 +72,8 @@ export const RECORD_ROUTES: readonly Route[] = [
       const results = sent.map((each) => {
         if (each instanceof OttlaError) return errorBody(each);
         const { duplicate, offset, partition, timestamp } = each;
-        return { partition, offset, timestamp, duplicate };
+        const place = { partition, offset, timestamp };
+        return duplicate === undefined ? place : { topic: each.topic, ...place, duplicate };
       });
       const areDeduplicated =
         records.length > 0 && records.every((each) => each.deduplication !== undefined);

@@ -1,5 +1,5 @@
 /** Decides what is stored for each record of a client's batch, given what the partition already has. */
-import { recreated } from "./next-run.ts";
+import { hasSameTimes, recreated } from "./next-run.ts";
 import { type Change, pack, type Timing } from "./records.ts";
 import { type Holder, holderKey, holderOf, placeholder, verdictOf } from "./reservations.ts";
 import type { TimeBounds } from "./steady-clock.ts";
@@ -12,6 +12,8 @@ export interface Candidate {
   /** Undefined for a cancellation. */
   readonly timing: Timing | undefined;
   readonly content: Uint8Array;
+  /** An ambiguous zone or expression. A schedule that an older release stored with it may keep it. */
+  readonly refusalIfNew?: Error | undefined;
 }
 
 export interface DecisionOptions {
@@ -57,7 +59,9 @@ export class BatchDecision {
     }
   }
 
-  #replace({ content, key, timing: wanted }: Candidate): Change {
+  #replace({ content, key, refusalIfNew, timing: wanted }: Candidate): Change {
+    if (refusalIfNew !== undefined && !hasSameTimes(this.#timings.get(key), wanted))
+      throw refusalIfNew;
     const { nextRun, now } = this.#options;
     const timing =
       wanted?.cron === undefined

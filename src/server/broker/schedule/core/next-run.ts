@@ -13,9 +13,13 @@ export function recreated(
 ): Timing {
   if (pending?.cron === undefined) return wanted;
   const { dueMs, ranMs } = pending;
-  const isSame = pending.cron === wanted.cron && pending.timeZone === wanted.timeZone;
+  const isSame = hasSameTimes(pending, wanted);
   if (isSame || dueMs <= nowMs) return { ...wanted, dueMs, ranMs };
   // The last run may have been claimed by a leader whose clock was ahead of this one.
   const hasRun = ranMs !== undefined && wanted.dueMs <= ranMs;
   return { ...wanted, dueMs: hasRun ? next(ranMs) : wanted.dueMs, ranMs };
+}
+
+export function hasSameTimes(left: Timing | undefined, right: Timing | undefined): boolean {
+  return left?.cron === right?.cron && left?.timeZone === right?.timeZone;
 }

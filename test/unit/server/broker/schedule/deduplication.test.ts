@@ -2,6 +2,7 @@
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { utf8 } from "../../../../../src/core/base/bytes.ts";
 import { partitionOfDeduplication } from "../../../../../src/core/model/deduplication.ts";
+import { partitionOfSchedule } from "../../../../../src/core/model/schedules.ts";
 import { BatchBuilder } from "../../../../../src/core/record/records.ts";
 import type { ProduceOne } from "../../../../../src/server/broker/produce/produce-api.ts";
 import { Admission } from "../../../../../src/server/broker/schedule/admission.ts";
@@ -117,4 +118,21 @@ test("only a delayed record moves with its key when partitions are added", async
     undefined,
     true,
   ]);
+});
+
+test("an ambiguous zone is refused, unless the schedule already has it", async () => {
+  const headers = {
+    "deduplication.id": undefined,
+    "deduplication.ttl.ms": undefined,
+    "schedule.id": "s",
+    "schedule.cron": "@yearly",
+    "schedule.timezone": "BST",
+  };
+  const boot = () => outcome({ ...request("", headers), partition: partitionOfSchedule("s", 3) });
+  expect(await boot()).toMatch(/^INVALID_RECORD.*BST/);
+  const check = vi.spyOn(broker.brokers.machine(1).ports.calendar, "check");
+  onTestFinished(() => check.mockRestore());
+  // As an older release did.
+  check.mockReturnValueOnce("@yearly");
+  expect([await boot(), await boot()]).toEqual(["stored", "stored"]);
 });

@@ -146,6 +146,21 @@ test("decoding gets the run's backoff, and spends no attempt on an outage or a c
   });
 });
 
+test("a slow registry that refuses the worker spends no attempt, also with maxProcessingMs", async () => {
+  await simulate(small, async (sim) => {
+    let callsCount = 0;
+    const valueDeserializer = async () => {
+      await sim.runFor(3_000);
+      if (callsCount++ === 0) throw new OttlaError("SCHEMA_REGISTRY_REFUSED", "401");
+    };
+    const { queue } = await workerOf(sim, 1, { valueDeserializer, maxProcessingMs: 1_000 });
+    const { value: job } = await queue.messages().next();
+    expect([job.deliveryCount, job.signal.aborted]).toEqual([1, false]);
+    await sim.runFor(1_100);
+    expect(job.signal.aborted).toBe(true);
+  });
+});
+
 test("a lock and an outcome outlast a long outage, and close waits for the broker", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 2);

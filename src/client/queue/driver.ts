@@ -93,7 +93,12 @@ export class QueueDriver<Key, Value> {
       postpone: this.postpone,
       retry: (record, error) => this.retryUndecoded(record, error),
       onChange: () => this.#touch(),
-      onBegun: (delivery) => this.#deliveries.set(delivery.record, delivery),
+      onBegun: (delivery) => {
+        this.#deliveries.set(delivery.record, delivery);
+        if (!Number.isFinite(maxProcessingMs)) return;
+        this.core.locks.onHandled(delivery.record, cluster.nowMs());
+        this.#touch();
+      },
       onUndecodable: (record, error) => this.report("process", record, error),
     });
   }

@@ -3,6 +3,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { DeserializationError, Message, RawRecord } from "../consumer/core/messages.ts";
 import { type Deserializers, deserialize } from "../consumer/decoding.ts";
+import { isRegistryFault } from "../schema/errors.ts";
 import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { Locks } from "./core/locks.ts";
 import type { Acquired } from "./core/queue-core.ts";
@@ -190,7 +191,7 @@ export class Inbox<Key, Value> {
     onUndecodable(record, error);
     const { cause } = error;
     const { keepsDelays, servesWorkers } = record.terms;
-    const isOutage = cause instanceof OttlaError && cause.code === "SCHEMA_REGISTRY_UNAVAILABLE";
+    const isOutage = isRegistryFault(cause);
     if (isOutage) this.outage = { error: cause, untilMs: cluster.nowMs() + OUTAGE_MS };
     if (outcome === "reject") settle(record, outcome, error.message);
     else if (isOutage && keepsDelays && servesWorkers) postpone(record, OUTAGE_DELAY_MS);

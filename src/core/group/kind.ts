@@ -12,6 +12,8 @@ export interface KnownTopic {
   readonly id: TopicId;
   readonly name: string;
   readonly partitionsCount: number;
+  /** A restore or a recovery may have made it, with old records. */
+  readonly isRestored?: boolean;
 }
 
 /** The broker's current metadata. */

@@ -134,3 +134,9 @@ export interface RestoreRequests {
     readonly reply: { readonly topicsCount: number };
   };
 }
+
+/**
+ * Leader epochs continue this far above the point's, past those that surviving clients have seen. It
+ * is too small to be taken for a recovery (`isRecoveryBetweenEpochs`).
+ */
+export const LEADER_EPOCH_STEP = 100_000;

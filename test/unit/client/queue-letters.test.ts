@@ -56,14 +56,9 @@ test.each([1, 7, 1_000])(
   },
 );
 
-test("a redrive compresses, fetches missing content, and passes refused letters without repeating a job", async () => {
-  const dead = ["zipped", "huge", null, "gone", ...Array(2_000).fill("more")].map((value, at) =>
-    letter(0, at, "g", value),
-  );
+function adminOf(dead: readonly RawRecord[]) {
   let marks: unknown = [];
-  let isRefusing = true;
-  const sent: string[] = [];
-  const admin = {
+  return {
     describeGroups: async () => [{ type: "share", members: [] }],
     describeGroupConfigs: async () => [{ key: "errors.deadletterqueue.topic.name", value: "dead" }],
     describeTopics: async () => [{ partitions: [{ leader: 1 }] }],
@@ -76,6 +71,39 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
       marks = given;
     },
   } as unknown as Admin;
+}
+
+test("a redrive sends the valid jobs of a refused batch, and none that it cannot mark", async () => {
+  const dead = Array.from({ length: 2_400 }, (_, at) => letter(0, at, "g", `${at}`));
+  const sent: number[] = [];
+  let batch: number[] = [];
+  const clients: QueueClients = {
+    admin: adminOf(dead),
+    read: async ({ from, to }) => dead.slice(from, to),
+    send: async (_, { value }) => {
+      const own = batch;
+      own.push(Number(value));
+      await Promise.resolve();
+      batch = [];
+      if (own.some((one) => one % 2 === 0)) throw new OttlaError("INVALID_RECORD", "no key");
+      sent.push(Number(value));
+    },
+  };
+  const admin = { ...clients.admin, alterGroupOffsets: () => Promise.reject(new Error("denied")) };
+  await expect(redrive({ ...clients, admin }, "g", undefined)).rejects.toThrow("denied");
+  expect(sent).toEqual([]);
+  for (const _ of [1, 2]) await expect(redrive(clients, "g", undefined)).rejects.toThrow("no key");
+  expect(sent.length).toBeGreaterThan(500);
+  expect(sent).toEqual(sent.map((_, at) => 2 * at + 1));
+});
+
+test("a redrive compresses, fetches missing content, and passes refused letters without repeating a job", async () => {
+  const dead = ["zipped", "huge", null, "gone", ...Array(2_000).fill("more")].map((value, at) =>
+    letter(0, at, "g", value),
+  );
+  let isRefusing = true;
+  const sent: string[] = [];
+  const admin = adminOf(dead);
   const clients: QueueClients = {
     admin,
     read: async ({ from, to, topic }) =>
@@ -92,7 +120,9 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
   );
   isRefusing = false;
   await expect(redrive(clients, "g", undefined)).rejects.toThrow("sent back: 1)");
-  expect(marks).toMatchObject([{ offset: 3, metadata: "4-2003" }]);
+  expect(await admin.listGroupOffsets("g.redrive")).toMatchObject([
+    { offset: 3, metadata: "4-2003" },
+  ]);
   expect(sent.filter((value) => value !== "more").sort()).toEqual(["huge", "original", "zipped"]);
 });
 

@@ -104,6 +104,12 @@ export function marksOf(
   return metadata.length > METADATA_BYTES ? undefined : { offset, metadata };
 }
 
+/** How many more letters fit into the marks, whichever of them are sent. */
+export function markableCount({ sent, to }: Backlog, below: number): number {
+  const usedBytes = marksOf(sent, below)?.metadata.length ?? METADATA_BYTES;
+  return Math.floor((METADATA_BYTES - usedBytes) / `,${to}`.length);
+}
+
 export async function* pagesOf(
   clients: QueueClients,
   range: LetterRange,

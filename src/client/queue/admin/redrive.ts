@@ -10,6 +10,7 @@ import {
   type Job,
   jobOf,
   letterOf,
+  markableCount,
   marksOf,
   pagesOf,
   type QueueClients,
@@ -51,6 +52,7 @@ class Redrive {
   readonly #topics: ReadonlySet<string>;
   readonly #counts = { sent: 0, skipped: 0 };
   #refusal: OttlaError | undefined;
+  #hasMarked = false;
 
   constructor(clients: QueueClients, groupId: string, topics: ReadonlySet<string>) {
     this.#clients = clients;
@@ -70,8 +72,10 @@ class Redrive {
     /** The first letter that stays. */
     let left: number | undefined;
     for await (const page of pagesOf(this.#clients, backlog)) {
-      for (let at = 0; at < page.length; at += STEP_COUNT) {
-        const some = page.slice(at, at + STEP_COUNT);
+      for (let at = 0; at < page.length; ) {
+        const room = markableCount(backlog, left ?? (page[at] as RawRecord).offset);
+        const some = page.slice(at, at + Math.max(1, Math.min(STEP_COUNT, room)));
+        at += some.length;
         const dead = some.filter((each) => isDead(each, this.#groupId, backlog));
         for (const each of some) if (!dead.includes(each)) sent.add(each.offset);
         const below = left ?? (some.at(-1) as RawRecord).offset + 1;
@@ -84,7 +88,7 @@ class Redrive {
 
   /** False if too many letters stay to remember further ones that were sent. */
   async send(backlog: Backlog, letters: readonly RawRecord[], below: number): Promise<boolean> {
-    const { partition, sent, topic } = backlog;
+    const { sent } = backlog;
     const marksFor = (done: ReadonlySet<number>) =>
       marksOf(
         done,
@@ -98,20 +102,23 @@ class Redrive {
       return false;
     const jobs: (Job | undefined)[] = [];
     for (const letter of own) jobs.push(await this.#jobOf(letter));
-    const outcomes = await Promise.allSettled(
-      own.map(async (letter, at) => {
-        const job = jobs[at];
-        if (job !== undefined) await sendJob(this.#clients, letter, job);
-        this.#counts[job === undefined ? "skipped" : "sent"]++;
-        sent.add(letter.offset);
-      }),
-    );
-    const marks = marksFor(sent);
-    if (marks !== undefined) {
-      await this.#clients.admin.alterGroupOffsets(`${this.#groupId}.redrive`, [
-        { topic, partition, ...marks },
-      ]);
+    // A caller who may not store the marks must send nothing, or each try would repeat the jobs.
+    if (!this.#hasMarked) await this.#mark(backlog, marksFor(sent));
+    const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
+      const job = jobs[at];
+      if (job !== undefined) await sendJob(this.#clients, letter, job);
+      this.#counts[job === undefined ? "skipped" : "sent"]++;
+      sent.add(letter.offset);
+    };
+    const outcomes = await Promise.allSettled(own.map(sendOne));
+    // One invalid job fails its whole batch, so each of them is tried alone.
+    for (const [at, one] of outcomes.entries()) {
+      if (one.status === "fulfilled" || toOttlaError(one.reason).code !== "INVALID_RECORD")
+        continue;
+      [outcomes[at]] = await Promise.allSettled([sendOne(own[at] as RawRecord, at)]);
     }
+    const marks = marksFor(sent);
+    await this.#mark(backlog, marks);
     for (const outcome of outcomes) {
       if (outcome.status === "fulfilled") continue;
       const error = toOttlaError(outcome.reason);
@@ -119,6 +126,13 @@ class Redrive {
       this.#refusal ??= error;
     }
     return marks !== undefined;
+  }
+
+  async #mark({ partition, topic }: Backlog, marks: ReturnType<typeof marksOf>): Promise<void> {
+    if (marks === undefined) return;
+    const offsets = [{ topic, partition, ...marks }];
+    await this.#clients.admin.alterGroupOffsets(`${this.#groupId}.redrive`, offsets);
+    this.#hasMarked = true;
   }
 
   /** Anyone who can write a letter chooses its headers, and the caller may have wider rights. */

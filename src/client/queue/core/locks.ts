@@ -20,6 +20,8 @@ const ISOLATION_MS = { usual: 1_000, longest: 10_000 } as const;
 const ISOLATION_SLACK_MS = 100;
 /** A record that has waited this long for a handler goes back, because another worker may be free. */
 const AHEAD_MS = 250;
+/** The least time for decoding and starting a record. It outlasts a failover and a registry's retries. */
+const PREPARING_MS = 60_000;
 /** The broker's grace is longer than the time between renewals, so a block may last a whole lock. */
 const RENEWALS_PER_LOCK = 4;
 
@@ -128,7 +130,7 @@ export class Locks {
       uncounted: false,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
-      limitAtMs: nowMs + this.#options.maxProcessingMs,
+      limitAtMs: nowMs + Math.max(this.#options.maxProcessingMs, PREPARING_MS),
       error: undefined,
     };
     this.#held.set(place, (this.#held.get(place) ?? new Map()).set(offset, record));
@@ -171,10 +173,16 @@ export class Locks {
     record.state = "begun";
     record.isAhead = false;
     record.sinceMs = nowMs;
-    record.limitAtMs = nowMs + maxProcessingMs;
+    record.limitAtMs = nowMs + Math.max(maxProcessingMs, PREPARING_MS);
     this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
     this.#start(record);
     return true;
+  }
+
+  /** A handler has the record, so `maxProcessingMs` counts from now. */
+  onHandled(record: HeldRecord, nowMs: number): void {
+    record.limitAtMs = nowMs + this.#options.maxProcessingMs;
+    this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
   }
 
   /** Does nothing if the record has an outcome, waits for its release, or has ended. */

@@ -132,7 +132,7 @@ export class ShareStates {
     const members = [...group.members.values()];
     for (const topic of [...new Set(members.map(({ topics }) => topics))].flat()) {
       const known = this.#topics.byName(topic);
-      if (known === undefined || group.states.has(known.id)) continue;
+      if (known === undefined || known.isRestored || group.states.has(known.id)) continue;
       if (members.some(({ target }) => target.has(known.id))) continue;
       const stateEpoch = this.#nextStateEpoch(now, records);
       const value = { stateEpoch, leaderEpoch: NONE, sequence: NONE, state: ADDED_PARTITION };

@@ -1,4 +1,5 @@
 /** Builds the state machine of one partition of `__consumer_offsets`, with every kind of group. */
+
 import type { GroupsConfig } from "../../../config/groups-config.ts";
 import { serverAssignors } from "../../../core/group/consumer/assignors/all.ts";
 import type { ConsumerEnvironment } from "../../../core/group/consumer/environment.ts";
@@ -7,6 +8,7 @@ import { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/share-groups.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
+import { LEADER_EPOCH_STEP } from "../../../core/metadata/restores.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
 
@@ -58,7 +60,12 @@ export function consumerEnvironment(
 
 export function topicCatalog(image: () => MetadataImage): TopicCatalog {
   const known = (topic: TopicImage | undefined): KnownTopic | undefined =>
-    topic && { id: topic.id, name: topic.name, partitionsCount: topic.partitions.length };
+    topic && {
+      id: topic.id,
+      name: topic.name,
+      partitionsCount: topic.partitions.length,
+      isRestored: (topic.partitions[0]?.leaderEpoch ?? 0) >= LEADER_EPOCH_STEP,
+    };
   return {
     byName: (name) => known(topicByName(image(), name)),
     byId: (id) => known(image().topics.get(id)),

@@ -51,6 +51,13 @@ describe("a partition that no leader has read", () => {
   const startOf = (partition: number) =>
     world.access(world.request("t", 0, 0, partition)).state.startOffset;
 
+  test("is left to share.auto.offset.reset if its topic was restored after a member joined", () => {
+    world.heartbeat("a", 0, ["back"]);
+    world.topics.set("back", { id: "id-back", name: "back", partitionsCount: 1, isRestored: true });
+    world.shard.onTopicsChanged(world.now);
+    expect(world.access(world.request("back", 0, 0)).state.startOffset).toBe(-1);
+  });
+
   test("starts at 0 if its topic was created, or created again, after a member joined", () => {
     world.heartbeat("a", 0, ["late", "t"]);
     world.setTopic("late", 1);

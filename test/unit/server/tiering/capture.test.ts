@@ -7,7 +7,10 @@ const FAILOVER = { code: "LEADER_NOT_AVAILABLE", message: "no leader" };
 /** Each answer of the leader takes a minute. Null means that the upload is running. */
 function capture(answer: (count: number) => unknown) {
   let count = 0;
-  const image = { remoteLogs: new Map(), topics: new Map([["id", { id: "id", partitions: [{ leader: 1 }] }]]) };
+  const image = {
+    remoteLogs: new Map(),
+    topics: new Map([["id", { id: "id", partitions: [{ leader: 1 }] }]]),
+  };
   return captureCut(
     { clock: { monotonicMs: () => count * 60_000 }, timers: { sleep: () => Promise.resolve() } },
     { image: () => image, ask: () => Promise.resolve([answer(count++)]) },

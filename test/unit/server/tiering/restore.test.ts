@@ -4,6 +4,7 @@ import {
   encodeOffsetKey,
   encodeOffsetValue,
 } from "../../../../src/core/group/offsets-topic/records.ts";
+import { decodeShareRecord, stateRecord } from "../../../../src/core/group/share/records.ts";
 import {
   decideCancelRestore,
   decideFinishRestore,
@@ -116,6 +117,19 @@ describe("the controller's part of a restore", () => {
 
 describe("restored group offsets", () => {
   const topics = [{ name: "t", sourceId: "old", topicId: "", backups: [{ endOffset: 10 }] }];
+
+  test("a queue's running jobs are restored without their locks", () => {
+    const range = { firstOffset: 0, lastOffset: 0, state: "available", deliveryCount: 1 } as const;
+    const state = { startOffset: 0, ranges: [{ ...range, lock: { owner: "w", isStarted: true } }] };
+    const { key, value } = stateRecord(
+      { groupId: "g", topicId: "old", partition: 0 },
+      { stateEpoch: 1, leaderEpoch: 0, sequence: 0, state },
+    );
+    const positions = new GroupPositions(topics);
+    positions.add(key, value, undefined);
+    const [record] = positions.records(1);
+    expect(decodeShareRecord(record.key, record.value).value.state.ranges).toEqual([range]);
+  });
 
   /** A number commits that offset. A pair does so in a producer's transaction, or ends it. */
   function restored(

@@ -102,7 +102,11 @@ export class GroupPositions {
       startOffset: Math.min(value.state.startOffset, end),
       ranges: value.state.ranges
         .filter(({ firstOffset }) => firstOffset < end)
-        .map((range) => ({ ...range, lastOffset: Math.min(range.lastOffset, end - 1) })),
+        // The source's workers do not follow their jobs.
+        .map(({ lock: _lock, ...range }) => ({
+          ...range,
+          lastOffset: Math.min(range.lastOffset, end - 1),
+        })),
     };
     const id = { groupId, topicId: topic.topicId, partition };
     return stateRecord(id, { ...value, leaderEpoch: NONE, sequence: NONE, state });

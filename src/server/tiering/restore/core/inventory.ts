@@ -2,6 +2,7 @@
 
 import { utf8 } from "../../../../core/base/bytes.ts";
 import { isRecoveryBetweenEpochs, recoveriesOf } from "../../../../core/metadata/recoveries.ts";
+import { LEADER_EPOCH_STEP } from "../../../../core/metadata/restores.ts";
 import type { LeaderEpoch, Offset, TopicId } from "../../../../core/model/ids.ts";
 import {
   isInternalTopic,
@@ -9,7 +10,7 @@ import {
 } from "../../../../core/model/internal-topics.ts";
 import { formatAcl } from "../../../../core/security/acl/binding.ts";
 import type { Checksum } from "../../../../core/tier/document.ts";
-import { LEADER_EPOCH_STEP, type Point } from "./plan.ts";
+import type { Point } from "./plan.ts";
 
 interface HeldLog {
   readonly start: Offset;

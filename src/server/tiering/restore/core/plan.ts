@@ -16,16 +16,12 @@ import type {
   RestoredSettings,
   RestoreTopic,
 } from "../../../../core/metadata/restores.ts";
+import { LEADER_EPOCH_STEP } from "../../../../core/metadata/restores.ts";
 import type { LeaderEpoch, TopicId } from "../../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { AclBinding } from "../../../../core/security/acl/binding.ts";
 import type { PartitionBackup, PointContents } from "../../../../core/tier/restore-point.ts";
 
-/**
- * Leader epochs continue this far above the point's, past those that surviving clients have seen. It
- * is too small to be taken for a recovery (`isRecoveryBetweenEpochs`).
- */
-export const LEADER_EPOCH_STEP = 100_000;
 const TOPICS_AT_ONCE_COUNT = 100;
 const PARTITIONS_AT_ONCE_COUNT = 2_000;
 const SETTINGS_AT_ONCE_COUNT = 2_000;

@@ -47,3 +47,10 @@ export function abortedError(signal: AbortSignal): OttlaError {
     cause: signal.reason,
   });
 }
+
+/** Whether a registry client's error says nothing about the record or schema that was asked for. */
+export function isRegistryFault(thrown: unknown): thrown is OttlaError {
+  if (!(thrown instanceof OttlaError)) return false;
+  if (thrown.code === "SSL_AUTHENTICATION_FAILED") return true;
+  return thrown.code === "SCHEMA_REGISTRY_UNAVAILABLE" || thrown.code === "SCHEMA_REGISTRY_REFUSED";
+}

@@ -1,7 +1,8 @@
 /** Encodes JSON for `ottla produce`, and decodes records to JSON for `ottla consume`. */
+
 import { isUtf8 } from "node:buffer";
+import { isRegistryFault } from "../../client/errors.ts";
 import { framedOf } from "../../client/schema/deserializers.ts";
-import { isRegistryFault } from "../../client/schema/errors.ts";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { schemasOf } from "../../client/schema/schemas.ts";
 import { OttlaError } from "../../core/model/errors.ts";

@@ -3,7 +3,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { DeserializationError, Message, RawRecord } from "../consumer/core/messages.ts";
 import { type Deserializers, deserialize } from "../consumer/decoding.ts";
-import { isRegistryFault } from "../schema/errors.ts";
+import { isRegistryFault } from "../errors.ts";
 import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { Locks } from "./core/locks.ts";
 import type { Acquired } from "./core/queue-core.ts";

@@ -28,13 +28,6 @@ function codeOf(status: number, registryCode = 0): ErrorCode {
   return isTemporary ? "SCHEMA_REGISTRY_UNAVAILABLE" : "SCHEMA_REGISTRY_REFUSED";
 }
 
-/** Whether the error says nothing about the record or schema that was asked for. */
-export function isRegistryFault(thrown: unknown): thrown is OttlaError {
-  if (!(thrown instanceof OttlaError)) return false;
-  if (thrown.code === "SSL_AUTHENTICATION_FAILED") return true;
-  return thrown.code === "SCHEMA_REGISTRY_UNAVAILABLE" || thrown.code === "SCHEMA_REGISTRY_REFUSED";
-}
-
 /** Resolves to undefined if the registry lacks the route, or what the route names. */
 export async function unlessMissing<Result>(work: Promise<Result>): Promise<Result | undefined> {
   try {

@@ -123,7 +123,11 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
   expect(await admin.listGroupOffsets("g.redrive")).toMatchObject([
     { offset: 3, metadata: "4-2003" },
   ]);
-  expect(sent.filter((value) => value !== "more").sort()).toEqual(["huge", "original", "zipped"]);
+  expect(sent.filter((value) => value !== "more").sort((a, b) => a.localeCompare(b))).toEqual([
+    "huge",
+    "original",
+    "zipped",
+  ]);
 });
 
 test("text stays text when it is cut, and other bytes become base64", () => {

@@ -199,3 +199,25 @@ test("jobs behind one that kills the process spend no attempt", async () => {
     expect(counts).toEqual([2, 1, 1]);
   });
 });
+
+test("jobs that wait in isolation after a crash are reported", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 4);
+    let startsCount = 0;
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      return new QueueConsumer({ ...clientOptions, ...group }).run({
+        concurrency: 4,
+        retry: { attempts: 2 },
+        eachMessage: () => new Promise(() => startsCount++),
+      });
+    });
+    await sim.until(() => startsCount === 4);
+    worker.crash({ downMs: 100 });
+    await sim.until(() => startsCount === 5);
+    const { problems } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect(problems).toMatchObject([
+      { reason: "jobs-isolated", message: expect.stringMatching(/^3 waiting/) },
+    ]);
+  });
+});

@@ -285,7 +285,7 @@ groups:
           description: Jobs cannot run. The command ottla queue describe shows the cause and the remedy.
           runbook: docs/runbook.md#ottlaqueuestuck
       - alert: OttlaQueueWaiting
-        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason=~"paused|handlers-busy|throttled|job-held-long"})
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason=~"paused|handlers-busy|throttled|job-held-long|jobs-isolated"})
         for: 30m
         labels:
           severity: warning

@@ -41,6 +41,7 @@ export const QUEUE_REASONS = {
   ),
   "not-fetching": stops("Check that the workers run, are not paused, and can reach the leader."),
   "job-held-long": warns("If its handler hangs, restart that worker and set maxProcessingMs."),
+  "jobs-isolated": warns("Find out why the workers died. More workers finish these jobs sooner."),
   "dead-letter-topic-missing": warns("Create the topic, or name another."),
   "dead-letter-topic-compacted": warns("Set its cleanup.policy to delete."),
   "dead-letters-unreadable": warns(START_BROKERS),

@@ -168,6 +168,10 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
   if (!one.hasWorkers) {
     yield ["no-workers", `No worker reads ${name}, which has ${ready(jobs)}.`];
   }
+  if (jobs.isolatedCount > 1) {
+    const message = `${jobs.isolatedCount} waiting jobs of ${name} were running when a worker died, so each worker runs one of them at a time.`;
+    yield ["jobs-isolated", message];
+  }
   const stall = ofStall(one, report, facts, pace);
   if (stall !== undefined) yield stall;
 }

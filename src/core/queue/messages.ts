@@ -23,6 +23,8 @@ export interface JobsReport {
   /** The offsets up to the high watermark that are not finished. */
   readonly lag: number;
   readonly readyCount: number;
+  /** The ready jobs that a worker takes only one at a time. */
+  readonly isolatedCount: number;
   readonly lockedCount: number;
   readonly delayedCount: number;
   readonly archivingCount: number;

@@ -3,7 +3,7 @@
  * suspect. Suspects are delivered apart from other records, and their last delivery is made alone.
  */
 import { SUSPICION } from "../model/share-state.ts";
-import type { Range } from "./ranges.ts";
+import { type Range, sizeOf } from "./ranges.ts";
 
 /** What happened to a record before a delivery. */
 export type History = Readonly<Pick<Range, "deliveryCount" | "suspicion">>;
@@ -35,6 +35,13 @@ export function companyLimit(
 export function isIsolated(locked: Range, deliveryCountLimit: number): boolean {
   const history = { deliveryCount: locked.deliveryCount - 1, suspicion: locked.suspicion };
   return companyLimit(history, deliveryCountLimit, locked.isWorker) === 1;
+}
+
+/** The available records that a worker would get alone. */
+export function isolatedCount(all: readonly Range[], deliveryCountLimit: number): number {
+  return all
+    .filter((one) => one.state === "available" && companyLimit(one, deliveryCountLimit, true) === 1)
+    .reduce((sum, one) => sum + sizeOf(one), 0);
 }
 
 /**

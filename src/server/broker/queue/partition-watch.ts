@@ -1,4 +1,5 @@
 /** Watches one share partition on its leader: its progress, its lasting errors and its lost jobs. */
+
 import { timestampWithin } from "../../../core/group/offsets/lag.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
@@ -7,6 +8,7 @@ import { causeOf, STALL_MS } from "../../../core/queue/diagnose.ts";
 import { LockAges } from "../../../core/queue/lock-ages.ts";
 import { LossLedger, noLosses, type SurveyedBatch } from "../../../core/queue/loss-ledger.ts";
 import type { JobsReport, PartitionReport } from "../../../core/queue/messages.ts";
+import { isolatedCount } from "../../../core/share-partition/suspects.ts";
 import type { ShareWindow, Span } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { nextRecord } from "../../replication/next-record.ts";
@@ -159,6 +161,7 @@ export class PartitionWatch {
       startOffset,
       lag: readyCount + hiddenCount + lockedCount + delayedCount + archivingCount,
       readyCount,
+      isolatedCount: isolatedCount(all, window.settings.deliveryCountLimit),
       lockedCount,
       delayedCount,
       archivingCount,

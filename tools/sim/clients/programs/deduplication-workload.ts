@@ -19,7 +19,7 @@ import { type ClientInstance, ClientMachine } from "../client-process.ts";
 import type { TopicConfigs } from "../workload-plan.ts";
 import { topicAcl } from "./acl-users.ts";
 
-const TOPIC = "invoices";
+const TOPIC = "deduplicated";
 const SCHEDULE = { topic: TOPIC, scheduleId: "tick" };
 /** A record that is due later than this at the end was admitted by a clock that had jumped ahead. */
 const FAR_MS = 15_000;

@@ -8,6 +8,7 @@
 import { Admin, Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { ANONYMOUS } from "../../../../src/server/broker/caller.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/machine-clock.ts";
 import { checkHistory } from "../../../history/check.ts";
@@ -21,6 +22,7 @@ import type { Features } from "../../simulations/features.ts";
 import { type ClientInstance, ClientMachine } from "../client-process.ts";
 import { errorCode, historyKey } from "../client-shared.ts";
 import type { TopicConfigs } from "../workload-plan.ts";
+import { topicAcl } from "./acl-users.ts";
 
 export const QUEUE = { groupId: "workers", topic: "jobs", deadLetterTopic: "jobs.dead" } as const;
 export const QUEUE_PROPERTIES: Readonly<Record<string, string>> = {
@@ -94,6 +96,9 @@ export class QueueWorkload {
     }));
     this.#partitionsCount = topics[0]?.partitionsCount ?? 1;
     node.incarnation?.later(0, "network", "create the queue's topics", () => {
+      // Simulated clients pass no guard, but the owner of a scheduled job does.
+      const acls = [topicAcl(ANONYMOUS, "write", QUEUE.topic)];
+      if (this.#features.has("acls")) void running?.api.controller("create-acls", { acls }, 10_000);
       void running?.api.controller("create-topics", { topics, validateOnly: false }, 10_000);
     });
     const exist = (): boolean => cluster.newestImage().topicIds.has(QUEUE.topic) && cluster.atRest;

@@ -303,7 +303,7 @@ groups:
           description: Its backlog nears a retention limit, or its dead-letter topic is missing or compacted.
           runbook: docs/runbook.md#ottlaqueuejobsatrisk
       - alert: OttlaQueueLostJobs
-        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason="jobs-lost"})
+        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason="jobs-lost"}) > 0
         for: 1m
         labels:
           severity: critical

@@ -162,6 +162,9 @@ export class QueueMonitor {
       const group = one.id;
       set("ottla_share_queue_lost_records", { group }, health.lostCount);
       const reasons = new Map(health.problems.map(({ reason, stuck }) => [reason, `${stuck}`]));
+      if (!reasons.has("jobs-lost")) {
+        set("ottla_share_queue_problem", { group, reason: "jobs-lost", stuck: "false" }, 0);
+      }
       for (const [reason, stuck] of reasons) {
         set("ottla_share_queue_problem", { group, reason, stuck }, 1);
       }

@@ -287,6 +287,9 @@ export class Schedules implements ScheduleApi {
     }
     for (const [topic, { count, overdueMs }] of topics) {
       set("ottla_scheduled_records", { topic }, count);
+      if (!stops.some((stop) => stop.topic === topic)) {
+        set("ottla_scheduled_stopped_records", { topic, reason: "unauthorized" }, 0);
+      }
       set("ottla_scheduled_overdue_seconds", { topic }, overdueMs / 1_000);
     }
   }

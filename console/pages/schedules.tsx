@@ -166,7 +166,7 @@ function Schedules({ topic }: { topic: string | undefined }): VNode {
   );
 }
 
-/** The sums cover deliveries that are held up. A listed record may have another reason, or not be due yet. */
+/** The sums cover deliveries that are blocked. A listed record may have another reason, or not be due yet. */
 function Stops({ page }: { page: SchedulePage }): VNode | null {
   const lines = page.stopped.map(({ count: records, message, topic }) => ({
     topic,

@@ -60,7 +60,7 @@ export interface SchedulePage {
   readonly schedules: readonly ScheduleListing[];
   /** On all pages. */
   readonly total: number;
-  /** The deliveries that are held up, on all pages. */
+  /** The deliveries that are blocked, on all pages. */
   readonly stopped: readonly StoppedSchedules[];
   /** Null on the last page. */
   readonly cursor: string | null;

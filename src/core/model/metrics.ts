@@ -748,7 +748,7 @@ export const GAUGES = {
     labels: ["topic"],
   },
   ottla_scheduled_stopped_records: {
-    help: "Scheduled records for a topic whose delivery is held up. The reason is `unauthorized`, `throttled` or `unavailable`.",
+    help: "Scheduled records for a topic whose delivery is blocked. The reason is `unauthorized`, `throttled` or `unavailable`.",
     labels: ["topic", "reason"],
   },
   ottla_scheduled_overdue_seconds: {

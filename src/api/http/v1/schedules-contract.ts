@@ -33,7 +33,7 @@ export const SchedulePage = z.object({
   total: int.describe("Pending records on all pages"),
   stopped: z
     .array(z.object({ topic: z.string(), count: int, ...stop }))
-    .describe("The deliveries that are held up, on all pages"),
+    .describe("The deliveries that are blocked, on all pages"),
   cursor: z.string().nullable().describe("Null on the last page"),
 });
 export type SchedulePage = z.infer<typeof SchedulePage>;

@@ -1,4 +1,4 @@
-/** Remembers the share groups whose fetches an ACL or a quota has recently held up on this broker. */
+/** Remembers the share groups whose fetches an ACL or a quota has recently blocked on this broker. */
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { WorkerObstacle } from "../../../core/queue/messages.ts";
 import type { Clock } from "../../../ports/clock.ts";

@@ -7,7 +7,7 @@ import { Admin, Consumer, Producer } from "../../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import type { Figure } from "../../report.ts";
 import { startBullMq } from "./bullmq.ts";
-import { BATCH_JOBS, jobsPerSecond, type OpenQueue, PAYLOAD, ratios } from "./load.ts";
+import { BATCH_JOBS, jobsPerSecond, type OpenQueue, PAYLOAD, pairedRatio, ratios } from "./load.ts";
 
 /** Each queue is measured at both, and its better rate counts. */
 const CONCURRENCIES = [100, 1_000];
@@ -38,23 +38,17 @@ export async function jobs(runs: number, scale: number, baseline?: string): Prom
     }
     return Math.max(...rates);
   };
-  const ottla = async (brokers: number, root = "."): Promise<number> => {
-    const build = await loadBuild(root);
+  const ottla = async (brokers: number): Promise<number> => {
+    const build = await loadBuild(".");
     await using cluster = await build.startCluster({ brokers });
     return await best(ottlaQueue(build, cluster, brokers));
   };
-  const baselineOne: number[] = [];
-  const baselineThree: number[] = [];
   const theirs: number[] = [];
   const one: number[] = [];
   const three: number[] = [];
   let note = "";
   for (let run = 0; run < runs; run++) {
     one.push(await ottla(1));
-    if (baseline !== undefined) {
-      baselineOne.push(await ottla(1, baseline));
-      baselineThree.push(await ottla(3, baseline));
-    }
     three.push(await ottla(3));
     await using peer = await startBullMq();
     theirs.push(await best(peer.open));
@@ -69,11 +63,25 @@ export async function jobs(runs: number, scale: number, baseline?: string): Prom
     { name: "three brokers / BullMQ", unit: "x", values: ratios(three, theirs) },
   ];
   if (baseline === undefined) return figures;
-  return [
-    ...figures,
-    { name: "one broker / baseline", unit: "x", values: ratios(one, baselineOne) },
-    { name: "three brokers / baseline", unit: "x", values: ratios(three, baselineThree) },
-  ];
+  const builds = [await loadBuild("."), await loadBuild(baseline)] as const;
+  return [...figures, ...(await compare(builds, 1, scale)), ...(await compare(builds, 3, scale))];
+}
+
+async function compare(
+  [own, other]: readonly [Build, Build],
+  brokers: number,
+  scale: number,
+): Promise<Figure[]> {
+  await using ours = await own.startCluster({ brokers });
+  await using theirs = await other.startCluster({ brokers });
+  const pair = [ottlaQueue(own, ours, brokers), ottlaQueue(other, theirs, brokers)] as const;
+  const figures: Figure[] = [];
+  for (const each of CONCURRENCIES) {
+    const name = `${brokers === 1 ? "one broker" : "three brokers"} / baseline, concurrency ${each}`;
+    const ratio = await pairedRatio(pair, each, Math.ceil(BATCHES * scale));
+    figures.push({ name, unit: "x", values: [ratio] });
+  }
+  return figures;
 }
 
 function ottlaQueue(

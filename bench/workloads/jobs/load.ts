@@ -5,6 +5,7 @@ import { eventually } from "../../../tools/support/eventually.ts";
 
 export const BATCH_JOBS = 1_000;
 const BATCHES_IN_FLIGHT = 4;
+const TURNS = 31;
 const SAMPLE_MS = 120_000;
 export const PAYLOAD = { text: "x".repeat(89) };
 
@@ -22,9 +23,37 @@ export async function jobsPerSecond(
   concurrency: number,
   batchesCount: number,
 ): Promise<number> {
+  await using queue = await sampled(open, concurrency);
+  await queue.sample(Math.ceil(batchesCount / 5));
+  return await queue.sample(batchesCount);
+}
+
+/** The median ratio of two queues' rates. They take short turns, so that a slow moment hits both. */
+export async function pairedRatio(
+  [openAbove, openBelow]: readonly [OpenQueue, OpenQueue],
+  concurrency: number,
+  batchesCount: number,
+): Promise<number> {
+  await using above = await sampled(openAbove, concurrency);
+  await using below = await sampled(openBelow, concurrency);
+  await above.sample(batchesCount);
+  await below.sample(batchesCount);
+  const count = Math.ceil(batchesCount / 10);
+  const turns: number[] = [];
+  while (turns.length < TURNS)
+    turns.push((await above.sample(count)) / (await below.sample(count)));
+  return turns.sort((one, other) => one - other)[TURNS >> 1] as number;
+}
+
+interface SampledQueue extends AsyncDisposable {
+  /** Adds this many batches, and returns the jobs per second. */
+  sample(batchesCount: number): Promise<number>;
+}
+
+async function sampled(open: OpenQueue, concurrency: number): Promise<SampledQueue> {
   let leftCount = 0;
   let finish = (): void => undefined;
-  await using queue = await open(concurrency, () => {
+  const queue = await open(concurrency, () => {
     if (--leftCount === 0) finish();
   });
   const sample = async (count: number): Promise<number> => {
@@ -44,8 +73,7 @@ export async function jobsPerSecond(
     );
     return (count * BATCH_JOBS * 1_000) / (performance.now() - startMs);
   };
-  await sample(Math.ceil(batchesCount / 5));
-  return await sample(batchesCount);
+  return { sample, [Symbol.asyncDispose]: () => queue[Symbol.asyncDispose]() };
 }
 
 export interface MixedJob {

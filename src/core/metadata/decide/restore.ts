@@ -7,13 +7,15 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../model/metadata-version.ts";
+import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
 import { formatAcl } from "../../security/acl/binding.ts";
 import { byCodeUnits } from "../../security/order.ts";
 import { quotaEntityKey } from "../../security/quota/entity.ts";
 import { MetadataDelta } from "../delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
-import { configResource } from "../image-configs.ts";
+import { configResource, configuredMinIsr, MIN_INSYNC_REPLICAS } from "../image-configs.ts";
 import type { MetadataRecord } from "../records.ts";
+import { isLostBroker } from "../recoveries.ts";
 import { REMOTE_STORAGE_ENABLE } from "../remote-settings.ts";
 import {
   type FinishRestore,
@@ -24,6 +26,7 @@ import {
   type RestoreGap,
   type RestoreRequests,
   type RestoreSource,
+  type RestoreTopic,
   restoredWith,
   type StartedTopic,
   type StartRestore,
@@ -34,6 +37,7 @@ import type { DecideContext, Decision } from "./decision.ts";
 import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
+import { placeableBrokers } from "./topics/assignment.ts";
 import { decideCreateTopics } from "./topics/create-topics.ts";
 import { restoredTiering } from "./topics/tiering-checks.ts";
 
@@ -89,6 +93,7 @@ export function decideStartRestore(
   for (const [index, created] of creation.reply.topics.entries()) {
     const { error, name, replicationFactor, topicId } = created;
     if (error !== null) throw new OttlaError(error.code, `topic ${name}: ${error.message}`);
+    checkWritable(prepared, { ...missing[index]!, replicationFactor });
     epochs.set(topicId, missing[index]!.leaderEpoch);
     started.push({ name, topicId, replicationFactor });
   }
@@ -101,6 +106,25 @@ export function decideStartRestore(
     } else records.push(record);
   }
   return { records: validateOnly ? [] : records, reply: { topics: started } };
+}
+
+/** A topic can be created on brokers that are down, but its records could then not be committed. */
+function checkWritable(
+  image: MetadataImage,
+  { configs, name, replicationFactor }: RestoreTopic,
+): void {
+  const brokers = placeableBrokers(image).filter(({ id }) => !isLostBroker(image, id));
+  const down = brokers.filter(({ fenced, inControlledShutdown }) => fenced || inControlledShutdown);
+  const minIsr = Number(configs[MIN_INSYNC_REPLICAS] ?? configuredMinIsr(image, name));
+  const neededCount = Math.min(minIsr, replicationFactor, brokers.length);
+  const liveCount = brokers.length - down.length;
+  if (liveCount >= neededCount) return;
+  const ids = down.map(({ id }) => id).sort((left, right) => left - right);
+  const takesConfig = name !== SCHEMAS_TOPIC && !isInternalTopic(name, image.metadataVersion);
+  const other = takesConfig ? `, or add --config ${MIN_INSYNC_REPLICAS}=${liveCount}` : "";
+  throw refusal(
+    `topic ${name} needs ${neededCount} running brokers for ${MIN_INSYNC_REPLICAS}=${minIsr}, and the cluster has ${liveCount}; start broker ${ids.join(", ")}${other}`,
+  );
 }
 
 function withGaps(noted: readonly RestoreGap[], added: readonly RestoreGap[]): RestoreGap[] {

@@ -2,8 +2,10 @@
  * Restores a cluster or one topic. This runs in the command: it reads the store and sends batches to the
  * leaders, so the target needs no store, and no broker opens a URL that a client names.
  */
+
 import { validateConfigValue } from "../../../config/definitions.ts";
 import { topicByName } from "../../../core/metadata/image.ts";
+import { MIN_INSYNC_REPLICAS } from "../../../core/metadata/image-configs.ts";
 import type {
   RestoredSettings,
   RestoreSource,
@@ -105,7 +107,8 @@ export async function prepareRestore(
   const settings = isSingle ? NO_SETTINGS : settingsOf(image);
   const start = (some: readonly PlannedTopic[], validateOnly: boolean) =>
     startTopics(target, some, { source, nextProducerId: image.nextProducerId, validateOnly });
-  const checked = await start(planned, true);
+  // The minimum ISR depends on the replication factor in this answer, so a second call checks it.
+  const checked = await start(planned.map(withoutMinIsr), true);
   const configured = await configureTopics(target, {
     point,
     topics: planned,
@@ -115,6 +118,7 @@ export async function prepareRestore(
     isSingle,
   });
   const { effective, outdated, topics } = configured;
+  await start(topics, true);
   const found = await checkTopics({ ports, bucket, allowsMissing }, configured, checked);
   const isCompacted = (name: string): boolean =>
     effective.get(name)!.cleanupPolicy.includes("compact");
@@ -195,6 +199,10 @@ function restoreOf(
 function single(point: ChosenPoint, options: RestoreOptions): PlannedTopic {
   const topic = planTopic(point, topicByName(point.image, options.topic!)!);
   return { ...topic, name: options.as ?? topic.name };
+}
+
+function withoutMinIsr(topic: PlannedTopic): PlannedTopic {
+  return { ...topic, configs: { ...topic.configs, [MIN_INSYNC_REPLICAS]: "1" } };
 }
 
 /** Reads wait here and not in the store, where their deadlines would be running. */

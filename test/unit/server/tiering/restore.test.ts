@@ -92,6 +92,23 @@ describe("the controller's part of a restore", () => {
     expect(reply.skipped).toEqual([expect.stringContaining("message.max.bytes")]);
   });
 
+  test.each([true, false])("needs enough running brokers (validateOnly: %s)", (validateOnly) => {
+    const cluster = new MetadataCluster();
+    cluster.start(1, 2);
+    cluster.register(3);
+    const start = (replicationFactor: number, minIsr: number) => () => {
+      const configs = { "min.insync.replicas": `${minIsr}` };
+      const topics = [
+        { name: "a", partitionsCount: 3, replicationFactor, leaderEpoch: 9, configs },
+      ];
+      const request = { source: WHOLE, topics, nextProducerId: 0, validateOnly };
+      return decideStartRestore(cluster.image, request, cluster.context);
+    };
+    expect(start(3, 3)).toThrow("start broker 3, or add --config min.insync.replicas=2");
+    expect(start(3, 2)).not.toThrow();
+    expect(start(2, 3)).not.toThrow();
+  });
+
   test("the mark survives a snapshot", () => {
     const { image, start } = controller();
     const [{ topicId }] = start(["a"]);

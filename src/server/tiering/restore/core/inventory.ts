@@ -45,6 +45,7 @@ export type LackKind =
   | "topic"
   | "empty"
   | "replaced"
+  | "restored"
   | "excluded"
   | "truncated"
   | "purged"
@@ -103,12 +104,25 @@ export function inventoryOf(
 export function lacksOf(points: readonly Inventory[], isSingle: boolean): Lack[] {
   const found = new Map<string, Lack>();
   const [chosen, ...earlier] = points as [Inventory, ...Inventory[]];
+  const isCopied = new Map<TopicId, boolean>();
   for (const [index, older] of earlier.entries()) {
     const add = (kind: LackKind, name: string, id = name): void => {
       if (!found.has(`${kind} ${id}`)) found.set(`${kind} ${id}`, { kind, name, point: older.id });
     };
     for (const [name, topic] of older.topics) {
-      const kind = lackOf(topic, chosen.topics.get(name), isSingle);
+      const own = chosen.topics.get(name);
+      if (own !== undefined && own.id !== topic.id && !isCopied.has(topic.id)) {
+        const later = points.flatMap(({ topics }) => topics.get(name) ?? []);
+        isCopied.set(
+          topic.id,
+          later.some((one) => one.id === own.id && isCopyOf(one, topic)),
+        );
+      }
+      const kind = lackOf(
+        isCopied.get(topic.id) ? { ...topic, id: own!.id } : topic,
+        own,
+        isSingle,
+      );
       if (kind !== undefined && !found.has(`topic ${topic.id}`)) add(kind, name, topic.id);
       // A log that went back may have grown past its old end since, with other records.
       if (wentBack(topic, points[index]!.topics.get(name))) add("truncated", name, topic.id);
@@ -152,7 +166,15 @@ export function beforeWipe(points: readonly Inventory[]): Inventory | undefined 
 }
 
 function isRestoredFrom(own: HeldTopic | undefined, source: HeldTopic): boolean {
-  if (own === undefined || isShorter(own, source)) return false;
+  return own !== undefined && !isShorter(own, source) && isRestoredAfter(own, source);
+}
+
+/** A longer log proves nothing: it may have been restored from an earlier point, and grown since. */
+function isCopyOf(own: HeldTopic, source: HeldTopic): boolean {
+  return isRestoredFrom(own, source) && !isShorter(source, own);
+}
+
+function isRestoredAfter(own: HeldTopic, source: HeldTopic): boolean {
   if (isRecoveryBetweenEpochs(source.leaderEpoch, own.leaderEpoch)) return false;
   return own.leaderEpoch - source.leaderEpoch > LEADER_EPOCH_STEP / 2;
 }
@@ -164,7 +186,7 @@ function lackOf(
 ): LackKind | undefined {
   if (!hasRecords(older)) return own === undefined && !older.isInternal ? "empty" : undefined;
   if (own === undefined) return "topic";
-  if (own.id !== older.id) return "replaced";
+  if (own.id !== older.id) return isRestoredAfter(own, older) ? "restored" : "replaced";
   if (own.logs === undefined) return "excluded";
   if (isShorter(own, older)) return "truncated";
   // In a whole cluster, retention moves some log start between any two points.

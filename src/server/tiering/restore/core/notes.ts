@@ -11,6 +11,7 @@ const LACKS: Readonly<Record<LackKind, string>> = {
   topic: "topics that this point lacks",
   empty: "topics without records that this point lacks",
   replaced: "the earlier records of topics that were deleted and created again",
+  restored: "the originals, perhaps with other records, of topics that were restored since",
   excluded: "the records of topics that are no longer backed up",
   truncated: "records that were later lost from the end of",
   purged: "records that were later deleted from the start of",

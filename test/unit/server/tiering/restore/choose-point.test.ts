@@ -122,3 +122,15 @@ test("a newer point without a summary is named, and can be restored", async () =
   expect((await choose()).notes).toEqual([expect.stringContaining(idOf(1))]);
   expect((await choose({ point: idOf(1), allowMissing: true })).summary.topicsCount).toBe(1);
 });
+
+test.each([
+  ["its last point", [10, 15], []],
+  ["an earlier point", [5, 6], [{ kind: "restored", name, point: idOf(1) }]],
+  ["an earlier point, and has grown", [5, 15], [{ kind: "restored", name, point: idOf(1) }]],
+])("a topic that was restored from %s does not count as replaced", async (_, ends, lacks) => {
+  const { choose } = await history(4, (index) => [
+    KEPT,
+    { name, end: [5, 10, ...ends][index], ...(index > 1 && { id: "new", epoch: 100_000 }) },
+  ]);
+  expect((await choose()).lacks).toEqual(lacks);
+});

@@ -88,6 +88,8 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #ports: Ports;
   readonly #options: ReplicaManagerOptions;
   readonly #hosts = new Map<TopicId, Map<PartitionIndex, ReplicaHost>>();
+  /** The unknown replicas that were logged. */
+  readonly #keptStrays = new Set<string>();
   readonly #removals = new Map<string, Promise<void>>();
   /** The replicas whose directory is not reported until their disk has space. */
   readonly #waitingForSpace = new Set<ReplicaHost>();
@@ -400,6 +402,8 @@ export class ReplicaManager implements ReplicaOwner {
       if (this.get(topicId, partition) !== undefined) continue;
       if (this.#removals.has(partitionKey(topicId, partition))) continue;
       if (this.#options.wasAssigned?.(name) === false) {
+        if (this.#keptStrays.has(partitionKey(topicId, partition))) continue;
+        this.#keptStrays.add(partitionKey(topicId, partition));
         this.#ports.logger.warn("keeping a replica that the metadata does not know", {
           topic,
           partition,

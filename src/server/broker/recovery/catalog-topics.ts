@@ -8,7 +8,7 @@ import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { type CatalogTopic, longerRetention } from "../../../core/tier/catalog.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
-import { withUnknownReplicas } from "./unknown-replicas.ts";
+import { freeName, withUnknownReplicas } from "./unknown-replicas.ts";
 
 interface Sources {
   /** Oldest description first. */
@@ -18,9 +18,6 @@ interface Sources {
   readonly replicas: readonly ReplicaName[];
   readonly config: BrokerConfig;
 }
-
-/** Leaves space for a suffix within the longest topic name. */
-const STEM_LENGTH = 230;
 
 export function withCatalogTopics(
   before: MetadataImage,
@@ -82,10 +79,4 @@ export function withCatalogTopics(
     tokens: [...new Set([...before.remoteTokens, ...tokens])],
   });
   return { image: delta.apply(image.index, image.term), changes };
-}
-
-function freeName(wanted: string, taken: ReadonlySet<string>): string {
-  let name = wanted;
-  for (let at = 1; taken.has(name); at++) name = `${wanted.slice(0, STEM_LENGTH)}-recovered-${at}`;
-  return name;
 }

@@ -11,6 +11,7 @@ import { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type BrokerId, NONE, type TopicId } from "../../../core/model/ids.ts";
 import {
+  isInternalTopic,
   OFFSETS_TOPIC,
   SCHEDULED_TOPIC,
   TRANSACTION_STATE_TOPIC,
@@ -23,7 +24,10 @@ import type { ReplicaName } from "../../storage/log-api.ts";
 import { newScheduledTopic } from "../schedule/scheduled-topic.ts";
 import { SCHEMAS_TOPIC, SCHEMAS_TOPIC_CONFIGS } from "../schema-log.ts";
 
-/** Leaves out a topic whose name another topic has. */
+/** Leaves space for a suffix within the longest topic name. */
+const STEM_LENGTH = 230;
+
+/** A topic whose name another topic has gets a new name, or is left out if it is internal. */
 export function withUnknownReplicas(
   image: MetadataImage,
   stored: readonly ReplicaName[],
@@ -36,11 +40,14 @@ export function withUnknownReplicas(
   }
   const delta = new MetadataDelta(image);
   const names = new Set(image.topicIds.keys());
-  for (const { topicId, topic: name, partition: last } of lastOfTopic.values()) {
+  const taken = new Set([...names, ...stored.map(({ topic }) => topic)]);
+  for (const { topicId, topic, partition: last } of lastOfTopic.values()) {
     const known = image.topics.get(topicId);
     let partitionsCount = last + 1;
     if (known === undefined) {
-      if (names.has(name)) continue;
+      if (names.has(topic) && isInternalTopic(topic, image.metadataVersion)) continue;
+      const name = names.has(topic) ? freeName(topic, taken) : topic;
+      taken.add(name);
       names.add(name);
       const settings = settingsOf(name, config);
       partitionsCount = Math.max(partitionsCount, settings.partitionsCount);
@@ -94,4 +101,10 @@ function settingsOf(
         configs: { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" },
       };
   }
+}
+
+export function freeName(wanted: string, taken: ReadonlySet<string>): string {
+  let name = wanted;
+  for (let at = 1; taken.has(name); at++) name = `${wanted.slice(0, STEM_LENGTH)}-recovered-${at}`;
+  return name;
 }

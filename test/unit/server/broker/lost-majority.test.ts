@@ -280,6 +280,37 @@ describe("metadata that is restored from an old copy", () => {
     expect(await cluster.readable(1, "orders")).toBe(14);
   });
 
+  test("logs a kept topic once, and a recovery renames it if its name was reused", async () => {
+    const cluster = await LostMajority.withOrders([1], {
+      "controller.quorum.voters": "1@node-1:9392",
+      "log.retention.check.interval.ms": "500",
+    });
+    cluster.crash(1);
+    await cluster.backUp(1, METADATA_LOG);
+    await cluster.run([1]);
+    await cluster.create(1, "late", [1]);
+    await cluster.produce(1, "late", 4);
+    cluster.crash(1);
+    await cluster.restore(1, METADATA_LOG);
+    await cluster.run([1]);
+    await cluster.create(1, "late", [1]);
+    await cluster.produce(1, "late", 2);
+    await cluster.world.runFor(2_000);
+    cluster.crash(1);
+    expect(String(cluster.logOf(1)).match(/keeping a replica/g)).toHaveLength(1);
+    expect(await cluster.recover(1)).toMatchObject({
+      restoredTopics: ["late-recovered-1"],
+      unassigned: [],
+    });
+    await cluster.run([1]);
+    expect(await cluster.readable(1, "late")).toBe(2);
+    await cluster.produce(1, "late-recovered-1", 1);
+    await cluster.delete(1, "late");
+    cluster.crash(1);
+    await cluster.run([1]);
+    expect(await cluster.readable(1, "late-recovered-1")).toBe(5);
+  });
+
   test("of one voter catches up, and then drops a topic that was deleted", async () => {
     const cluster = await LostMajority.withOrders();
     await cluster.create(1, "old", [1, 2, 3]);

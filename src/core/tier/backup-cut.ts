@@ -13,6 +13,7 @@ import {
   SCHEDULED_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from "../model/internal-topics.ts";
+import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
 import type { CommitsReport, LedPartition } from "./backup-messages.ts";
 import type { PartitionBackup } from "./restore-point.ts";
@@ -30,6 +31,8 @@ export interface CutPartition extends LedPartition {
 export interface CutProblem {
   readonly kind: "changed" | "unavailable" | "lost";
   readonly text: string;
+  /** Set if the problem is in one topic. */
+  readonly topicId?: TopicId;
 }
 
 export type Verdict = "store" | "retry" | "fail";
@@ -92,8 +95,8 @@ export function offlinePartitions(
   ].filter(({ leader }) => leader === NONE);
 }
 
-export function offlineProblem({ label }: CutPartition): CutProblem {
-  return { kind: "unavailable", text: `${label} is offline` };
+export function offlineProblem({ label, topicId }: CutPartition): CutProblem {
+  return { kind: "unavailable", text: `${label} is offline`, topicId };
 }
 
 /**
@@ -171,15 +174,30 @@ export function deletedTopicProblems(began: MetadataImage, snapshot: MetadataIma
     .map(deletedTopicProblem);
 }
 
-export function deletedTopicProblem({ name }: TopicImage): CutProblem {
-  return { kind: "lost", text: `topic ${name} was deleted before its upload` };
+export function deletedTopicProblem({ id: topicId, name }: TopicImage): CutProblem {
+  return { kind: "lost", text: `topic ${name} was deleted before its upload`, topicId };
 }
 
-export function missingProblems(label: string, { missing = [] }: PartitionBackup): CutProblem[] {
+export function missingProblems(
+  label: string,
+  { missing = [], topicId }: PartitionBackup,
+): CutProblem[] {
   return missing.map(({ baseOffset, endOffset }) => ({
     kind: "lost",
     text: `offsets ${baseOffset} to ${endOffset - 1} of ${label} are missing or damaged in the store`,
+    topicId,
   }));
+}
+
+/** See `PointContents.incompleteTopics`. Without a coordinator, any topic may have a torn transaction. */
+export function incompleteTopics(
+  problems: readonly CutProblem[],
+  snapshot: MetadataImage,
+): TopicId[] | undefined {
+  if (problems.length === 0 || snapshot.metadataVersion < JOBS_METADATA_VERSION) return undefined;
+  const coordinators = snapshot.topicIds.get(TRANSACTION_STATE_TOPIC);
+  const ids = problems.flatMap(({ topicId }) => topicId ?? []).filter((id) => id !== coordinators);
+  return ids.length === problems.length ? [...new Set(ids)] : undefined;
 }
 
 /** Attempts count from 1. */

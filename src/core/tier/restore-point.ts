@@ -18,6 +18,8 @@ export interface PointContents {
    * default. Undefined if a broker of release 0.3.0 took part, or no leader answered.
    */
   readonly inheritedSettings?: Readonly<Record<TopicId, TopicDefaults>> | undefined;
+  /** From level 11: set if the point is incomplete only in these topics, and holds the others whole. */
+  readonly incompleteTopics?: readonly TopicId[] | undefined;
 }
 
 /** The offsets `[startOffset, endOffset)` of one partition. Its objects may hold more at either end. */

@@ -97,7 +97,7 @@ function deletionProblems(
 ): CutProblem[] {
   if (startOffset <= (starts.get(partitionKey(topicId, partition)) ?? 0)) return [];
   const text = `records of ${label} below offset ${startOffset} were deleted before their upload`;
-  return [{ kind: "unavailable", text }];
+  return [{ kind: "unavailable", text, topicId }];
 }
 
 async function askLeaders(
@@ -126,9 +126,10 @@ function problemOf(upload: Upload, error: ItemError | null, nowMs: number): CutP
     return undefined;
   }
   const { code, message } = error;
+  const { topicId } = upload.end;
   const text = `${upload.label} could not be uploaded: ${message}`;
   // Compaction has passed the cut, so only a later cut is whole.
-  if (code === "OFFSET_OUT_OF_RANGE") return { kind: "changed", text };
+  if (code === "OFFSET_OUT_OF_RANGE") return { kind: "changed", text, topicId };
   const isOutage = code === "REMOTE_STORAGE_UNAVAILABLE";
   if (
     code === "INVALID_CONFIG" ||
@@ -138,5 +139,5 @@ function problemOf(upload: Upload, error: ItemError | null, nowMs: number): CutP
   }
   upload.failingSinceMs ??= nowMs;
   if (isOutage || nowMs - upload.failingSinceMs < LEADER_PATIENCE_MS) return undefined;
-  return { kind: "unavailable", text };
+  return { kind: "unavailable", text, topicId };
 }

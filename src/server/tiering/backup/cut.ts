@@ -156,5 +156,5 @@ async function readEnds(
 function missingEnd(end: CutEnd): CutProblem {
   if (end.leader === NONE) return offlineProblem(end);
   const text = `broker ${end.leader} did not report the high watermark of ${end.label}`;
-  return { kind: "unavailable", text };
+  return { kind: "unavailable", text, topicId: end.topicId };
 }

@@ -11,6 +11,7 @@ import {
   electionProblems,
   excludedTopics,
   holdMsOf,
+  incompleteTopics,
   offlinePartitions,
   offlineProblem,
   pauseAfterMs,
@@ -40,7 +41,6 @@ interface Draft {
   readonly snapshot: MetadataImage;
   readonly partitions: readonly PartitionBackup[];
   readonly defaults: Cut["defaults"];
-  readonly incomplete: string | null;
 }
 
 const CONFIRMATIONS_COUNT = 10;
@@ -55,7 +55,7 @@ export async function makePoint(
   const began = cluster.image();
   for (let attempt = 1; ; attempt++) {
     const { draft, problems } = await attemptPoint(ports, cluster, began, attempt);
-    if (draft !== undefined) return await storePoint(ports, cluster, bucket, draft);
+    if (draft !== undefined) return await storePoint(ports, cluster, bucket, draft, problems);
     const reason = describeProblems(problems);
     if (verdictOn(problems, attempt) === "fail") {
       throw new OttlaError("BACKUP_FAILED", `no consistent cut in ${attempt} attempts: ${reason}`);
@@ -95,10 +95,9 @@ async function attemptPoint(
   if (isRejected(problems)) return { problems };
   const snapshot = snapshotToStore(cut.snapshot);
   const partitions = captured.partitions.filter(({ topicId }) => snapshot.topics.has(topicId));
-  const incomplete = problems.length === 0 ? null : describeProblems(problems);
   return {
     problems,
-    draft: { createdMs, snapshot, partitions, defaults: cut.defaults, incomplete },
+    draft: { createdMs, snapshot, partitions, defaults: cut.defaults },
   };
 }
 
@@ -106,7 +105,8 @@ async function storePoint(
   ports: PointPorts,
   cluster: BackupCluster,
   bucket: Bucket,
-  { createdMs, defaults, incomplete, partitions, snapshot }: Draft,
+  { createdMs, defaults, partitions, snapshot }: Draft,
+  problems: readonly CutProblem[],
 ): Promise<PointSummary> {
   // Ids keep their order when the clock is set back, or another controller's is behind.
   const previous = backupsOf(cluster.image()).last?.point.id;
@@ -119,11 +119,12 @@ async function storePoint(
     topicsCount: new Set(partitions.map(({ topicId }) => topicId)).size,
     partitionsCount: partitions.length,
     sizeBytes: partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-    incomplete,
+    incomplete: problems.length === 0 ? null : describeProblems(problems),
   };
   await bucket.writeContents(summary.id, {
     metadata: await textOf(ports, snapshot),
     partitions,
+    incompleteTopics: incompleteTopics(problems, snapshot),
     inheritedSettings: defaults.size === 0 ? undefined : inheritedSettings(snapshot, defaults),
   });
   // The contents protect their objects from now on. Until now, the running backup must have done so.

@@ -55,16 +55,19 @@ export async function choosePoint(
   const others = histories.filter((other) => other !== history);
   const { bucket } = history;
   const chosen = await newestUsable(history, others, choice);
-  const [point, stored, comparison] = await Promise.all([
-    bucket.readContents(chosen.id).then(pointOf),
+  const [contents, stored, comparison] = await Promise.all([
+    bucket.readContents(chosen.id),
     orDamage(bucket.readSummary(chosen.id)),
     compare(history, others, chosen, choice),
   ]);
+  const point = pointOf(contents);
   const notes = [...newerNotes(history, chosen.id, choice), ...comparison.notes];
   const isLost = stored instanceof OttlaError;
   if (isLost && choice.allowMissing !== true) throw needsAllowMissing(stored.message);
   const summary = isLost ? summaryOf(bucket, chosen.id, point, stored) : stored;
-  if (summary.incomplete !== null) {
+  const topic = choice.topic === undefined ? undefined : chosen.topics.get(choice.topic);
+  const isWhole = topic !== undefined && contents.incompleteTopics?.includes(topic.id) === false;
+  if (summary.incomplete !== null && (isLost || !isWhole)) {
     const problem = `point ${summary.id} ${isLost ? "may be" : "is"} incomplete: ${summary.incomplete}`;
     const complete = await completeBefore(history, summary.id);
     if (!isLost && choice.allowIncomplete !== true) {

@@ -17,6 +17,7 @@ import {
   deletedTopicProblems,
   describeProblems,
   exclusionProblems,
+  incompleteTopics,
   snapshotToStore,
   userPartitions,
   verdictOn,
@@ -178,4 +179,16 @@ describe("a backup in the metadata", () => {
     expect(() => start(whileRestoring(null), "a")).toThrow(/being restored/);
     expect(start(whileRestoring("restored"), "a")).toHaveLength(1);
   });
+});
+
+test.each([
+  [["a", "a", "b"], 11, ["a", "b"]],
+  [["a", undefined], 11, undefined],
+  [["a", "coordinators"], 11, undefined],
+  [["a"], 10, undefined],
+])("problems in %j at level %i are confined to %j", (ids, metadataVersion, expected) => {
+  const topicIds = new Map([["__transaction_state", "coordinators"]]);
+  const image = { ...new MetadataCluster().image, metadataVersion, topicIds };
+  const problems = ids.map((topicId) => ({ kind: "lost", text: "", topicId }) as const);
+  expect(incompleteTopics(problems, image)).toEqual(expected);
 });

@@ -26,5 +26,7 @@ test("a long upload outlives a second failover", async () => {
 
 test("an upload that always fails after a while is given up", async () => {
   const { problems } = await capture((count) => (count % 2 === 0 ? null : FAILOVER));
-  expect(problems).toEqual([{ kind: "unavailable", text: "t-0 could not be uploaded: no leader" }]);
+  expect(problems).toEqual([
+    { kind: "unavailable", text: "t-0 could not be uploaded: no leader", topicId: "id" },
+  ]);
 });

@@ -134,3 +134,16 @@ test.each([
   ]);
   expect((await choose()).lacks).toEqual(lacks);
 });
+
+test("an incomplete point restores the topics that it is known to hold whole", async () => {
+  const { bucket, choose } = await history(1, () => [KEPT, { name }]);
+  await bucket.writeSummary({ ...(await bucket.readSummary(idOf(0))), incomplete: "offline" });
+  await expect(choose({ topic: KEPT.name })).rejects.toThrow("--allow-incomplete");
+  await bucket.writeContents(idOf(0), {
+    ...contentsOf([KEPT, { name }]),
+    incompleteTopics: [name],
+  });
+  expect((await choose({ topic: KEPT.name })).notes).toEqual([]);
+  await expect(choose({ topic: name })).rejects.toThrow("--allow-incomplete");
+  await expect(choose()).rejects.toThrow("--allow-incomplete");
+});

@@ -54,7 +54,7 @@ import {
   listGroups,
   listReachableGroups,
 } from "./group-listing.ts";
-import { throwFirst, throwItem } from "./item-errors.ts";
+import { throwFirst, throwItem, throwPartitions } from "./item-errors.ts";
 import * as logs from "./log-admin.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import * as jobs from "./reassignment-admin.ts";
@@ -325,9 +325,7 @@ export class Admin implements AsyncDisposable {
     const { partitions = [], type } = parse.leaderElection(election, "election");
     const request = { type: ELECTION_TYPE[type], partitions };
     const response = await this.#change("ElectLeaders", request, parse.callOptions(options));
-    for (const { error, partition, topic } of response.partitions) {
-      throwItem(error, `${topic}-${partition}`);
-    }
+    throwPartitions(response.partitions);
     return response.partitions.map(({ leader, partition, topic }) => ({
       topic,
       partition,

@@ -114,8 +114,10 @@ export class LogCopy {
   async #copyObject(upTo: Offset, onRead: () => void): Promise<ObjectEntry> {
     const { ports, objectBytes, largeObjects, largeReads } = this.#shared;
     const object = { builder: new LogObjectBuilder(ports.codecs.crc32c), aborted: new Map(), upTo };
+    // Older objects are read first. With equal shares, none could be sent until all were read.
+    const sinceMs = ports.clock.monotonicMs();
     while (this.#isBelow(object, Math.min(SMALL_OBJECT_BYTES, objectBytes)))
-      await this.#read(object);
+      await this.#read(object, sinceMs);
     if (this.#offset >= upTo) return await this.#put(object, onRead);
     return await largeObjects.run(async () => {
       const endTurn = await turnOf(largeReads);
@@ -130,7 +132,7 @@ export class LogCopy {
     return this.#offset < upTo && builder.dataBytes < fullBytes;
   }
 
-  async #read({ builder, aborted, upTo }: OpenObject): Promise<void> {
+  async #read({ builder, aborted, upTo }: OpenObject, sinceMs?: number): Promise<void> {
     const { objectBytes, readPace } = this.#shared;
     const { leader } = this.#options;
     assertLeads(leader);
@@ -153,7 +155,7 @@ export class LogCopy {
     const bytes = builder.dataBytes - bytesBefore;
     const wantedBytes = Math.ceil(bytes / batches.length) * READ_BATCHES_COUNT;
     this.#readBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, READ_BYTES_MAX));
-    for (let left = bytes; left > 0; ) left -= await readPace.take(left);
+    for (let left = bytes; left > 0; ) left -= await readPace.take(left, sinceMs);
   }
 
   #add(builder: LogObjectBuilder, read: Batch): void {

@@ -16,6 +16,7 @@ export class UploadPace {
   readonly #bytesPerSecond: () => number;
   readonly #signal: AbortSignal;
   readonly #turns = new Serial();
+  readonly #waiting: { readonly sinceMs: number; readonly serve: () => Promise<void> }[] = [];
   #paidUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -28,18 +29,28 @@ export class UploadPace {
     this.#signal = signal;
   }
 
-  /** Waits for a turn, and returns its bytes: from 1 to `wantedBytes`. Rejects once the broker stops. */
-  take(wantedBytes: number): Promise<number> {
-    return this.#turns.run(async () => {
-      const nowMs = this.#ports.clock.monotonicMs();
-      const bytesPerMs = this.#bytesPerSecond() / 1_000;
-      const bytes = Math.min(wantedBytes, Math.ceil(TURN_MS * bytesPerMs));
-      if (nowMs - this.#paidUntilMs > PAUSE_MS) this.#paidUntilMs = nowMs;
-      this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - CREDIT_MS) + bytes / bytesPerMs;
-      const waitMs = Math.floor(this.#paidUntilMs - nowMs);
-      if (waitMs > 0) await sleep(this.#ports.timers, waitMs, this.#signal);
-      if (this.#signal.aborted) throw new OttlaError("CLOSED", "the broker is shutting down");
-      return bytes;
+  /**
+   * Waits for a turn, and returns its bytes: from 1 to `wantedBytes`. Rejects once the broker stops.
+   * The caller with the earliest `sinceMs` goes first.
+   */
+  take(wantedBytes: number, sinceMs: number = this.#ports.clock.monotonicMs()): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const serve = (): Promise<void> => this.#pay(wantedBytes).then(resolve, reject);
+      const place = this.#waiting.findLastIndex((other) => other.sinceMs <= sinceMs) + 1;
+      this.#waiting.splice(place, 0, { sinceMs, serve });
+      void this.#turns.run(() => this.#waiting.shift()!.serve());
     });
+  }
+
+  async #pay(wantedBytes: number): Promise<number> {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const bytesPerMs = this.#bytesPerSecond() / 1_000;
+    const bytes = Math.min(wantedBytes, Math.ceil(TURN_MS * bytesPerMs));
+    if (nowMs - this.#paidUntilMs > PAUSE_MS) this.#paidUntilMs = nowMs;
+    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - CREDIT_MS) + bytes / bytesPerMs;
+    const waitMs = Math.floor(this.#paidUntilMs - nowMs);
+    if (waitMs > 0) await sleep(this.#ports.timers, waitMs, this.#signal);
+    if (this.#signal.aborted) throw new OttlaError("CLOSED", "the broker is shutting down");
+    return bytes;
   }
 }

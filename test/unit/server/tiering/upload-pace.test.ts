@@ -25,3 +25,16 @@ it("shares the limit evenly, saves up no burst, follows a change, and ends with 
   const closed = { reason: { code: "CLOSED" } };
   expect(await world.settle(uploads)).toMatchObject([closed, closed]);
 });
+
+it("finishes the oldest reads first, so that sending begins before all are done", async () => {
+  const { ports, world } = createMemoryPorts({ auto: false });
+  const pace = new UploadPace(ports, () => 200_000, new AbortController().signal);
+  const done: number[] = [];
+  const reads = Array.from({ length: 16 }, async (_, sinceMs) => {
+    for (let left = 100_000; left > 0; ) left -= await pace.take(left, sinceMs);
+    done.push(sinceMs);
+  });
+  await world.runFor(2_100);
+  expect(done).toEqual([0, 1, 2, 3]);
+  await world.settle(Promise.all(reads));
+});

@@ -8,6 +8,7 @@ import {
   lastOffset,
   placeBatch,
   readBatchHeader,
+  splitBatches,
   withTransactional,
   writeBatchHeader,
 } from "../../../../../src/core/record/batch.ts";
@@ -18,12 +19,17 @@ import { ProducerStates } from "../../../../../src/core/replica/producer-states.
 import { objectName } from "../../../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../../../src/core/tier/log-object.ts";
 import { type ObjectEntry, spanOfPage } from "../../../../../src/core/tier/manifest.ts";
+import { Semaphore } from "../../../../../src/server/scheduling/semaphore.ts";
 import { readPieces } from "../../../../../src/server/tiering/restore/backup-reader.ts";
 import { knownGaps } from "../../../../../src/server/tiering/restore/check-partition.ts";
 import { LogMender } from "../../../../../src/server/tiering/restore/core/log-mender.ts";
+import { planCluster, pointOf } from "../../../../../src/server/tiering/restore/core/plan.ts";
 import { checkLayout } from "../../../../../src/server/tiering/restore/layout.ts";
+import { copyPartition } from "../../../../../src/server/tiering/restore/partition-copy.ts";
 import { readAhead } from "../../../../../src/server/tiering/restore/read-ahead.ts";
+import { trimObject } from "../../../../../src/server/tiering/upload/erased-records.ts";
 import { memoryBucket } from "./memory-bucket.ts";
+import { contentsOf } from "./points.ts";
 
 const AT = { topicId: "topic", partition: 0 };
 const OBJECT_BATCHES_COUNT = 4;
@@ -279,6 +285,69 @@ describe("a commit marker that was lost at the tiered end", () => {
 
   test("is appended", async () => {
     expect(await restored([data()], 2)).toEqual({ added: [[9, true]], listed: [] });
+  });
+
+  const ports = { codecs: { crc32c } };
+  const withOpenEnd = () => {
+    let offset = 0;
+    return stored(logOf(8, () => data(offset++ === 3 ? 7 : -1)));
+  };
+
+  /** Copies a tiered topic that had an unclean election into a log that ends at `from`. */
+  async function copiedMarkers(
+    { backup, bucket }: Awaited<ReturnType<typeof stored>>,
+    from: number,
+  ) {
+    const point = pointOf(contentsOf([{ name: "t" }]));
+    const configs = new Map([["topic:t", new Map([["remote.storage.enable", "true"]])]]);
+    const [topic] = planCluster({
+      ...point,
+      image: { ...point.image, configs, uncleanElectionsCount: 1 },
+    });
+    const sent: Batch[] = [];
+    const append = async ({ batches }: { batches: Uint8Array }) => {
+      sent.push(...splitBatches(batches));
+      return { isAppended: true, endOffset: from + sent.length };
+    };
+    const { mayLackMarkers } = topic;
+    await copyPartition(
+      { ports, bucket, target: { append }, checkRunning: () => undefined } as never,
+      {
+        topic,
+        backup,
+        leaderEpoch: 2,
+        mayLackMarkers,
+        earlierGaps: [],
+        onProgress: () => undefined,
+      } as never,
+    );
+    return sent
+      .filter(({ header }) => isControl(header))
+      .map((batch) => [batch.header.baseOffset, readMarker(batch).committed]);
+  }
+
+  test.each([0, 5, 8, 9])("is written once by a restore that resumes at %i", async (from) => {
+    expect(await copiedMarkers(await withOpenEnd(), from)).toEqual(from > 8 ? [] : [[8, true]]);
+  });
+
+  test("is appended after the new leader has trimmed its object twice", async () => {
+    const store = await withOpenEnd();
+    const { backup, bucket } = store;
+    const { objects, pages } = await bucket.readManifest(AT, backup.manifest);
+    let [first] = (await bucket.readPage(AT, pages[0].name)).objects;
+    const shared = { ports, bucket: () => bucket, largeObjects: new Semaphore(1) };
+    const nameOf = (offset: number) =>
+      objectName("log", offset, { leaderEpoch: 2, revision: 9 }, new Uint8Array(1));
+    for (const start of [1, 2])
+      [first] = await trimObject(shared as never, AT, first, { start, nameOf });
+    await bucket.writeManifest(AT, backup.manifest, {
+      pages: [],
+      objects: [first, ...objects],
+      epochs: [],
+    });
+    expect(await copiedMarkers({ ...store, backup: { ...backup, startOffset: 2 } }, 2)).toEqual([
+      [8, true],
+    ]);
   });
 
   test("is not invented for a transaction that may have committed after the cut", async () => {

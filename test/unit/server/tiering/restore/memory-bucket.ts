@@ -8,7 +8,11 @@ export function memoryBucket(clusterId = "source", objects = new Map<string, Uin
   const below = (folder: string) => [...objects].filter(([key]) => key.startsWith(folder));
   const store: ObjectStore = {
     url: "memory",
-    put: async (key, parts) => void objects.set(key, new Uint8Array(Buffer.concat(parts))),
+    async put(key, body) {
+      const parts: Uint8Array[] = [];
+      for await (const piece of "pieces" in body ? body.pieces : [body]) parts.push(...piece);
+      objects.set(key, new Uint8Array(Buffer.concat(parts)));
+    },
     delete: async (key) => void objects.delete(key),
     async get(key, range) {
       reads.push(key);

@@ -66,6 +66,14 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
       retrying((leftMs) => attempt({ timeoutMs: Math.min(leftMs, ATTEMPT_MS) })),
     ),
     ask: (name, request) => asks[name](request),
+    async metadataVersion() {
+      try {
+        return (await call("DescribeCluster", {})).metadataVersion;
+      } catch (thrown) {
+        if (toOttlaError(thrown).code === "CLUSTER_AUTHORIZATION_FAILED") return 0;
+        throw thrown;
+      }
+    },
     async append(request) {
       const { topic, partition } = request;
       const [result] = await retrying((leftMs) =>

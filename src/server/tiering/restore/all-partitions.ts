@@ -1,4 +1,5 @@
 /** Checks and copies the partitions of a restore, several at once. */
+
 import { RESTORE_GAPS_COUNT, type StartedTopic } from "../../../core/metadata/restores.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
@@ -12,6 +13,7 @@ import type { Piece } from "./core/pieces.ts";
 import { type PlannedTopic, slices } from "./core/plan.ts";
 import { checkLayout } from "./layout.ts";
 import { type CopyContext, copyPartition } from "./partition-copy.ts";
+import type { QueueHold } from "./queue-holds.ts";
 
 /** Each holds up to about 30 MiB, or one object whose footer is lost. */
 const PARTITIONS_AT_ONCE_COUNT = 8;
@@ -43,6 +45,7 @@ export async function checkTopics(
   { allowsMissing, bucket, ports }: Pick<CopyContext, "allowsMissing" | "bucket" | "ports">,
   { effective, topics }: Configured,
   started: ReadonlyMap<string, StartedTopic>,
+  readHolds: () => Promise<readonly QueueHold[]>,
 ): Promise<Checked> {
   const earlier = [...started.values()].flatMap(({ gaps = [], name }) =>
     gaps.map(({ firstOffset, lastOffset, partition }) =>
@@ -54,6 +57,7 @@ export async function checkTopics(
     throw new OttlaError("RESTORE_REFUSED", message);
   }
   const found: Checked = { missing: [], expiring: [], rebuilt: [], pieces: new Map() };
+  let holds: Promise<readonly QueueHold[]> | undefined;
   const nowMs = ports.clock.wallMs();
   await untilFailure(partitionsOf(topics), async ({ backup, topic: { name } }) => {
     const { partition, startOffset: from } = backup;
@@ -70,6 +74,17 @@ export async function checkTopics(
     const ends = await Promise.all(
       limits.map(([, one]) => expiredEnd(bucket, backup, pieces, { config: one, nowMs })),
     );
+    if (ends[0]! > from) {
+      holds ??= readHolds();
+      for (const { holdMs, startOffset, ...at } of await holds) {
+        if (at.topicId !== backup.topicId || at.partition !== partition) continue;
+        const held = { config: limits[0][1], nowMs: nowMs - holdMs };
+        ends[0] = Math.min(
+          ends[0]!,
+          Math.max(startOffset, await expiredEnd(bucket, backup, pieces, held)),
+        );
+      }
+    }
     const reason = limits.flatMap(([text], at) => (ends[at]! > from ? text : [])).join(" and ");
     if (reason !== "")
       found.expiring.push(findingOf(name, partition, { from, to: Math.max(...ends), reason }));

@@ -1,6 +1,8 @@
 /** Works out the settings that the topics will have in the target, and what differs from the source. */
+
 import { allowsTiering } from "../../../config/remote/remote-config.ts";
 import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { ConfigSources } from "../../../config/values.ts";
 import { MIN_INSYNC_REPLICAS } from "../../../core/metadata/image-configs.ts";
 import { asksForTiering } from "../../../core/metadata/remote-settings.ts";
 import type { RestoredConfig, StartedTopic } from "../../../core/metadata/restores.ts";
@@ -32,6 +34,8 @@ export interface ConfigureOptions {
 
 export interface Configured {
   readonly topics: readonly PlannedTopic[];
+  /** The target's brokers after the restore. Empty if the caller may not describe them. */
+  readonly brokers: readonly ConfigSources[];
   readonly effective: ReadonlyMap<string, TopicConfig>;
   /** The topics that an interrupted run created without the changes. */
   readonly outdated: readonly string[];
@@ -99,7 +103,7 @@ export async function configureTopics(
     for (const sentence of sentences) if (sentence) notes.push([sentence, name]);
     return { ...topic, configs };
   });
-  return { topics, effective, outdated, notes: grouped(notes) };
+  return { topics, brokers, effective, outdated, notes: grouped(notes) };
 }
 
 function describeRetention({ cleanupPolicy, retentionBytes, retentionMs }: TopicConfig): string {

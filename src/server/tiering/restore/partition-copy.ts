@@ -116,12 +116,13 @@ function checkResumable(
   throw new OttlaError("RESTORE_REFUSED", message);
 }
 
+type StoredLog = Pick<PartitionCopy, "backup" | "earlierGaps" | "leaderEpoch" | "pieces" | "topic">;
 type Batches = AsyncIterable<readonly Batch[]>;
 
 /** The backup's batches from the one that holds `first`. `losses` grows while they are read. */
 function readLog(
   { allowsMissing, bucket, checkRunning }: CopyContext,
-  { backup, earlierGaps, leaderEpoch, pieces, topic }: PartitionCopy,
+  { backup, earlierGaps, leaderEpoch, pieces, topic }: StoredLog,
   first: Offset,
 ): { readonly batches: Batches; readonly losses: Losses } {
   const from = Math.max(first, backup.startOffset);
@@ -177,8 +178,13 @@ async function* recordsFrom(
   }
 }
 
-async function readPositions(context: CopyContext, source: Batches): Promise<Uint8Array[]> {
-  const { clock, codecs } = context.ports;
+/** Reads a partition of `__consumer_offsets`, and writes nothing. */
+export function storedPositions(context: CopyContext, log: StoredLog): Promise<GroupPositions> {
+  return foldPositions(context, readLog(context, log, 0).batches);
+}
+
+async function foldPositions(context: CopyContext, source: Batches): Promise<GroupPositions> {
+  const { codecs } = context.ports;
   const positions = new GroupPositions(context.topics);
   for await (const batches of source) {
     for (const batch of batches) {
@@ -196,6 +202,12 @@ async function readPositions(context: CopyContext, source: Batches): Promise<Uin
       });
     }
   }
+  return positions;
+}
+
+async function readPositions(context: CopyContext, source: Batches): Promise<Uint8Array[]> {
+  const { clock, codecs } = context.ports;
+  const positions = await foldPositions(context, source);
   const timestamp = Math.floor(clock.wallMs());
   const builders: BatchBuilder[] = [];
   for (const record of positions.records(timestamp)) {

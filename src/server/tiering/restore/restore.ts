@@ -37,6 +37,7 @@ import {
   topicRequests,
 } from "./core/plan.ts";
 import type { CopyContext } from "./partition-copy.ts";
+import { queueHolds } from "./queue-holds.ts";
 import { READS_AT_ONCE_COUNT } from "./read-ahead.ts";
 import type { RestoreTarget } from "./target.ts";
 
@@ -119,7 +120,10 @@ export async function prepareRestore(
   });
   const { effective, outdated, topics } = configured;
   await start(topics, true);
-  const found = await checkTopics({ ports, bucket, allowsMissing }, configured, checked);
+  const reading = { ports, target, bucket, allowsMissing };
+  const found = await checkTopics(reading, configured, checked, () =>
+    queueHolds(reading, image, configured),
+  );
   const isCompacted = (name: string): boolean =>
     effective.get(name)!.cleanupPolicy.includes("compact");
   const plan: RestorePlan = {

@@ -39,5 +39,7 @@ export interface RestoreTarget {
   ): Promise<RestoreRequests[Name]["reply"]>;
   append(request: RestoreBatches): Promise<RestoredBatches>;
   describeSettings(topics: readonly string[]): Promise<TargetSettings>;
+  /** 0 if the caller may not describe the cluster. */
+  metadataVersion(): Promise<number>;
   alterTopics(topics: readonly string[], settings: Settings): Promise<void>;
 }

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../../../src/adapters/codecs/codec-packages.ts";
 import { text, utf8 } from "../../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../../src/core/base/prng.ts";
+import { stateRecord } from "../../../../../src/core/group/share/records.ts";
 import {
   type Batch,
   isControl,
@@ -20,12 +21,15 @@ import { objectName } from "../../../../../src/core/tier/keys.ts";
 import { LogObjectBuilder } from "../../../../../src/core/tier/log-object.ts";
 import { type ObjectEntry, spanOfPage } from "../../../../../src/core/tier/manifest.ts";
 import { Semaphore } from "../../../../../src/server/scheduling/semaphore.ts";
+import { checkTopics } from "../../../../../src/server/tiering/restore/all-partitions.ts";
 import { readPieces } from "../../../../../src/server/tiering/restore/backup-reader.ts";
 import { knownGaps } from "../../../../../src/server/tiering/restore/check-partition.ts";
 import { LogMender } from "../../../../../src/server/tiering/restore/core/log-mender.ts";
 import { planCluster, pointOf } from "../../../../../src/server/tiering/restore/core/plan.ts";
+import { configIn } from "../../../../../src/server/tiering/restore/core/topic-settings.ts";
 import { checkLayout } from "../../../../../src/server/tiering/restore/layout.ts";
 import { copyPartition } from "../../../../../src/server/tiering/restore/partition-copy.ts";
+import { queueHolds } from "../../../../../src/server/tiering/restore/queue-holds.ts";
 import { readAhead } from "../../../../../src/server/tiering/restore/read-ahead.ts";
 import { trimObject } from "../../../../../src/server/tiering/upload/erased-records.ts";
 import { memoryBucket } from "./memory-bucket.ts";
@@ -361,4 +365,43 @@ describe("a commit marker that was lost at the tiered end", () => {
   ])("hides nothing silently if the producer's next transaction %s", async (_, tail, listed) => {
     expect(await restored(tail, 2)).toEqual({ added: [], listed });
   });
+});
+
+test.each([
+  ["no unfinished job within its hold", {}, [2]],
+  ["nothing if no job is finished", { startOffset: 0 }, []],
+  ["jobs beyond the hold", { holdMs: 10 }, [7]],
+  ["jobs beyond the target's longest hold", { longestMs: 10 }, [7]],
+  ["jobs beyond retention.bytes", { bytes: 0 }, [7]],
+  ["jobs in a target without holds", { level: 10 }, [7]],
+])("the plan lists as expiring %s", async (_, given: Record<string, number>, lastOffsets) => {
+  const { bytes = -1, holdMs = 9_000, level = 11, longestMs = 9_000, startOffset = 3 } = given;
+  const state = { stateEpoch: 1, leaderEpoch: 0, sequence: 0, state: { startOffset, ranges: [] } };
+  const { key, value } = stateRecord({ groupId: "g", ...AT }, state);
+  // One log serves as both the jobs and the queue's positions.
+  const { backup, bucket } = await stored(logOf(8, () => record(value, -1, key)));
+  const jobs = {
+    name: "jobs",
+    sourceId: AT.topicId,
+    partitionsCount: 1,
+    sourceEpochs: [1],
+    backups: [backup],
+  };
+  const topics = [jobs, { ...jobs, name: "__consumer_offsets", sourceId: "offsets" }];
+  const ports = { clock: { wallMs: () => 5_000 } };
+  const context = { ports, bucket, target: { metadataVersion: async () => level } } as never;
+  const configs = new Map([["group:g", new Map([["share.retention.hold.ms", `${holdMs}`]])]]);
+  const brokers = [
+    { properties: new Map([["group.share.max.retention.hold.ms", `${longestMs}`]]) },
+  ];
+  const effective = new Map([
+    ["jobs", configIn([], { "retention.ms": "100", "retention.bytes": `${bytes}` })],
+  ]);
+  const { expiring } = await checkTopics(
+    context,
+    { effective, topics: [jobs] } as never,
+    new Map(),
+    () => queueHolds(context, { configs } as never, { brokers, topics } as never),
+  );
+  expect(expiring.map((finding) => finding.lastOffset)).toEqual(lastOffsets);
 });

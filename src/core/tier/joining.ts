@@ -2,10 +2,11 @@
 
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
+import { LIMITS } from "../model/limits.ts";
 import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { Marker } from "../record/markers.ts";
 import { type EpochStart, LeaderEpochs } from "../replica/leader-epochs.ts";
-import type { ProducerState } from "../replica/producer-states.ts";
+import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
 import type { Footer } from "./log-object.ts";
 
 type TieredRange = Pick<RemoteLog, "startOffset" | "endOffset" | "lastEpoch">;
@@ -68,6 +69,37 @@ export function lostMarkers({
       coordinatorEpoch: lastMarker?.coordinatorEpoch ?? 0,
     };
   });
+}
+
+/**
+ * Of the markers that belong above the tiered `end`, those that a new leader's log lacks. In doubt a
+ * marker is left out, because a second one could decide the producer's next transaction.
+ */
+export function unwrittenMarkers(
+  log: Omit<LocalRange, "epochs"> & { readonly producers: Pick<ProducerStates, "get" | "size"> },
+  end: Offset,
+  markers: readonly Marker[],
+): readonly Marker[] {
+  if (log.logEndOffset === end) return markers;
+  return markers.filter(({ producerId, producerEpoch }) => {
+    const state = log.producers.get(producerId);
+    if ((state?.transactionStart ?? end) < end) return true;
+    // A log that restarted at an object's end does not know the transaction as open.
+    if (state?.epoch !== producerEpoch || log.logStartOffset > end) return false;
+    if (state.lastMarker !== undefined) return state.lastMarker.offset < end;
+    const hasForgottenNone = log.producers.size < LIMITS.producersKeptCount;
+    return hasForgottenNone || state.batches.some(({ baseOffset }) => baseOffset < end);
+  });
+}
+
+/** Stands in for the open transactions in the lost footer of an object that ends at `end`. */
+export function openTransactionsOf(markers: readonly Marker[], end: Offset): ProducerState[] {
+  return markers.map(({ producerId, producerEpoch: epoch }) => ({
+    producerId,
+    epoch,
+    batches: [],
+    transactionStart: end - 1,
+  }));
 }
 
 /** The field of a commit that keeps these markers, if the cluster's level allows it. */

@@ -2,7 +2,9 @@
  * A manifest lists the objects of one partition in offset order, without gaps. It never changes: each
  * upload writes a new one. Older entries move into pages, so that a manifest stays small.
  */
+
 import type { LeaderEpoch, Offset } from "../model/ids.ts";
+import type { Marker } from "../record/markers.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
 import { originOf } from "./keys.ts";
 
@@ -64,6 +66,8 @@ export interface Manifest {
   readonly cleanedOffset?: Offset | undefined;
   /** Only for a tiered log. With it, a recovery finds a topic that no catalog lists. */
   readonly tieredTopic?: TieredTopic | undefined;
+  /** As in `RemoteLog`, for a recovery that cannot read the last footer. */
+  readonly markers?: readonly Marker[] | undefined;
 }
 
 export const EMPTY_MANIFEST: Manifest = { pages: [], objects: [], epochs: [] };

@@ -3,6 +3,7 @@
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
 import { type BatchHeader, isCompacted, lastOffset } from "../record/batch.ts";
+import type { Marker } from "../record/markers.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
 import { continuesRemote, joinedEpochs, type LocalRange } from "./joining.ts";
 import type { Footer } from "./log-object.ts";
@@ -17,6 +18,8 @@ export interface StoredLog {
   readonly endOffset: Offset;
   /** The folder also has a newer log with other records, such as a clone's. */
   readonly hasRival?: boolean;
+  /** Those of the manifest, if that ends at `endOffset`. */
+  readonly markers?: readonly Marker[] | undefined;
 }
 
 export interface RejoinFacts {

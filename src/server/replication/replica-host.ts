@@ -20,6 +20,7 @@ import {
   type ProducerId,
 } from "../../core/model/ids.ts";
 import { buildMarker } from "../../core/record/markers.ts";
+import { unwrittenMarkers } from "../../core/tier/joining.ts";
 import { RetentionHold } from "../../core/tier/retention-hold.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Logs, PartitionLog, ReplicaName } from "../storage/log-api.ts";
@@ -485,10 +486,12 @@ export class ReplicaHost {
     const { endOffset: offset, markers } = this.#tier.committed() ?? {};
     // Below level 11, only the footer has them.
     const lost = markers === undefined ? this.#restartedAt : { offset, markers };
-    if (lost?.offset !== leader.log.logEndOffset) return;
+    if (lost?.offset === undefined) return;
+    // An older leader may have gone on without them.
+    if (markers === undefined && lost.offset !== leader.log.logEndOffset) return;
     const { clock, codecs, logger } = this.#ports;
     try {
-      for (const marker of lost.markers) {
+      for (const marker of unwrittenMarkers(leader.log, lost.offset, lost.markers)) {
         leader.append(buildMarker(marker, Math.floor(clock.wallMs()), codecs.crc32c));
       }
     } catch (thrown) {

@@ -115,6 +115,22 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "longer-log-gets-no-markers",
+    file: "src/core/tier/joining.ts",
+    find: "?? end) < end) return true;",
+    replace: "?? end) < end) return false;",
+    scenario: "marker-lost-above-the-tiered-end",
+    seeds: "cluster",
+  },
+  {
+    name: "manifest-lacks-markers",
+    file: "src/server/tiering/upload/manifest-draft.ts",
+    find: "markers: this.markers,",
+    replace: "",
+    scenario: "marker-lost-with-its-footer",
+    seeds: "cluster",
+  },
+  {
     name: "lost-markers-stay-lost",
     file: "src/server/replication/replica-host.ts",
     find: "this.#writeLostMarkers(leader);",

@@ -222,13 +222,16 @@ async function save(
   );
   const draft = new ManifestDraft(bucket, name, { pages: [], objects, epochs });
   draft.tieredTopic = tieredTopicOf(watch.image(), name.topicId, ports.clock.wallMs());
+  const last = objects.at(-1);
+  const footer = last && (await unlessDamaged(bucket.readFooter(name, last)));
+  const markers = next.markers ?? (footer ? lostMarkers(footer) : []);
+  const lost = markersToCommit(markers, watch.image().metadataVersion);
+  draft.markers = lost.markers;
   const manifest = await draft.save(
     (kind, offset) => objectName(kind, offset, origin, ports.random.bytes(8)),
     endOffset,
   );
   const sizeBytes = draft.dataBytes;
-  const last = objects.at(-1);
-  const footer = last && (await unlessDamaged(bucket.readFooter(name, last)));
   return {
     manifest,
     tiered: true,
@@ -236,6 +239,6 @@ async function save(
     endOffset,
     lastEpoch: lastEpochOf(next),
     sizeBytes,
-    ...markersToCommit(footer ? lostMarkers(footer) : [], watch.image().metadataVersion),
+    ...lost,
   };
 }

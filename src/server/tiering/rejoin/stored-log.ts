@@ -49,12 +49,18 @@ export function readListed(
   name: string | null = null,
 ): Promise<StoredLog | undefined> {
   const read = async (manifest: string): Promise<StoredLog> => {
-    const { pages, objects: last, epochs } = await bucket.readManifest(at, manifest);
+    const { pages, objects: last, epochs, markers } = await bucket.readManifest(at, manifest);
     const objects: ObjectEntry[] = [];
     for (const page of pages) objects.push(...(await bucket.readPage(at, page.name)).objects);
     objects.push(...last);
     const endOffset = Number.parseInt(manifest, 10);
-    return { objects, epochs, startOffset: objects[0]?.baseOffset ?? endOffset, endOffset };
+    return {
+      objects,
+      epochs,
+      markers,
+      startOffset: objects[0]?.baseOffset ?? endOffset,
+      endOffset,
+    };
   };
   return name === null ? Promise.resolve(undefined) : unlessDamaged(read(name));
 }
@@ -165,6 +171,7 @@ async function extend(
   return {
     objects: [...base.objects, ...added.map(({ entry }) => entry)],
     epochs: epochs.starts,
+    markers: added.length === 0 ? base.markers : undefined,
     startOffset: base.startOffset,
     endOffset: added.at(-1)?.entry.endOffset ?? base.endOffset,
   };

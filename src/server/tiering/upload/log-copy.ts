@@ -8,7 +8,7 @@ import type { Marker } from "../../../core/record/markers.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { type ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedTransaction } from "../../../core/replica/transaction-index.ts";
-import { lostMarkers } from "../../../core/tier/joining.ts";
+import { lostMarkers, openTransactionsOf } from "../../../core/tier/joining.ts";
 import { LogObjectBuilder } from "../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -40,6 +40,8 @@ export interface LogCopyOptions {
   readonly from: Offset;
   /** The producer state at `from`. Undefined if no object ends there. */
   readonly producers: readonly ProducerState[] | undefined;
+  /** The committed markers of the transactions that are open at `from`. */
+  readonly markers?: readonly Marker[] | undefined;
   /** Whether an object ends at `from`. Otherwise the first object begins with the batch that holds it. */
   readonly continues: boolean;
   /** Receives the epoch of each batch. */
@@ -78,13 +80,15 @@ export class LogCopy {
   #readBytes = READ_BYTES_MIN;
 
   constructor(shared: CopyResources, options: LogCopyOptions) {
-    const { leader, from, producers } = options;
+    const { leader, from, markers = [], producers } = options;
     this.#shared = shared;
     this.#options = options;
     this.#slices = new TimeSlices(shared.ports);
     this.#offset = from;
     this.#isAtBoundary = options.continues;
-    this.#producers.restore(producers ?? leader.log.producers.idleSince(from));
+    this.#producers.restore(
+      producers ?? [...leader.log.producers.idleSince(from), ...openTransactionsOf(markers, from)],
+    );
   }
 
   /**
@@ -188,7 +192,7 @@ export class LogCopy {
       producers: this.#liveProducers(),
     };
     const { parts, entry } = builder.finish(name, state);
-    this.markers = lostMarkers(state);
+    this.markers = lostMarkers(state).map((marker) => this.#earlierMarker(marker) ?? marker);
     object.entry = entry;
     onRead();
     yield parts;
@@ -212,6 +216,13 @@ export class LogCopy {
     const { sizeBytes, maxTimestamp } = entry;
     ports.meter.count("kafka_server_brokertopicmetrics_remotecopybytes_total", labels, sizeBytes);
     return maxTimestamp < 0 ? { uploadedMs: Math.floor(ports.clock.wallMs()), ...entry } : entry;
+  }
+
+  /** A restarted log does not know the outcome of a transaction that began below its start. */
+  #earlierMarker({ producerId }: Marker): Marker | undefined {
+    const { from, markers } = this.#options;
+    const start = this.#producers.get(producerId)?.transactionStart ?? from;
+    return start < from ? markers?.find((one) => one.producerId === producerId) : undefined;
   }
 
   /** Producers that the log has expired leave the footers too, or each footer would be larger. */

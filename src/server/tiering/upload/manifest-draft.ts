@@ -17,6 +17,7 @@ export class ManifestDraft {
   /** See `Manifest`. */
   cleanedOffset: Offset | undefined;
   tieredTopic: TieredTopic | undefined;
+  markers: Manifest["markers"];
   readonly #bucket: Bucket;
   readonly #at: TopicPartition;
   readonly #pages: Span[];
@@ -96,6 +97,7 @@ export class ManifestDraft {
       epochs: this.epochs.starts,
       cleanedOffset: this.cleanedOffset,
       tieredTopic: this.tieredTopic,
+      markers: this.markers,
     });
     return name;
   }

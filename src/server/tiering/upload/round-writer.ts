@@ -127,6 +127,8 @@ export class RoundWriter {
       const droppedEnd = await draft.dropWhile((one, bytes) => this.isDropped(round, one, bytes));
       const markers = uploads ? await this.#append(round, draft, producers) : kept?.markers;
       const { ports, watch } = this.#shared;
+      const lost = markersToCommit(markers ?? [], watch.image().metadataVersion);
+      draft.markers = lost.markers;
       draft.tieredTopic = tieredTopicOf(
         watch.image(),
         this.#leader.name.topicId,
@@ -144,7 +146,7 @@ export class RoundWriter {
         endOffset: uploads ? draft.last!.endOffset : remote!.endOffset,
         lastEpoch: uploads ? draft.lastEpoch : remote!.lastEpoch,
         sizeBytes: draft.dataBytes,
-        ...markersToCommit(markers ?? [], watch.image().metadataVersion),
+        ...lost,
       };
     });
     await this.#commits.commit(origin, next);
@@ -166,6 +168,7 @@ export class RoundWriter {
       read: this.#local.read,
       from,
       producers,
+      markers: kept?.markers,
       continues: kept !== undefined,
       epochs: draft.epochs,
       nameOf: (offset) => this.nameOf("log", offset, origin),
@@ -206,6 +209,7 @@ export class RoundWriter {
       read: this.#local.read,
       from,
       producers: draft && (await this.#producersAfter(round, draft)),
+      markers: kept?.markers,
       continues: kept !== undefined,
       nameOf,
       onCompacted: () => undefined,

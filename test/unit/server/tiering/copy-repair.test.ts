@@ -1,4 +1,5 @@
 /** Repairs that the simulator's scenarios do not reach: pages, and compressed batches. */
+
 import { expect, onTestFinished, test } from "vitest";
 import { text, utf8 } from "../../../../src/core/base/bytes.ts";
 import {
@@ -21,6 +22,7 @@ import {
   type RepairOptions,
 } from "../../../../src/server/tiering/upload/copy-repair.ts";
 import { trimBatch } from "../../../../src/server/tiering/upload/erased-records.ts";
+import { LogCopy } from "../../../../src/server/tiering/upload/log-copy.ts";
 import { UploadPace } from "../../../../src/server/tiering/upload/upload-pace.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -116,3 +118,21 @@ test("a repair replaces only the pages that change, and reports one that the log
     next: undefined,
   });
 });
+
+test.each([true, false])(
+  "a copy after a lost footer keeps a marker with committed=%s",
+  async (committed) => {
+    const ports = portsWithStore();
+    const log = new MemoryLog(AT);
+    log.append([pairAt(0), pairAt(2)]);
+    const pace = { take: async (bytes: number) => bytes };
+    const bucket = () => new Bucket(ports.objects!, "cluster", crc32c);
+    const markers = [{ producerId: 7, producerEpoch: 0, committed, coordinatorEpoch: 0 }];
+    const copy = new LogCopy(
+      { ports, bucket, objectBytes: 1_000, readPace: pace, sendPace: pace } as never,
+      { leader: { name: AT, log }, from: 2, markers, nameOf: () => "2.log" } as never,
+    );
+    await copy.run(4, () => true);
+    expect(copy.markers).toEqual(markers);
+  },
+);

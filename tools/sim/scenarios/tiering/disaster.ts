@@ -181,6 +181,24 @@ export class Disaster {
     });
   }
 
+  /** Writes three records in a transaction and one outside it. The transaction aborts after `meanwhile`. */
+  async abortAfter(topic: string, meanwhile: () => void): Promise<void> {
+    const aborted = new Error("aborted on purpose");
+    await this.#asClient(async (options, { timers }) => {
+      const done = new Producer({ ...options, transactionalId: "writer" }).transaction(
+        async (one) => {
+          for (let left = 3; left > 0; left--) await one.send({ topic, value: "aborted" });
+          const { offset } = await new Producer(options).send({ topic, value: "plain" });
+          this.ledger.get(topic)!.set(offset, "plain");
+          this.world.schedule(500, "during the transaction", meanwhile);
+          await timers.sleep(1_000);
+          throw aborted;
+        },
+      );
+      await done.catch((thrown: unknown) => thrown === aborted || Promise.reject(thrown));
+    });
+  }
+
   /** Writes records, and waits until they are in the store and have had time to leave the disks. */
   async tier(topic: string, count = 4): Promise<void> {
     await this.write(topic, count);

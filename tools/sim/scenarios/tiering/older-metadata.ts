@@ -290,6 +290,39 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     },
   ),
   disaster(
+    "marker-lost-above-the-tiered-end",
+    "the survivor has records above the tiered end, but not an abort marker: it writes the marker before it serves",
+    3,
+    async (it) => {
+      await it.configure(TOPIC, { "local.retention.ms": "600000" });
+      await it.abortAfter(TOPIC, () => it.kill(1));
+      await it.until("the transaction is uploaded", () => it.tieredEnd(TOPIC) === 7);
+      it.lose(2, 3);
+      await it.recover();
+      await it.write(TOPIC, 1);
+      await it.expectLedger(TOPIC);
+      it.expect("the marker has offset 8 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 9);
+      await it.write(TOPIC, 2, "commit");
+      await it.expectLedger(TOPIC);
+    },
+  ),
+  disaster(
+    "marker-lost-with-its-footer",
+    "the last object is missing during a recovery: the manifest has the lost commit marker",
+    1,
+    async (it) => {
+      await it.configure(TOPIC, { "local.retention.ms": "600000" });
+      await it.copyDisks();
+      await it.write(TOPIC, 3, "commit");
+      await it.until("only the marker is not uploaded", () => it.tieredEnd(TOPIC) === 7);
+      await it.rollBack(WHOLE_DISK);
+      it.remove(it.keys(".log").sort().slice(-1));
+      await it.recover();
+      await it.write(TOPIC, 1);
+      it.expect("the marker has offset 7 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 8);
+    },
+  ),
+  disaster(
     "lost-broker-returns-late",
     "the offsets that only a lost broker had are tiered with other records by now: it keeps its own",
     3,

@@ -117,9 +117,14 @@ function outcomeIn(
   const { producerId, unmarked, witness } = open;
   if (unmarked !== undefined) return "unknown";
   const abort = abortOf(open, witness.footer) ?? abortOf(open, next);
-  if (abort !== undefined) return abort.markerOffset < gap.to ? "aborted" : undefined;
+  if (abort !== undefined && abort.markerOffset < gap.to) return "aborted";
   const start = next?.producers.find((one) => one.producerId === producerId)?.transactionStart;
   if (start !== undefined && start < gap.from) return undefined;
+  if (abort !== undefined) {
+    // A new leader may have written the marker again at a lower offset, which only `next` shows.
+    const newest = next === undefined ? abort : abortOf(open, next);
+    return newest === undefined || newest.markerOffset < gap.to ? "aborted" : undefined;
+  }
   return witness.isDecided && witness.footer ? "committed" : "unknown";
 }
 

@@ -263,6 +263,19 @@ test("a later commit does not show aborted records whose marker the source has l
   expect(mender.hidden).toEqual([{ from: 0, to: 2 }]);
 });
 
+test("an abort marker that was written again in a gap hides no later transaction", () => {
+  const commit = { producerId: 7, producerEpoch: 0, committed: true, coordinatorEpoch: 0 };
+  const sent = [...[7, -1, 7].map((id) => record(utf8("v"), id)), buildMarker(commit, 1, crc32c)];
+  const [first, _lost, ...later] = logOf(4, () => sent.shift());
+  const mender = new LogMender({ from: 0, to: 4, crc32c });
+  const footer = { blocks: [], producers: [], aborted: [] };
+  const aborted = [{ producerId: 7, firstOffset: 0, markerOffset: 16 }];
+  mender.add({ batches: [first], footer: { ...footer, aborted }, isDecided: true });
+  const batches = mender.add({ batches: later, footer, isDecided: true });
+  expect(batches.map((batch) => readMarker(batch)?.committed)).toEqual([false, undefined, true]);
+  expect(mender.hidden).toEqual([]);
+});
+
 describe("a commit marker that was lost at the tiered end", () => {
   const data = (producerId = -1) => record(utf8("v"), producerId);
   const end = (committed: boolean) =>

@@ -78,6 +78,8 @@ export class LogCopy {
   #offset: Offset;
   #isAtBoundary: boolean;
   #readBytes = READ_BYTES_MIN;
+  /** The next read waits until the pace has allowed the last one. Its bytes may be sent meanwhile. */
+  #paid: Promise<void> = Promise.resolve();
 
   constructor(shared: CopyResources, options: LogCopyOptions) {
     const { leader, from, markers = [], producers } = options;
@@ -111,7 +113,7 @@ export class LogCopy {
         });
       });
     }
-    await Promise.allSettled(stored);
+    await Promise.allSettled([...stored, this.#paid]);
     return await Promise.all(stored);
   }
 
@@ -137,8 +139,9 @@ export class LogCopy {
   }
 
   async #read({ builder, aborted, upTo }: OpenObject, sinceMs?: number): Promise<void> {
-    const { objectBytes, readPace } = this.#shared;
+    const { objectBytes } = this.#shared;
     const { leader } = this.#options;
+    await this.#paid;
     assertLeads(leader);
     const from = this.#offset;
     const index = leader.log.aborted;
@@ -159,6 +162,12 @@ export class LogCopy {
     const bytes = builder.dataBytes - bytesBefore;
     const wantedBytes = Math.ceil(bytes / batches.length) * READ_BATCHES_COUNT;
     this.#readBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, READ_BYTES_MAX));
+    this.#paid = this.#pay(bytes, sinceMs);
+    this.#paid.catch(() => undefined);
+  }
+
+  async #pay(bytes: number, sinceMs: number | undefined): Promise<void> {
+    const { readPace } = this.#shared;
     for (let left = bytes; left > 0; ) left -= await readPace.take(left, sinceMs);
   }
 

@@ -136,3 +136,26 @@ test.each([true, false])(
     expect(copy.markers).toEqual(markers);
   },
 );
+
+test("an object is sent while its last read still waits for the pace", async () => {
+  const ports = portsWithStore();
+  const log = new MemoryLog(AT);
+  log.append([pairAt(0)]);
+  let onSend = (): void => undefined;
+  const sending = new Promise<void>((resolve) => {
+    onSend = resolve;
+  });
+  const readPace = { take: (bytes: number) => sending.then(() => bytes) };
+  const sendPace = {
+    take(bytes: number) {
+      onSend();
+      return Promise.resolve(bytes);
+    },
+  };
+  const bucket = () => new Bucket(ports.objects!, "cluster", crc32c);
+  const copy = new LogCopy(
+    { ports, bucket, objectBytes: 1_000, readPace, sendPace } as never,
+    { leader: { name: AT, log }, from: 0, nameOf: () => "0.log" } as never,
+  );
+  expect(await copy.run(2, () => true)).toHaveLength(1);
+});

@@ -20,7 +20,7 @@ export interface RestoreGap {
   readonly lastOffset: Offset;
 }
 
-/** The most gaps in a mark. A resumed restore finds the others again in the store. */
+/** The most gaps in a mark. A partition with a gap beyond them cannot be resumed. */
 export const RESTORE_GAPS_COUNT = 2_000;
 
 /** Follows the `topic` record, in the same entry. A later one replaces it to add gaps. */

@@ -109,9 +109,10 @@ function checkResumable(
   gaps: readonly Gap[],
   earlierGaps: readonly Range[],
 ): void {
-  const holdsEnd = ({ from, to }: Range): boolean => from < end && end < to;
-  const gap = gaps.find(holdsEnd);
-  if (gap === undefined || earlierGaps.some(holdsEnd)) return;
+  const wasWritten = ({ from, to }: Range): boolean =>
+    from < end && !earlierGaps.some((one) => one.from <= from && Math.min(to, end) <= one.to);
+  const gap = gaps.find(wasWritten);
+  if (gap === undefined) return;
   const message = `${gap.reason}, and ${topic.name}-${backup.partition} has a part of it already; end the restore with --cancel, and start it again`;
   throw new OttlaError("RESTORE_REFUSED", message);
 }

@@ -147,6 +147,10 @@ export async function prepareRestore(
         "the records of lost manifests are found by the names of their objects; if one of those is lost too, an older copy may take its place, and deleted keys may be back",
         found.rebuilt,
       ),
+      ...listed(
+        "if you put objects back since the earlier run, start again after --cancel, because transactions that it aborted stay hidden and may be unlisted in",
+        [...checked.values()].filter(({ gaps = [] }) => gaps.length > 0).map(({ name }) => name),
+      ),
       ...missingNotes(found.missing, isCompacted),
     ],
   };

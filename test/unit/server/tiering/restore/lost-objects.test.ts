@@ -418,3 +418,23 @@ test.each([
   );
   expect(expiring.map((finding) => finding.lastOffset)).toEqual(lastOffsets);
 });
+
+test("a resumed copy refuses a new gap in what the target has already", async () => {
+  const { backup, bucket, keys, objects } = await stored(logOf(12, () => record(utf8("v"), 7)));
+  objects.delete(keys[0]);
+  const target = { append: async () => ({ isAppended: true, endOffset: 6 }) };
+  const ignore = () => undefined;
+  const resume = (earlierGaps: unknown[]) =>
+    copyPartition(
+      {
+        ports: { codecs: { crc32c } },
+        bucket,
+        target,
+        allowsMissing: true,
+        checkRunning: ignore,
+      } as never,
+      { topic: { name: "t" }, backup, earlierGaps, noteGaps: ignore, onProgress: ignore } as never,
+    );
+  await expect(resume([])).rejects.toThrow("--cancel");
+  expect((await resume([{ from: 0, to: 4 }])).gaps).toMatchObject([{ from: 0, to: 4 }]);
+});

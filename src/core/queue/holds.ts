@@ -15,8 +15,8 @@ interface HoldingGroup {
   readonly sinceMs: number;
   /** Start offsets rise, so an old answer only keeps too much. */
   starts: ReadonlyMap<TopicId, TopicStarts["offsets"]> | undefined;
-  /** It outlasts the delay that caused it by `holdMs`, because the due job has yet to run. */
-  extra?: { readonly ms: number; readonly seenMs: number };
+  /** What delayed jobs add. Unknown until the first answer. */
+  extraMs?: number;
 }
 
 export class JobHolds {
@@ -34,25 +34,22 @@ export class JobHolds {
     );
   }
 
-  answered(groupId: string, starts: readonly TopicStarts[], nowMs: number): void {
+  answered(groupId: string, starts: readonly TopicStarts[]): void {
     const group = this.#groups.get(groupId);
     if (group === undefined) return;
-    const { extra, holdMs } = group;
-    const ms = starts[0]?.extraMs ?? 0;
-    if (!extra || ms >= extra.ms || nowMs - extra.seenMs > holdMs)
-      group.extra = { ms, seenMs: nowMs };
+    group.extraMs = starts[0]?.extraMs ?? 0;
     group.starts = new Map(starts.map(({ offsets, topicId }) => [topicId, offsets]));
   }
 
   holdMs({ partition, topicId }: TopicPartition, endOffset: Offset, nowMs: number): number {
     let longestMs = 0;
-    for (const { extra, holdMs, sinceMs, starts } of this.#groups.values()) {
+    for (const { extraMs = Infinity, holdMs, sinceMs, starts } of this.#groups.values()) {
       const offsets = starts?.get(topicId);
       const isNeeded =
         starts === undefined
           ? nowMs - sinceMs < UNANSWERED_MS
           : offsets !== undefined && (offsets[partition] ?? 0) < endOffset;
-      if (isNeeded) longestMs = Math.max(longestMs, holdMs + (extra?.ms ?? Infinity));
+      if (isNeeded) longestMs = Math.max(longestMs, holdMs + extraMs);
     }
     return longestMs;
   }

@@ -3,6 +3,7 @@ import type { ShareGroupConfig } from "../../config/group-config.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import type { DescribedShareOffset } from "../group/share/calls.ts";
 import type { ShareGroup } from "../group/share/group.ts";
+import { longestDelayOf } from "../group/share/longest-delay.ts";
 import type { ShareStateValue } from "../group/share/records.ts";
 import { describeState } from "../group/share/states.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
@@ -55,8 +56,8 @@ export function extraHoldMs(
   if (retentionHoldMs === 0) return 0;
   let longestMs = 0;
   for (const partitions of states.values()) {
-    for (const { state } of partitions.values()) {
-      for (const { delay } of state.ranges) longestMs = Math.max(longestMs, delay?.lengthMs ?? 0);
+    for (const { longestDelay, state } of partitions.values()) {
+      longestMs = Math.max(longestMs, longestDelayOf(state, longestDelay)?.lengthMs ?? 0);
     }
   }
   return Math.min(longestMs, maxRetentionHoldMs - retentionHoldMs);

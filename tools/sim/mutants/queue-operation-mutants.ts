@@ -82,4 +82,20 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "queue-says-why-it-is-stuck",
     seeds: "cluster",
   },
+  {
+    name: "ended-delay-is-forgotten",
+    file: "src/core/group/share/records.ts",
+    find: "longestDelay: { lengthMs, lastOffset",
+    replace: "longestDelay: { lengthMs: 1, lastOffset",
+    scenario: "queue-keeps-job-after-delay",
+    seeds: "cluster",
+  },
+  {
+    name: "tier-deletes-held-jobs",
+    file: "src/server/tiering/upload/round-writer.ts",
+    find: " - log.jobHold(object.endOffset)",
+    replace: "",
+    scenario: "queue-keeps-tiered-jobs",
+    seeds: "cluster",
+  },
 ];

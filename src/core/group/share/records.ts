@@ -20,6 +20,7 @@ import type {
   StoredRange,
 } from "../../model/share-state.ts";
 import type { ShareAssignment } from "./assignor.ts";
+import type { LongestDelay } from "./longest-delay.ts";
 
 export interface ShareMemberValue {
   readonly epoch: number;
@@ -39,6 +40,8 @@ export interface ShareStateValue {
   readonly leaderEpoch: LeaderEpoch;
   readonly sequence: number;
   readonly state: SharePartitionState;
+  /** Extends the retention hold. From `metadata.version` 11. */
+  readonly longestDelay?: LongestDelay | undefined;
 }
 
 /** A null value is a tombstone. */
@@ -58,7 +61,7 @@ const MEMBER_KEY = 10_002;
 const STATE_KEY = 10_003;
 const STATE_EPOCH_KEY = 10_004;
 const VALUE_VERSION = 0;
-/** The version of a state that is followed by its locks, suspicions, receipts and losses. */
+/** The version of a state that is followed by its locks, suspicions, receipts, losses and longest delay. */
 const LOCKS_VERSION = 1;
 /** The index is stored. */
 const STATES: readonly StoredDeliveryState[] = [
@@ -91,7 +94,7 @@ export function stateRecord(id: SharePartitionId, value: ShareStateValue | null)
   const writer = beginKey(STATE_KEY, id.groupId);
   writer.string(id.topicId);
   writer.int32(id.partition);
-  const version = value !== null && needsLocksVersion(value.state) ? LOCKS_VERSION : VALUE_VERSION;
+  const version = value !== null && needsLocksVersion(value) ? LOCKS_VERSION : VALUE_VERSION;
   return { key: writer.toBytes(), value: encodeValue(value, writeState, version) };
 }
 
@@ -221,6 +224,8 @@ function writeState(writer: WireWriter, value: ShareStateValue, version: number)
   if (version !== LOCKS_VERSION) return;
   writeLocks(writer, value.state);
   writeLosses(writer, value.state.losses);
+  writer.uvarint(value.longestDelay?.lengthMs ?? 0);
+  if (value.longestDelay !== undefined) writer.int64(value.longestDelay.lastOffset);
 }
 
 function readState(reader: WireReader, version: number): ShareStateValue {
@@ -231,7 +236,10 @@ function readState(reader: WireReader, version: number): ShareStateValue {
     state: { startOffset: reader.int64(), ranges: readList(reader, () => readRange(reader)) },
   };
   if (version !== LOCKS_VERSION) return value;
-  return { ...value, state: { ...readLocks(reader, value.state), ...readLosses(reader) } };
+  const state = { ...readLocks(reader, value.state), ...readLosses(reader) };
+  const lengthMs = reader.uvarint();
+  if (lengthMs === 0) return { ...value, state };
+  return { ...value, state, longestDelay: { lengthMs, lastOffset: reader.int64() } };
 }
 
 function writeLosses(writer: WireWriter, losses: JobLosses | undefined): void {
@@ -258,13 +266,9 @@ function readLosses(reader: WireReader): Pick<SharePartitionState, "losses"> {
   return { losses };
 }
 
-function needsLocksVersion({
-  lockingBrokerEpoch,
-  losses,
-  ranges,
-  receipts,
-}: SharePartitionState): boolean {
-  if ((lockingBrokerEpoch ?? receipts ?? losses) !== undefined) return true;
+function needsLocksVersion({ longestDelay, state }: ShareStateValue): boolean {
+  const { lockingBrokerEpoch, losses, ranges, receipts } = state;
+  if ((lockingBrokerEpoch ?? receipts ?? losses ?? longestDelay) !== undefined) return true;
   return ranges.some(({ lock, suspicion }) => lock !== undefined || suspicion !== undefined);
 }
 

@@ -23,6 +23,7 @@ import {
   type ShareTopicResult,
 } from "./calls.ts";
 import type { ShareGroup } from "./group.ts";
+import { longestDelayOf } from "./longest-delay.ts";
 import { type ShareStateValue, stateEpochRecord, stateRecord } from "./records.ts";
 
 /** A share partition without its lag, which needs the log's end. */
@@ -71,7 +72,17 @@ export class ShareStates {
     const stateEpoch = stored?.stateEpoch ?? this.#nextStateEpoch(now, records);
     const unread = group.states.has(topicId) ? ADDED_PARTITION : NO_SHARE_STATE;
     const state = isWrite ? request.state : (stored?.state ?? unread);
-    const value = { stateEpoch, leaderEpoch, sequence, state };
+    // Leaders send losses from metadata.version 11, which is also the first to store this.
+    const longestDelay = state.losses
+      ? longestDelayOf(state, stored?.longestDelay)
+      : stored?.longestDelay;
+    const value = {
+      stateEpoch,
+      leaderEpoch,
+      sequence,
+      state,
+      ...(longestDelay && { longestDelay }),
+    };
     const record = stateRecord(request, value);
     if (recordBytes(record) > LIMITS.groupMetadataBytes) {
       const message = `the state of a share partition has ${recordBytes(record)} bytes; the limit is ${LIMITS.groupMetadataBytes}`;

@@ -84,8 +84,7 @@ export class RetentionHolds {
       (id) => partitions?.[partitionOfGroup(id, partitions.length)]?.leader ?? NONE,
     );
     for (const [groupId, starts] of answers) {
-      if (starts !== null || partitions === undefined)
-        this.#holds.answered(groupId, starts ?? [], this.#ports.clock.monotonicMs());
+      if (starts !== null || partitions === undefined) this.#holds.answered(groupId, starts ?? []);
     }
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { retentionHoldOf } from "../../../../src/config/group-config.ts";
+import { longestDelayOf } from "../../../../src/core/group/share/longest-delay.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { JobHolds, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
@@ -11,7 +12,7 @@ test("a group holds every topic for a while, until its coordinator names its own
   const id = { topicId: "t", partition: 0 };
   holds.configure([["g", 9]], 0);
   expect([0, UNANSWERED_MS].map((nowMs) => holds.holdMs(id, 1, nowMs))).toEqual([Infinity, 0]);
-  holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }], 0);
+  holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }]);
   expect([5, 6].map((end) => holds.holdMs(id, end, 0))).toEqual([0, 9]);
   expect(holds.holdMs({ ...id, partition: 1 }, 1, 0)).toBe(9);
   expect(holds.holdMs({ ...id, topicId: "other" }, 6, 0)).toBe(0);
@@ -39,14 +40,16 @@ test.each([false, true])(
   },
 );
 
-test("a delay extends the hold, until the hold has passed after the delay", () => {
-  const holds = new JobHolds();
-  holds.configure([["g", 9]], 0);
-  const after = (extraMs: number, nowMs: number): number => {
-    holds.answered("g", [{ topicId: "t", offsets: {}, extraMs }], nowMs);
-    return holds.holdMs({ topicId: "t", partition: 0 }, 1, nowMs);
-  };
-  expect([after(100, 0), after(0, 9), after(0, 10)]).toEqual([109, 109, 9]);
+test("a delay counts until its job is finished, also through a shorter one", () => {
+  const job = { firstOffset: 5, lastOffset: 5, state: "available", deliveryCount: 0 } as const;
+  const delayed = (lengthMs: number) => ({
+    startOffset: 0,
+    ranges: [{ ...job, delay: { dueAtMs: 1, lengthMs } }],
+  });
+  const longest = longestDelayOf(delayed(1), longestDelayOf(delayed(100), undefined));
+  const lengthAt = (startOffset: number) =>
+    longestDelayOf({ startOffset, ranges: [] }, longest)?.lengthMs;
+  expect([5, 6].map(lengthAt)).toEqual([100, undefined]);
 });
 
 test("only the redrive marks of a queue with a dead-letter topic never expire", () => {

@@ -5,6 +5,7 @@ import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import { ask, COORDINATOR, QUEUE_SHAPE, ScriptedQueue } from "../script/scripted-queue.ts";
 import { ScriptedTransactor, untilMarked } from "../script/scripted-transactions.ts";
+import { STORE_PROPERTIES, UploadedLog } from "../tiering/uploaded-log.ts";
 
 const [A, B, C] = [2, 3, 4];
 const groupId = "workers";
@@ -13,10 +14,10 @@ const HOLD = "share.retention.hold.ms";
 const TIMEOUT_MS = 5_000;
 const COMPACTED = { "cleanup.policy": "compact,delete", "min.cleanable.dirty.ratio": "0" };
 
-const shape = (configs: Record<string, string>) => ({
+const shape = (configs: Record<string, string>, properties = {}) => ({
   ...QUEUE_SHAPE,
   configs: { "internal.segment.bytes": "300", ...configs },
-  properties: { ...QUEUE_SHAPE.properties, "log.cleaner.backoff.ms": "200" },
+  properties: { ...QUEUE_SHAPE.properties, "log.cleaner.backoff.ms": "200", ...properties },
   overrides: { retentionCheckIntervalMs: 200 },
 });
 
@@ -84,6 +85,62 @@ const kept = scenario(
     await configure(script, groupId, HOLD, "100");
     await untilReasons(script, "jobs-lost");
     script.expectEqual("the jobs are lost when the hold ends", (await describe(script)).lost, 3);
+  },
+);
+
+const keptAfterDelay = scenario(
+  "queue-keeps-job-after-delay",
+  "a delay that has ended still extends the hold, also on a restarted leader with a new coordinator",
+  shape({ "retention.ms": "500" }),
+  async (script) => {
+    const queue = await ScriptedQueue.start(script, {
+      [HOLD]: "8000",
+      "share.retry.backoff.ms": "9000",
+    });
+    await script.wait(500);
+    await addJobs(queue, "ab");
+    const member = queue.member();
+    await member.expectFetch("a job is locked", [0], 1);
+    await member.acknowledge("release", 0);
+    await script.wait(9_100);
+    await member.expectFetch("the delay has ended", [0, 1]);
+    await member.acknowledge("accept", 1);
+    await script.stop(COORDINATOR);
+    await script.stop(B);
+    script.start(B);
+    await script.untilIsr(A, B, C);
+    await queue.failOver();
+    await script.wait(1_500);
+    const next = queue.member();
+    await next.expectFetch("the job is still there", [0]);
+    await next.acknowledge("accept", 0);
+    await script.until("the finished job expires", () => script.log(B)?.at(0) === undefined);
+  },
+);
+
+const keptInTier = scenario(
+  "queue-keeps-tiered-jobs",
+  "unfinished jobs stay in the object store past retention.ms, and leave it when they are finished",
+  shape(
+    { "remote.storage.enable": "true", "retention.ms": "1000", "local.retention.ms": "100" },
+    STORE_PROPERTIES,
+  ),
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    const log = new UploadedLog(script);
+    await script.wait(500);
+    await addJobs(queue, "abcd");
+    await log.untilUploaded();
+    await script.wait(3_000);
+    script.expectEqual("the store has the first job", log.remote?.startOffset, 0);
+    script.expect("the hold keeps no local copy", script.log(B)?.at(0) === undefined);
+    await queue.failOver();
+    const member = queue.member();
+    await describe(script);
+    await member.expectFetch("the next leader delivers it", [0], 1);
+    await member.acknowledge("accept", 0);
+    await script.until("only the finished job expires", () => log.remote?.startOffset === 1);
+    script.expectEqual("no job is lost", (await describe(script)).lost, 0);
   },
 );
 
@@ -219,4 +276,12 @@ const stuck = scenario(
   },
 );
 
-export const QUEUE_OPERATION_SCENARIOS = [kept, deleted, compacted, letters, stuck];
+export const QUEUE_OPERATION_SCENARIOS = [
+  kept,
+  keptAfterDelay,
+  keptInTier,
+  deleted,
+  compacted,
+  letters,
+  stuck,
+];

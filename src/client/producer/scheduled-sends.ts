@@ -43,10 +43,8 @@ interface Found {
 /** Records with neither id, key nor partition go to one partition this many at a time. */
 const STICKY_COUNT = 256;
 const COUNT_MAX_AGE_MS = 60_000;
-/** A time less far in the past probably means "now". */
-const PAST_MS = 1_000;
 const PAST_WARNING =
-  "a record with a scheduleId and a past deliverAt is delivered each time it is sent; to deliver it once, use producer.send() with deliverAt and deduplication";
+  "a record with a scheduleId has a deliverAt over 30 days ago, and the brokers may have forgotten its delivery; to deliver it once, stop sending it, or use deduplication with a long ttlMs";
 
 /** Throws INVALID_ARGUMENT. The broker checks the rest, such as the cron expression. */
 export function scheduleHeaders(
@@ -55,7 +53,7 @@ export function scheduleHeaders(
   nowMs: number,
 ): RecordHeader[] {
   const { cron, delayMs, deliverAt, scheduleId, timeZone } = fields;
-  const { aheadMs, earliestAtMs } = SCHEDULE_LIMITS;
+  const { aheadMs, earliestAtMs, rememberedMs } = SCHEDULE_LIMITS;
   checkTopicName(topic);
   const { length: count } = [delayMs, deliverAt, cron].filter((each) => each !== undefined);
   if (count > 1 || (count === 0 && !isDeduplicated(fields))) {
@@ -78,7 +76,7 @@ export function scheduleHeaders(
         "a Date or ms since the Unix epoch, after 2001 and at most ten years ahead",
       );
     }
-    if (scheduleId !== undefined && atMs < nowMs - PAST_MS) warnOnce(PAST_WARNING);
+    if (scheduleId !== undefined && atMs < nowMs - rememberedMs) warnOnce(PAST_WARNING);
     headers.push(header("at", Math.ceil(atMs)));
   }
   if (cron !== undefined) {

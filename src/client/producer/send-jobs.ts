@@ -19,7 +19,7 @@ export interface RecordMetadata {
   readonly offset: Offset;
   /** In ms since the Unix epoch. This is the broker's time if the topic uses LogAppendTime. */
   readonly timestamp: number;
-  /** With `deduplication`: true if an earlier record had the id, so this one was not stored. */
+  /** True if the record was not stored, because it repeats a `deduplication` id, or a delivered `scheduleId` and `deliverAt`. */
   readonly duplicate?: boolean;
 }
 

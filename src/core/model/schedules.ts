@@ -26,6 +26,9 @@ export const SCHEDULE_LIMITS = {
   earliestAtMs: 1_000_000_000_000,
   /** A claim holds the record and its next occurrence, and must fit one batch. */
   recordBytes: 4 * 1024 * 1024,
+  /** How long the id and `deliverAt` of a delivered record are kept, and how long after a repeat. */
+  rememberedMs: 30 * 86_400_000,
+  rememberedAgainMs: 366 * 86_400_000,
   listedCount: 1_000,
 } as const;
 

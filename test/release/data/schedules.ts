@@ -21,7 +21,7 @@ export async function writeSchedules(
   const topic = REMINDERS_TOPIC;
   await admin.createTopics([{ name: topic, partitions: 1 }]);
   await using producer = new build.sdk.Producer({ bootstrapServers });
-  await producer.send({ topic, value: "delivered", delayMs: 0 });
+  await producer.send({ topic, value: "delivered", scheduleId: "once", deliverAt: Date.now() });
   await eventually(
     "the first reminder is delivered",
     async () => (await remindersOf(build, bootstrapServers)).length > 0,

@@ -143,4 +143,12 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     scenario: "schedule-follows-its-key",
     seeds: "cluster",
   },
+  {
+    name: "one-off-runs-at-every-boot",
+    file: "src/server/broker/schedule/core/receipts.ts",
+    find: "return timing.once ?",
+    replace: "return false ?",
+    scenario: "schedule-one-off-at-every-boot",
+    seeds: "cluster",
+  },
 ];

@@ -220,7 +220,8 @@ export class Admission {
       serial: firstSerial + index,
       token: deduplication.token,
     };
-    const timing = { lane, owner: ownerOf(caller, request), byKey, reservation, ...due };
+    const once = isNamed && when.type === "at" ? when.isFixed : undefined;
+    const timing = { lane, owner: ownerOf(caller, request), byKey, once, reservation, ...due };
     return { key: logKey, isNamed, timing, content, refusalIfNew };
   }
 

@@ -1,5 +1,5 @@
-/** Deletes the reservations that have ended, or whose topic is deleted, for one scheduler. */
-import type { TopicId } from "../../../core/model/ids.ts";
+/** Deletes the reservations and receipts that have ended, or whose topic is deleted, for one scheduler. */
+import { NONE, type TopicId } from "../../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../../core/model/schedules.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import { FIRST_PLACE, LAST_PLACE } from "./core/index-draft.ts";
@@ -41,8 +41,8 @@ export class Expiry {
     if (this.#scheduler.closed) return;
     const counts = new Map<string, number>();
     for (const [lane, count] of this.#scheduler.index.expiringCounts) {
-      const { topic } = laneTarget(lane);
-      counts.set(topic, count + (counts.get(topic) ?? 0));
+      const { partition, topic } = laneTarget(lane);
+      if (partition === NONE) counts.set(topic, count + (counts.get(topic) ?? 0));
     }
     for (const [topic, count] of counts) set("ottla_deduplication_ids", { topic }, count);
   }

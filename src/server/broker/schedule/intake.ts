@@ -9,6 +9,7 @@ import { openBatch } from "../../storage/open-batch.ts";
 import type { Admitted, ProduceOne, ProduceResult } from "../produce/produce-api.ts";
 import { Admission, type AdmissionOptions } from "./admission.ts";
 import { BatchDecision, lookupsOf } from "./core/batch-decision.ts";
+import { isReceiptKey } from "./core/receipts.ts";
 import { RecentWrites } from "./core/recent-writes.ts";
 import { isDuplicateKey } from "./core/reservations.ts";
 import { StoredState, type StoredStateOptions } from "./stored-state.ts";
@@ -107,7 +108,7 @@ export class Intake {
       writeRefusal,
     });
     const candidates = await admission.read(batch);
-    const lookups = lookupsOf(candidates);
+    const lookups = lookupsOf(candidates, this.#options.now().latestMs);
     await stored.waitForClaims([...lookups.timings.keys()], deadlineMs);
     write.keys = candidates.filter(({ isNamed }) => isNamed).map(({ key }) => key);
     for (const key of write.keys) this.writes.begin(key);
@@ -127,7 +128,7 @@ export class Intake {
       onAppended: () => {
         write.state = "appended";
         stored.onAppended(decision.holders);
-        if (lookups.holders.size === 0) return;
+        if (lookups.holders.size + decision.duplicates.length === 0) return;
         this.#ports.meter.count(
           "ottla_deduplication_duplicates_total",
           {},
@@ -143,7 +144,7 @@ export class Intake {
     const [batch] = await log.read(baseOffset, { maxBytes: 1, upTo: highWatermark });
     if (batch === undefined || batch.header.baseOffset > baseOffset) return [];
     return decodeRecords(batch.header, await openBatch(batch, this.#ports.codecs))
-      .filter(({ key }) => key !== null && isDuplicateKey(text(key)))
+      .filter(({ key }) => key !== null && (isDuplicateKey(text(key)) || isReceiptKey(text(key))))
       .map(({ offset }) => offset - baseOffset);
   }
 }

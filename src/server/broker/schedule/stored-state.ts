@@ -75,7 +75,8 @@ export class StoredState {
     if (wanted.size === 0) return timings;
     const { logEndOffset } = this.#options.leader.log;
     return await this.#read(logEndOffset, deadlineMs, async (index) => {
-      for (const key of wanted.keys()) {
+      // Most receipts do not exist, and one read finds that out for all.
+      for (const key of (await index.entries([...wanted.keys()])).keys()) {
         const timing = await index.timing(key);
         if (timing !== undefined) timings.set(key, timing);
       }

@@ -133,6 +133,41 @@ const failover = scheduleScenario(
   },
 );
 
+const oneOff = scheduleScenario(
+  "schedule-one-off-at-every-boot",
+  "a record with an id and a fixed time is created before, during and after its delivery, and after a failover",
+  async (script, stage) => {
+    const deliverAt = Math.ceil(stage.ledger.nowMs) + 300;
+    const record = { topic: TARGET, scheduleId: "launch", value: "first", deliverAt };
+    const boot = async (more = {}) =>
+      (await stage.done(stage.producer.send({ ...record, ...more }))).duplicate;
+    script.expectEqual(
+      "a pending record is replaced",
+      [await boot(), await boot()],
+      [false, false],
+    );
+    while (stage.ledger.nowMs < deliverAt + 200) {
+      await boot();
+      await script.wait(5);
+    }
+    await script.until("it is delivered", () => stage.ledger.delivered().length > 0);
+    await boot({ value: "second", deliverAt: deliverAt + 5_000 });
+    script.losePower(SCHEDULER);
+    script.expectEqual("a delivered record is a duplicate", await boot(), true);
+    script.start(SCHEDULER);
+    await script.until("another time is another run", () => stage.ledger.delivered().length > 1);
+    script.expectEqual("each runs once", stage.ledger.delivered(), ["first", "second"]);
+    script.expectEqual(
+      "receipts are not listed",
+      (await stage.done(stage.admin.listSchedules())).total,
+      0,
+    );
+    await stage.done(stage.admin.deleteTopics([TARGET]));
+    await stage.createTopic(TARGET, [4, 3, 2]);
+    script.expectEqual("a new topic has no receipts", await boot(), false);
+  },
+);
+
 const claimedOnly = scheduleScenario(
   "schedule-claimed-only",
   "the scheduler dies after it has claimed a record, and before the target has it",
@@ -385,6 +420,7 @@ const targetLosesData = scheduleScenario(
 
 export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   failover,
+  oneOff,
   claimedOnly,
   deposed,
   clockJumps,

@@ -1,5 +1,6 @@
 /** Decides what is stored for each record of a client's batch, given what the partition already has. */
 import { hasSameTimes, recreated } from "./next-run.ts";
+import { mayHaveReceipt, receiptKey, renewedReceipt } from "./receipts.ts";
 import { type Change, pack, type Timing } from "./records.ts";
 import { type Holder, holderKey, holderOf, placeholder, verdictOf } from "./reservations.ts";
 import type { TimeBounds } from "./steady-clock.ts";
@@ -18,7 +19,7 @@ export interface Candidate {
 
 export interface DecisionOptions {
   readonly now: TimeBounds;
-  /** The pending records that the batch's recurring records replace. */
+  /** The pending records that the batch's recurring records replace, and the receipts of its others. */
   readonly timings: ReadonlyMap<string, Timing>;
   readonly holders: ReadonlyMap<string, Holder>;
   readonly nextRun: (timing: Timing, afterMs: number) => number;
@@ -27,6 +28,7 @@ export interface DecisionOptions {
 /** The keys of the timings and holders that a decision needs, each with its record's lane. */
 export function lookupsOf(
   candidates: readonly Candidate[],
+  nowMs: number,
 ): Record<"timings" | "holders", Map<string, string>> {
   const timings = new Map<string, string>();
   const holders = new Map<string, string>();
@@ -34,6 +36,7 @@ export function lookupsOf(
     if (timing === undefined) continue;
     const { cron, lane, reservation } = timing;
     if (cron !== undefined) timings.set(key, lane);
+    if (mayHaveReceipt(timing, nowMs)) timings.set(receiptKey(key, timing), lane);
     if (reservation !== undefined) holders.set(holderKey(lane, reservation.id), lane);
   }
   return { timings, holders };
@@ -55,14 +58,18 @@ export class BatchDecision {
   /** Each record sees those before it. The fields are complete after the last change. */
   *changes(candidates: readonly Candidate[]): Generator<Change> {
     for (const [index, candidate] of candidates.entries()) {
-      yield candidate.isNamed ? this.#replace(candidate) : this.#add(candidate, index);
+      yield candidate.isNamed ? this.#replace(candidate, index) : this.#add(candidate, index);
     }
   }
 
-  #replace({ content, key, refusalIfNew, timing: wanted }: Candidate): Change {
+  #replace({ content, key, refusalIfNew, timing: wanted }: Candidate, index: number): Change {
     if (refusalIfNew !== undefined && !hasSameTimes(this.#timings.get(key), wanted))
       throw refusalIfNew;
     const { nextRun, now } = this.#options;
+    if (wanted?.once && this.#timings.has(receiptKey(key, wanted))) {
+      this.duplicates.push(index);
+      return renewedReceipt(key, wanted, now.latestMs);
+    }
     const timing =
       wanted?.cron === undefined
         ? wanted

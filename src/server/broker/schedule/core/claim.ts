@@ -5,6 +5,7 @@ import type { OttlaError } from "../../../../core/model/errors.ts";
 import { JOBS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
 import { BatchBuilder } from "../../../../core/record/records.ts";
 import type { PendingRecord } from "./due-records.ts";
+import { receiptsOfClaim } from "./receipts.ts";
 import {
   appendDelivery,
   type Change,
@@ -52,7 +53,9 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
       dueTimes.push(record.dueMs);
     } else refusals.push(refused);
     changes.push([record.key, nextOccurrence(record, options)]);
-    if (refused === undefined) changes.push(...keptAfterClaim(record.key, record.timing));
+    if (refused !== undefined) continue;
+    changes.push(...keptAfterClaim(record.key, record.timing));
+    changes.push(...receiptsOfClaim(record.key, record.timing, options.nowMs));
   }
   return { changes, body: builder.section(), dueTimes, refusals };
 }

@@ -5,6 +5,7 @@
  * |---|---|
  * | `r<topic> <id>` | A pending record: its `Timing` and its content |
  * | `r <id>` | The `Reservation` of a delivered record, until it ends |
+ * | `r =<time> r<topic> <id>` | The receipt of a delivered record with an id and a fixed time |
  * | `v<id>`, `v` | Always a tombstone, in the place of a duplicate or of a retry |
  * | `c<lane>` | The `Claim` that the lane is delivering, with the records of its batch |
  * | `b<lane>` | The lane's `Binding`, after a restore |
@@ -67,6 +68,8 @@ export interface Timing {
   readonly owner?: Owner | undefined;
   /** The partition was chosen by the record's key. */
   readonly byKey?: true | undefined;
+  /** The client gave an id and a fixed time, so the claim leaves a receipt. */
+  readonly once?: true | undefined;
   readonly reservation?: Reservation | undefined;
 }
 

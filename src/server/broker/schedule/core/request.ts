@@ -27,7 +27,8 @@ export type When =
   | { readonly type: "cancel" }
   /** A deduplicated record without a time. */
   | { readonly type: "now" }
-  | { readonly type: "at"; readonly dueMs: number }
+  /** `isFixed`: the client gave the time, not a delay. */
+  | { readonly type: "at"; readonly dueMs: number; readonly isFixed?: true }
   | { readonly type: "cron"; readonly cron: string; readonly timeZone: string };
 
 export interface DeduplicationRequest {
@@ -147,7 +148,8 @@ function whenOf(given: Partial<Record<Name, string>>, nowMs: number): When {
   const time = at ?? "";
   const isIso = /^\d{4}-\d{2}-\d{2}T.+(?:Z|[+-]\d{2}:?\d{2})$/i.test(time);
   const dueMs = /^\d{1,16}$/.test(time) ? Number(time) : isIso ? isoTime(time) : Number.NaN;
-  if (dueMs >= earliestAtMs && dueMs <= nowMs + aheadMs) return { type: "at", dueMs };
+  if (dueMs >= earliestAtMs && dueMs <= nowMs + aheadMs)
+    return { type: "at", dueMs, isFixed: true };
   const allowed =
     "milliseconds since 1970 or an ISO 8601 time with a zone, after 2001 and at most ten years ahead";
   throw invalid("at", time, allowed);

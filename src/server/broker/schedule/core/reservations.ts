@@ -33,7 +33,7 @@ export type Verdict = "original" | "duplicate" | "retry";
 
 export const holderKey = (lane: string, id: string): string =>
   `u${lane.slice(0, lane.indexOf(" "))} ${id}`;
-export const isExpiryLane = (lane: string): boolean => laneTarget(lane).partition === NONE;
+export const isExpiryLane = (lane: string): boolean => laneTarget(lane).partition < 0;
 
 export function holderOf(lane: string, { serial, token, untilMs }: Reservation): Holder {
   return { lane, untilMs, serial, token };

@@ -29,6 +29,7 @@ describe("headers", () => {
     expect(read({ "delay.ms": "10" }).when).toEqual({ type: "at", dueMs: NOW_MS + 11 });
     expect(read({ at: "2027-01-01T02:00:00+01:00" }).when).toEqual({
       type: "at",
+      isFixed: true,
       dueMs: NOW_MS + 3_600_000,
     });
   });

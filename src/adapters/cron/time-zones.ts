@@ -8,32 +8,33 @@ export interface ClockChange {
   readonly afterMs: number;
 }
 
-/** Node resolves many abbreviations, often to an unexpected place. */
+/** The zones that an error suggests for an abbreviation. */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^BST$/, "Europe/London or Asia/Dhaka"],
   [/^IST$/, "Asia/Kolkata, Europe/Dublin or Asia/Jerusalem"],
   [/^EDT$/, "America/New_York"],
   [/^C[SD]T$/, "America/Chicago or Asia/Shanghai"],
   [/^MDT$/, "America/Denver"],
-  [/^P[SD]T$/, "America/Los_Angeles or Asia/Manila"],
+  [/^PDT$/, "America/Los_Angeles"],
   [/^A[SD]T$/, "America/Halifax or Asia/Riyadh"],
   [/^N[SD]T$/, "America/St_Johns"],
   [/^SST$/, "Asia/Singapore or Pacific/Pago_Pago"],
   [/^ART$/, "America/Argentina/Buenos_Aires"],
   [/^ECT$/, "America/Guayaquil or Europe/Paris"],
-  [/^AE[SD]?T$/, "Australia/Sydney or Australia/Brisbane"],
+  [/^ACT$/, "Australia/Darwin, Australia/Sydney or America/Rio_Branco"],
+  [/^MIT$/, "Pacific/Marquesas or Pacific/Apia"],
+  [/^AE[SD]T$/, "Australia/Sydney or Australia/Brisbane"],
 ];
-const CLEAR_SHORT_NAMES = /^(?:UCT|GMT|[CEMW]ET|[EHJM]ST|[CE]AT)$/;
+/** Node resolves each of these to a place that many of its users do not mean, such as BST to Dhaka. */
+const MISLEADING = /^(?:[ABCINS]ST|ACT|ART|ECT|MIT)$/i;
 
 /** By the name in upper case, so that clients cannot grow it with spellings. */
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** Throws INVALID_RECORD for an abbreviation that may not mean what its user expects. */
+/** Throws INVALID_RECORD for an unknown zone, or an abbreviation that may not mean what its user expects. */
 export function checkZoneName(timeZone: string): void {
-  const name = timeZone.toUpperCase();
-  if (!/^[A-Z]{2,3}T$/.test(name) || CLEAR_SHORT_NAMES.test(name)) return;
-  const meant = MEANINGS.find(([names]) => names.test(name))?.[1];
-  throw badZone(timeZone, "is an ambiguous abbreviation", meant);
+  if (MISLEADING.test(timeZone)) throw badZone(timeZone, "is an ambiguous abbreviation");
+  formatOf(timeZone);
 }
 
 /** The clocks must change at most once between the two times. Throws INVALID_RECORD for an unknown zone. */
@@ -68,7 +69,9 @@ function formatOf(timeZone: string): Intl.DateTimeFormat {
   }
 }
 
-function badZone(timeZone: string, problem: string, example = "Europe/Berlin"): OttlaError {
+function badZone(timeZone: string, problem: string): OttlaError {
+  const example =
+    MEANINGS.find(([names]) => names.test(timeZone.toUpperCase()))?.[1] ?? "Europe/Berlin";
   const text = `the time zone ${JSON.stringify(timeZone)} ${problem}; expected a name such as ${example}`;
   return new OttlaError("INVALID_RECORD", text);
 }

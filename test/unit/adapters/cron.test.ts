@@ -18,20 +18,30 @@ test.each([
   ["0 0 *,1 * 1", "UTC", /\* in a list/],
   ["@daily", "BST", /"BST" is an ambiguous abbreviation.*Europe\/London/],
   ["@daily", "ist", /Asia\/Kolkata/],
+  ["@daily", "AST", /America\/Halifax/],
   ["@daily", "EDT", /America\/New_York/],
   ["@daily", "CEST", /Europe\/Berlin/],
 ])("refuses %s in %s", (cron, timeZone, reason) => {
   expect(() => cronerCalendar.check(cron, timeZone)).toThrow(reason);
 });
 
-test.each(["UTC", "GMT", "EST", "Japan", "Egypt", "EST5EDT", "europe/london"])(
-  "accepts %s",
-  (zone) => {
-    expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(
-      2e12,
-    );
-  },
-);
+test.each([
+  "UTC",
+  "GMT",
+  "EST",
+  "PST",
+  "pst",
+  "AET",
+  "CTT",
+  "Japan",
+  "Egypt",
+  "EST5EDT",
+  "europe/london",
+])("accepts %s", (zone) => {
+  expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(
+    2e12,
+  );
+});
 
 test("a stored schedule keeps the meaning of its abbreviation", () => {
   expect(cronerCalendar.next("@daily", "BST", 2e12)).toBe(

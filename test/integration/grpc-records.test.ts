@@ -122,7 +122,6 @@ test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs",
   expect((await post({ ...record(2), value: "2" })).json.results).toMatchObject([
     { ...dropped, topic: "__scheduled" },
   ]);
-  expect((await post({ value: "9" }, { "Idempotency-Key": "" })).status).toBe(400);
 
   const words = `produce once --deduplication-id request -b ${cluster.bootstrapServers}`;
   const { stdout } = await command(words.split(" "), { input: "3\n4\n5\n" });

@@ -77,6 +77,10 @@ export class MixedCluster implements AsyncDisposable {
     return join(this.directory, "store");
   }
 
+  httpUrlOf(id: number): string {
+    return `http://${LOOPBACK}:${this.#brokers[id - 1]!.httpPort}`;
+  }
+
   dataOf(id: number): string {
     return this.#pathOf(id, "data");
   }
@@ -105,7 +109,7 @@ export class MixedCluster implements AsyncDisposable {
     );
     closeSync(log);
     this.#processes.set(id, child);
-    const url = `http://${LOOPBACK}:${this.#brokers[id - 1]!.httpPort}/health/caught-up`;
+    const url = `${this.httpUrlOf(id)}/health/caught-up`;
     await eventually(`broker ${id} has caught up`, async () => {
       if (hasExited(child)) throw this.#unexpectedExit(id, child);
       const response = await fetch(url).catch(() => undefined);

@@ -75,7 +75,7 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
     cluster = await clusterFor(contents.metadataVersion);
     extract(files.archive, cluster.dataOf(1));
     if (hasStore) extract(files.store, cluster.store);
-    await cluster.start(1, build);
+    await cluster.start(1, build, { "http.apis": "records" });
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -267,6 +267,21 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
       break;
     }
   });
+
+  if (contents.metadataVersion < JOBS_METADATA_VERSION) {
+    it("takes a write with an Idempotency-Key, and says that it ignores the key", async () => {
+      const { headers, status } = await fetch(
+        `${cluster.httpUrlOf(1)}/api/v1/topics/plain/records`,
+        {
+          method: "POST",
+          headers: { "content-type": "application/json", "idempotency-key": "k" },
+          body: '{"value":"keyed"}',
+        },
+      );
+      expect(status).toBe(200);
+      expect(headers.get("idempotency-key-ignored")).toContain("metadata.version 11");
+    });
+  }
 
   it("keeps old and new data through a restart", async () => {
     const { bootstrapServers } = cluster;

@@ -11,6 +11,7 @@ import type { Exchange } from "../exchange.ts";
 import { bodyText, checkJson, validated } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
 import { compact } from "../v1/json-compact.ts";
+import { ignoreIdempotencyKey } from "../v1/records/idempotency-key.ts";
 import { parseEnvelope } from "../v1/records/record-envelope.ts";
 import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/records/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";
@@ -42,11 +43,8 @@ export async function produce(
 ): Promise<unknown> {
   requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
-  if (exchange.request.headers["idempotency-key"] !== undefined) {
-    const message =
-      "this API does not deduplicate; send Idempotency-Key to /api/v1/topics/{topic}/records";
-    throw new RestError(REST_CODES.invalidBody, message);
-  }
+  // The response must have offsets in the topic, which a deduplicated record gets only later.
+  ignoreIdempotencyKey(exchange, topic, "only /api/v1/topics/{topic}/records deduplicates");
   await runInTurns(exchange, checkJson(text));
   const steps = recordsOf(exchange, text, partition);
   const records = await collectRecords(exchange, steps).catch((thrown: unknown) => {

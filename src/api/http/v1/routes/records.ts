@@ -55,7 +55,10 @@ export const RECORD_ROUTES: readonly Route[] = [
     name: "produce",
     summary: "Write records. The status is 207 if only some were written",
     query: ProduceQuery,
-    headers: { [IDEMPOTENCY_KEY]: "A repeated request with this key stores no record twice" },
+    headers: {
+      [IDEMPOTENCY_KEY]:
+        "A repeated request with this key stores no record twice, unless the response has the header Idempotency-Key-Ignored",
+    },
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
@@ -63,7 +66,7 @@ export const RECORD_ROUTES: readonly Route[] = [
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
       for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
-      records = withIdempotencyKey(exchange, records, query.deduplicationTtlMs);
+      records = withIdempotencyKey(exchange, { topic, query, records });
       const schedule = scheduleOf(query, records.length);
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);

@@ -15,7 +15,7 @@ beforeAll(async () => {
     "offsets.topic.num.partitions": 3,
     "transaction.state.log.num.partitions": 3,
   };
-  cluster = await startCluster({ properties });
+  cluster = await startCluster({ properties, autoCreateTopics: true });
 });
 afterAll(() => cluster.stop());
 
@@ -319,6 +319,19 @@ describe("administration", () => {
     // The log ends in an aborted record and a marker, which no read may wait for.
     expect([await read(""), await read("order=newest")]).toEqual([["plain"], ["plain"]]);
   });
+});
+
+test("a delayed send auto-creates its topic, unless the producer forbids that", async () => {
+  const record = { topic: "later-sdk", value: "v", delayMs: 0 };
+  await using strict = new Producer({ ...cluster.clientOptions, allowAutoTopicCreation: false });
+  await expect(strict.send(record)).rejects.toMatchObject({ code: "INVALID_RECORD" });
+  await using producer = new Producer(cluster.clientOptions);
+  await producer.send(record);
+  await api("POST /topics/later-http/records?delayMs=0", { value: "v" });
+  for (const topic of ["later-sdk", "later-http"]) {
+    const read = async () => valuesOf((await api(`GET /topics/${topic}/records`)).json);
+    await eventually(async () => expect(await read()).toEqual(["v"]));
+  }
 });
 
 test("a tail resumes on another broker when its own dies, and misses nothing", async () => {

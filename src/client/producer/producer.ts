@@ -282,7 +282,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     topic: string,
     record: RecordInput<Key, Value>,
   ): PreparedRecord | Promise<PreparedRecord> {
-    const { maxBlockMs, partitioner } = this.#options;
+    const { allowAutoTopicCreation, maxBlockMs, partitioner } = this.#options;
     const deduplicates = isDeduplicated(record);
     const headers = deduplicates ? this.#deduplicated.headers(record) : [];
     headers.push(...scheduleHeaders(topic, record, this.#driver.wallMs()));
@@ -295,14 +295,18 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
           : undefined,
     });
     const prepared = prepareRecord(topic, record, this.#format);
-    const ready = deduplicates ? this.#whenTopicExists(topic, prepared) : prepared;
+    const ready =
+      deduplicates || allowAutoTopicCreation
+        ? this.#whenTopicExists(topic, prepared, deduplicates)
+        : prepared;
     return this.#scheduled.wrap(topic, { headers, deduplicates, id: record.scheduleId }, ready);
   }
 
-  /** A missing topic is auto-created, or fails the send, as for an ordinary record. */
+  /** Auto-creates a missing topic. Failing that, the broker refuses a scheduled record with INVALID_RECORD. */
   #whenTopicExists(
     topic: string,
     prepared: PreparedRecord | Promise<PreparedRecord>,
+    deduplicates: boolean,
   ): PreparedRecord | Promise<PreparedRecord> {
     if ((this.#driver.core.topic(topic)?.queues.length ?? 0) > 0) return prepared;
     let lookup = this.#lookups.get(topic);
@@ -313,7 +317,14 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
       this.#lookups.set(topic, lookup);
     }
     const kept = retained(prepared);
-    return lookup.then(() => kept);
+    return lookup.then(
+      () => kept,
+      (thrown: unknown) => {
+        if (deduplicates || toOttlaError(thrown).code !== "UNKNOWN_TOPIC_OR_PARTITION")
+          throw thrown;
+        return kept;
+      },
+    );
   }
 
   #transactionsWith(options: TransactionOptions): Transactions<Key, Value> {

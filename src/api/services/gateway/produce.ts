@@ -40,7 +40,7 @@ export async function produceRecords(
   gateway: Gateway,
   { acks, caller, onQueued, records, schedule, topic }: ProduceRequest,
 ): Promise<readonly (RecordMetadata | OttlaError)[]> {
-  const { length: count } = (await gateway.topic(caller, topic, schedule === undefined)).partitions;
+  const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
   const { turns } = gateway.ports;

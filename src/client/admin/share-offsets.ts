@@ -27,6 +27,8 @@ export interface ShareGroupDiagnosis {
   readonly partitions: readonly (ShareGroupOffset & { readonly lostCount: number })[];
   /** Null below `metadata.version` 11, where brokers report neither problems nor losses. */
   readonly problems: readonly QueueProblem[] | null;
+  /** The members that still send heartbeats. Null below `metadata.version` 11. */
+  readonly workers: number | null;
 }
 
 export interface ShareGroupOffsetChange extends TopicPartition {
@@ -64,6 +66,7 @@ export async function diagnoseShareGroup(
   return {
     partitions: answer.partitions.map((one) => ({ lostCount: one.lostCount, ...offsetOf(one) })),
     problems: answer.diagnosed ? problems : null,
+    workers: answer.diagnosed ? answer.workers : null,
   };
 }
 

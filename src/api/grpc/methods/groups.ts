@@ -189,6 +189,7 @@ async function describeShareOffsets(
   throwIf(result.error);
   return {
     problems: [...(result.problems ?? [])],
+    workers: result.workersCount ?? 0,
     diagnosed: result.problems !== undefined,
     partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
   };

@@ -83,8 +83,10 @@ export async function deadLetterTopicOf(admin: Admin, groupId: string): Promise<
 
 async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise<Jobs> {
   try {
-    const workers = await workersOf(admin, groupId, PATIENT);
-    const { partitions: offsets, problems } = await admin.diagnoseShareGroup(groupId, PATIENT);
+    const membersCount = await workersOf(admin, groupId, PATIENT);
+    const diagnosis = await admin.diagnoseShareGroup(groupId, PATIENT);
+    const { partitions: offsets, problems } = diagnosis;
+    const workers = diagnosis.workers ?? membersCount;
     const partitions = offsets
       .filter(({ startOffset }) => startOffset >= 0)
       .map(({ delayedCount: delayed = 0, lag, lockedCount: active = 0, partition, topic }) => {

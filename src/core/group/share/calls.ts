@@ -101,6 +101,8 @@ export interface DescribedShareOffsets {
   readonly partitions: readonly DescribedShareOffset[];
   /** Left out if the broker did not look for any. */
   readonly problems?: readonly QueueProblem[];
+  /** With `problems`: the members that still send heartbeats. */
+  readonly workersCount?: number;
 }
 
 export interface AlterShareGroupOffsets {

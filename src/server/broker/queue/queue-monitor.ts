@@ -11,6 +11,7 @@ import { NONE } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
+import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
 import type { TopicStarts } from "../../../core/queue/messages.ts";
 import {
   describedOffsets,
@@ -132,7 +133,17 @@ export class QueueMonitor {
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
     this.#note(group, { problems, lostCount });
-    return { error: undefined, partitions: describedOffsets(partitions, wallMs), problems };
+    const workersCount = liveWorkersCount(
+      group.members.values(),
+      settings,
+      this.#ports.clock.monotonicMs(),
+    );
+    return {
+      error: undefined,
+      partitions: describedOffsets(partitions, wallMs),
+      problems,
+      workersCount,
+    };
   }
 
   async #inspectAll(): Promise<void> {

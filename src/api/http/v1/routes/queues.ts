@@ -108,7 +108,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
 ];
 
 /** An outage or a missing right makes a figure unknown, and does not hide the list. */
-async function summaryOf(admin: Admin, { groupId, membersCount: workers }: GroupListing) {
+async function summaryOf(admin: Admin, { groupId, membersCount }: GroupListing) {
   const call = { timeoutMs: PATIENCE_MS };
   const unknown = (thrown: unknown): null => {
     if (thrown instanceof OttlaError) return null;
@@ -122,7 +122,7 @@ async function summaryOf(admin: Admin, { groupId, membersCount: workers }: Group
   const lags = partitions.filter(({ startOffset }) => startOffset >= 0).map((one) => one.lag);
   const lag = lags.length === 0 || lags.includes(-1) ? null : lags.reduce((sum, one) => sum + one);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  return { groupId, workers, topics, lag, dead, problems };
+  return { groupId, workers: diagnosis?.workers ?? membersCount, topics, lag, dead, problems };
 }
 
 function pauseRoute(action: "pause" | "resume", summary: string): Route {

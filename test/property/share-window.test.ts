@@ -7,7 +7,7 @@ import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
 
 interface Model {
   count: number;
-  isSuspect?: boolean;
+  deathsCount?: number;
   startedMs?: number | undefined;
   probationMs?: number;
   isStarted?: boolean;
@@ -47,17 +47,22 @@ function run(seed: number): number {
   const recordAt = (offset: number) => records.get(offset) as Model;
   const release = (record: Model): void => {
     record.lock = undefined;
-    record.isSuspect = false;
+    record.deathsCount = 0;
     if (record.count >= settings.deliveryCountLimit) record.outcome = "dying";
   };
+  const isAlone = ({ count, deathsCount = 0 }: Model, owner: string | undefined): boolean =>
+    owner === WORKER ? deathsCount >= 4 : deathsCount > 0 && count >= settings.deliveryCountLimit;
   const lose = (record: Model): void => {
     if (record.isStarted)
       record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
-    const isSpared = !record.isSuspect && record.count === settings.deliveryCountLimit;
+    const owner = record.lock?.owner;
+    const isSpared = !isAlone(record, owner) && record.count === settings.deliveryCountLimit;
+    const isQuick = owner !== WORKER || (record.probationMs ?? 0) <= 3_000;
+    const step = isQuick && record.count + 1 >= settings.deliveryCountLimit ? 4 : 1;
+    const deathsCount = (record.deathsCount ?? 0) + (record.isStarted ? step : 0);
     if (!record.isStarted || isSpared) record.count--;
-    const isSuspect = record.isSuspect === true || record.isStarted === true;
     release(record);
-    record.isSuspect = isSuspect;
+    record.deathsCount = deathsCount;
   };
   const lockOf = (owner: string) => ({
     owner,
@@ -93,10 +98,7 @@ function run(seed: number): number {
           "not sent",
         );
         check(++record.count === deliveryCount, `the delivery count of ${offset}`);
-        check(
-          !record.isSuspect || deliveryCount < settings.deliveryCountLimit || offsets.length === 1,
-          "not alone",
-        );
+        check(!isAlone(record, owner) || offsets.length === 1, "not alone");
         record.lock = lockOf(owner);
         record.isStarted = owner !== WORKER;
         record.startedMs = undefined;
@@ -145,7 +147,7 @@ function run(seed: number): number {
       for (const [, record] of locked())
         if ((record.lock?.deadlineMs ?? 0) <= nowMs) lose(record);
         else if ((record.startedMs ?? Infinity) + (record.probationMs ?? 0) <= nowMs)
-          record.isSuspect = false;
+          record.deathsCount = 0;
     } else if (choice < 85) {
       window.releaseAll(owner, nowMs);
       for (const [, record] of locked()) if (record.lock?.owner === owner) lose(record);

@@ -221,3 +221,90 @@ test("jobs that wait in isolation after a crash are reported", async () => {
     ]);
   });
 });
+
+test("a job outlasts a long outage during close", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const signals: AbortSignal[] = [];
+    void queue.run({ eachMessage: ({ signal }) => signals.push(signal) && sim.runFor(55_000) });
+    await sim.until(() => signals.length > 0);
+    const closed = queue.close();
+    await sim.runFor(1_000);
+    await sim.killBroker(1);
+    await sim.runFor(45_000);
+    await sim.startBroker(1);
+    await closed;
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect(partitions).toMatchObject([{ waiting: 0, active: 0 }]);
+  });
+});
+
+test("a worker that is cut off aborts its job when the lock ends", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 1);
+    const signals: AbortSignal[] = [];
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      return new QueueConsumer({ ...clientOptions, ...group }).run({
+        eachMessage: ({ signal }) => new Promise(() => signals.push(signal)),
+      });
+    });
+    await sim.until(() => signals.length > 0);
+    worker.isolate();
+    await sim.runFor(30_000);
+    expect(signals[0]?.aborted).toBe(false);
+    await sim.runFor(10_100);
+    expect(signals[0]?.aborted).toBe(true);
+  });
+});
+
+test("a worker names a block that cost its locks, and runs fewer jobs at once", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 8);
+    let queue: QueueConsumer | undefined;
+    let startsCount = 0;
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      queue = new QueueConsumer({ ...clientOptions, ...group });
+      const eachMessage = () => new Promise((done) => ++startsCount && setTimeout(done, 10_000));
+      return queue.run({ concurrency: 8, retry: { attempts: 1 }, eachMessage });
+    });
+    await sim.until(() => startsCount === 8);
+    worker.freeze(48_000);
+    await sim.runFor(56_000);
+    expect(startsCount).toBe(10);
+    expect(queue?.status().warnings.join()).toMatch(/blocked .* limited to 2 .* worker threads/);
+  });
+});
+
+test("a close that handlers await ends when the other jobs have finished", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 3);
+    let hasEnded = false;
+    const eachMessage = async ({ offset }: { offset: number }) => {
+      await sim.runFor(offset === 0 ? 40_000 : 1_000);
+      if (offset > 0) await queue.close();
+    };
+    void queue.run({ concurrency: 3, eachMessage }).then(() => {
+      hasEnded = true;
+    });
+    await sim.runFor(50_000);
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect([hasEnded, partitions]).toMatchObject([true, [{ waiting: 2, active: 0 }]]);
+  });
+});
+
+test.each([
+  ["handler", 30 * MINUTE_MS],
+  ["loop", 30_000],
+])("close gives up a %s that hangs", async (reader, limitMs) => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    if (reader === "loop") await queue.messages().next();
+    else await new Promise((begun) => void queue.run({ eachMessage: () => new Promise(begun) }));
+    const closed = queue.close().then(() => true);
+    await sim.skip(limitMs);
+    expect(await Promise.race([closed, sim.runFor(10_000)])).toBe(true);
+  });
+});

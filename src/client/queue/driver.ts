@@ -81,6 +81,8 @@ export class QueueDriver<Key, Value> {
         onLost: (record, error) => this.#onLost(record, error),
         onTimeout: (record, error) =>
           void Promise.resolve().then(() => this.#onTimeout(record, error)),
+        onOverdue: (record, error) =>
+          void Promise.resolve().then(() => this.#onOverdue(record, error)),
         onEnded: (record) => this.#onEnded(record),
       },
     );
@@ -177,7 +179,6 @@ export class QueueDriver<Key, Value> {
   /** Stops fetching. Messages that have begun can still be settled. */
   stop(): void {
     this.#stopping.abort();
-    this.core.stop();
     this.#metadataTimer?.cancel();
     this.#inbox.cancel(undefined);
     this.#touch();
@@ -208,6 +209,7 @@ export class QueueDriver<Key, Value> {
     if (this.#stopping.signal.aborted) return;
     this.failure = error;
     this.#cluster.observer.emit("error", { operation, error });
+    this.core.stop();
     this.stop();
   }
 
@@ -235,7 +237,7 @@ export class QueueDriver<Key, Value> {
       }
     }
     const nowMs = this.#cluster.nowMs();
-    if (nowMs > this.#stepAtMs + BLOCKED_MS) this.core.onBlocked(nowMs);
+    if (nowMs > this.#stepAtMs + BLOCKED_MS) this.core.onBlocked(nowMs - this.#stepAtMs, nowMs);
     this.#stepAtMs = this.core.step(isRead ? this.#inbox.takersCount : undefined, nowMs);
     this.#wake.arm(this.#stepAtMs, nowMs);
     this.#inbox.checkStarts();
@@ -295,11 +297,19 @@ export class QueueDriver<Key, Value> {
     else onTimeout(error);
   }
 
+  /** A job that does not use its signal runs on anyway, so it keeps the chance that its lock has held. */
+  #onOverdue(record: HeldRecord, error: OttlaError): void {
+    if (!this.core.isCutOffFrom(record.place) || !this.#deliveries.get(record)?.hasSignal) return;
+    this.core.locks.handBack(record, error);
+    this.#touch();
+  }
+
   #onEnded(record: HeldRecord): void {
     const { error, outcome, place } = record;
     const delivery = this.#deliveries.get(record);
     this.#deliveries.delete(record);
     delivery?.onEnded();
+    this.core.blockLimit.onEnded(error !== undefined);
     if (outcome === undefined) return;
     if (error === undefined) this.#cluster.observer.metrics?.onAcknowledged(place.topic, outcome);
     else if (delivery?.isLost === false) this.report("acknowledge", record, error);

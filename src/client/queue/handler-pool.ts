@@ -21,6 +21,19 @@ export interface HandlerPoolOptions<Key, Value>
   readonly running: Set<HeldRecord>;
 }
 
+/**
+ * Whether a handler awaits the caller, which must have resumed from an `await` of its own. V8's async
+ * stack trace tells that for free, whereas an AsyncLocalStorage would slow down every promise.
+ */
+export function isAwaitedByHandler(): boolean {
+  const { stackTraceLimit } = Error;
+  // Unlike an assignment, this does not throw under --frozen-intrinsics.
+  Reflect.set(Error, "stackTraceLimit", Infinity);
+  const { stack } = new Error();
+  Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  return String(stack).includes("runQueueHandler");
+}
+
 export class HandlerPool<Key, Value> {
   readonly #options: HandlerPoolOptions<Key, Value>;
   readonly #stopping: AbortSignal;
@@ -62,11 +75,14 @@ export class HandlerPool<Key, Value> {
         driver.postpone(record, 0);
         continue;
       }
-      await (Number.isFinite(maxProcessingMs) ? this.#handleTimed(taken) : this.#handle(taken));
+      await (Number.isFinite(maxProcessingMs)
+        ? this.#handleTimed(taken)
+        : this.#runQueueHandler(taken));
     }
   }
 
-  async #handle({ delivery, message }: Taken<Key, Value>): Promise<void> {
+  /** `isAwaitedByHandler` looks for this name. */
+  async #runQueueHandler({ delivery, message }: Taken<Key, Value>): Promise<void> {
     const { cluster, driver, eachMessage, running } = this.#options;
     const { tracing } = cluster.observer;
     const { record } = delivery;
@@ -91,7 +107,7 @@ export class HandlerPool<Key, Value> {
   async #handleTimed(taken: Taken<Key, Value>): Promise<void> {
     const { cluster, concurrency, maxProcessingMs, running } = this.#options;
     const { delivery } = taken;
-    const handled = this.#handle(taken);
+    const handled = this.#runQueueHandler(taken);
     const isOverdue = await new Promise<boolean>((resolve) => {
       void handled.then(() => resolve(false));
       delivery.onTimeout = (error) => {

@@ -4,6 +4,7 @@ import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
+import type { BlockLimit } from "./core/block-limit.ts";
 import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { QueueDriver } from "./driver.ts";
 import type { ResolvedQueueOptions } from "./options.ts";
@@ -126,10 +127,17 @@ export class QueueHealth {
       const text = `jobs cannot be decoded: ${decodingOutage.error.message}`;
       findings.push({ key: "decoding", text, isProblem: true });
     }
+    if (core.blockLimit.isActive) {
+      findings.push({ key: "blocked", text: blockText(core.blockLimit), isProblem: false });
+    }
+    if (nowMs < core.locks.company.aloneUntilMs()) {
+      const text = "the worker fetches nothing during the last attempt of an isolated job";
+      findings.push({ text, isProblem: false });
+    }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
-        text: "the queue consumer is stopping, and waits for its running jobs",
+        text: "the queue consumer is stopping, and waits for its running jobs; close({ timeoutMs }) limits the wait",
         isProblem: false,
       });
     }
@@ -162,4 +170,9 @@ export class QueueHealth {
     }
     this.#seen = seen;
   }
+}
+
+function blockText({ blockedMs, jobsCount }: BlockLimit): string {
+  const limit = jobsCount === Infinity ? "" : `, so concurrency is limited to ${jobsCount} for now`;
+  return `jobs lost their locks while the event loop was blocked for ${Math.round(blockedMs)} ms${limit}; move blocking work to worker threads, lower concurrency, or raise lockDurationMs`;
 }

@@ -78,6 +78,10 @@ export class Delivery {
     return this.#lost !== undefined;
   }
 
+  get hasSignal(): boolean {
+    return this.#controller !== undefined;
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.#lost !== undefined) this.#controller.abort(this.#lost);

@@ -11,7 +11,7 @@ import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { QueueDriver } from "./driver.ts";
-import { HandlerPool } from "./handler-pool.ts";
+import { HandlerPool, isAwaitedByHandler } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
 import type { QueueMessage, TracedMessage } from "./message.ts";
 import {
@@ -30,13 +30,14 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 export interface QueueCloseOptions {
   /**
    * How long to wait for messages in progress, in ms. Then they are released, and other workers run
-   * them again. Default: no limit.
+   * them again. Default: 30 minutes for `run` (or `maxProcessingMs`, if set), and 30 s for a loop.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** How long `close` waits by default for messages that a loop may have forgotten to settle. */
-const LEFT_BEHIND_MS = 30_000;
+/** How long `close` waits by default. A loop may never settle its message, and a handler may hang. */
+const CLOSE_MS = { loop: 30_000, run: 30 * 60_000 } as const;
+const HANDLERS_CHECK_MS = 1_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
@@ -70,6 +71,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
+  /** Handlers that await `close`, and so cannot finish before it. */
+  #closersCount = 0;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
     const resolved = queueOptions(options);
@@ -171,53 +174,64 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Stops fetching, waits for the messages of an active run or loop, releases all others, and leaves
-   * the group. A handler must not await it, because it waits for that handler. A later call can add a
-   * timeout.
+   * the group. A handler that awaits it is given up after 30 s. A later call can shorten the timeout.
    */
   async close(options: QueueCloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutMs(options);
-    this.#closing ??= this.#close(timeoutMs ?? LEFT_BEHIND_MS);
-    if (timeoutMs !== undefined && Number.isFinite(timeoutMs)) {
-      await waitAtMost(this.#closing, timeoutMs, this.#cluster.environment.timers);
+    const { timers } = this.#cluster.environment;
+    this.#closing ??= this.#close(timeoutMs);
+    if (timeoutMs === undefined) {
+      await waitAtMost(this.#closing, CLOSE_MS.loop, timers);
+      if (!this.#closed.signal.aborted && isAwaitedByHandler()) await this.#outwaitOtherHandlers();
+    } else if (Number.isFinite(timeoutMs)) {
+      await waitAtMost(this.#closing, timeoutMs, timers);
       this.#overdue.abort();
     }
     await this.#closing;
   }
 
-  /** An iterator whose scope has ended may never settle its message, so only a run has no timeout. */
   [Symbol.asyncDispose](): Promise<void> {
-    const isPatient = this.#runs.size > 0 || this.#closing !== undefined;
-    return this.close(isPatient ? {} : { timeoutMs: LEFT_BEHIND_MS });
+    return this.close();
   }
 
-  async #close(leftBehindMs: number): Promise<void> {
+  async #outwaitOtherHandlers(): Promise<void> {
+    this.#closersCount++;
+    while (this.#health.running.size > this.#closersCount && !this.#closed.signal.aborted) {
+      await this.#cluster.environment.timers.sleep(HANDLERS_CHECK_MS);
+    }
+    this.#overdue.abort();
+  }
+
+  #defaultCloseMs(): number {
+    const { maxProcessingMs } = this.#options;
+    if (this.#runs.size === 0) return CLOSE_MS.loop;
+    return Number.isFinite(maxProcessingMs)
+      ? Math.max(maxProcessingMs, CLOSE_MS.loop)
+      : CLOSE_MS.run;
+  }
+
+  async #close(timeoutMs: number | undefined): Promise<void> {
     const driver = this.#driver;
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
     // Without a run or a loop, nothing is left to settle the messages that have begun.
     const isRead = driver.readersCount > 0;
-    const settled = async (isWanted: () => boolean): Promise<void> => {
-      while (isWanted() && driver.core.locks.open().some(({ state }) => state === "begun")) {
+    const finished = async (): Promise<void> => {
+      await Promise.all(this.#runs);
+      while (isRead && driver.core.locks.open().some(({ state }) => state === "begun")) {
         await driver.stepped.next;
       }
     };
-    const finished = async (): Promise<void> => {
-      await Promise.all(this.#runs);
-      await settled(() => driver.readersCount > 0);
-      await waitAtMost(
-        settled(() => isRead),
-        leftBehindMs,
-        timers,
-      );
-    };
-    await abortable(finished(), this.#overdue.signal).catch(() => undefined);
+    const drained = abortable(finished(), this.#overdue.signal).catch(() => undefined);
+    await (timeoutMs === undefined ? waitAtMost(drained, this.#defaultCloseMs(), timers) : drained);
     this.#health.stop();
     driver.releaseAll(driver.readersCount > 0);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };
-    // An outcome has a deadline of its own once the consumer stops.
+    // Without a timeout, outcomes need deadlines of their own.
+    if (!Number.isFinite(timeoutMs)) driver.core.stop();
     await abortable(confirmed(), this.#overdue.signal).catch(() => undefined);
     await waitAtMost(confirmed(), CONFIRM_MS, timers);
     driver.close();

@@ -19,8 +19,11 @@ export interface RetryDelay {
   readonly lengthMs: number;
 }
 
-/** A record's part in the deaths of members, which are lost sessions and expired locks. */
-export const SUSPICION = { none: 0, held: 1, ran: 2, ranTwice: 3 } as const;
+/**
+ * A record's part in the deaths of members, which are lost sessions and expired locks. From `ran` to
+ * `isolated`, each further death adds 1.
+ */
+export const SUSPICION = { none: 0, held: 1, ran: 2, isolated: 5 } as const;
 
 export interface StoredLock {
   readonly owner: string;

@@ -35,7 +35,9 @@ export interface AcquiredRange {
   readonly suspect?: boolean;
   /** For a worker: the record should run apart from others. */
   readonly isolated?: boolean;
-  /** The isolation ends when the record has run this long. Default: never. */
+  /** For a worker: how many records with such a limit it should hold at once. */
+  readonly companyLimit?: number;
+  /** That limit ends when the record has run this long. Default: never. */
   readonly isolationMs?: number;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the record that kills its consumers. A record that was running when its member died is a
- * suspect. Suspects are delivered apart from other records, and their last delivery is made alone.
+ * suspect. Each death puts it among fewer other suspects, and only one that ran alone is given up.
  */
 import { SUSPICION } from "../model/share-state.ts";
 import { type Range, sizeOf } from "./ranges.ts";
@@ -12,6 +12,10 @@ export const UNDELIVERED: History = { deliveryCount: 0, suspicion: SUSPICION.non
 
 /** Each delivery of a suspect comes with this many times fewer records than the one before. */
 const NARROWING = 8;
+/** The same for a worker, by the number of deaths. */
+const WORKER_COMPANY = [Infinity, 16, 4];
+/** Isolating suspects one after another costs less than further deaths if each is cleared this soon. */
+const SHORT_PROBATION_MS = 3_000;
 const PROBATION_SLACK_MS = 1_000;
 const LONGEST_PROBATION_MS = 0x7fff_ffff;
 
@@ -26,15 +30,15 @@ export function companyLimit(
 ): number {
   const { deliveryCount, suspicion } = history;
   if (suspicion < SUSPICION.ran) return Infinity;
+  if (isWorker) return WORKER_COMPANY[suspicion - SUSPICION.ran] ?? 1;
   const laterCount = deliveryCountLimit - 1 - deliveryCount;
   if (laterCount <= 0) return 1;
-  if (isWorker) return suspicion === SUSPICION.ranTwice ? 1 : Infinity;
   return deliveryCount >= deliveryCountLimit / 2 ? NARROWING ** laterCount : Infinity;
 }
 
-export function isIsolated(locked: Range, deliveryCountLimit: number): boolean {
+export function companyOf(locked: Range, deliveryCountLimit: number): number {
   const history = { deliveryCount: locked.deliveryCount - 1, suspicion: locked.suspicion };
-  return companyLimit(history, deliveryCountLimit, locked.isWorker) === 1;
+  return companyLimit(history, deliveryCountLimit, locked.isWorker);
 }
 
 /** The available records that a worker would get alone. */
@@ -54,9 +58,17 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
   if (!isStarted) {
     return { deliveryCount: deliveryCount - 1, suspicion: Math.max(suspicion, SUSPICION.held) };
   }
-  if (suspicion >= SUSPICION.ran) return { deliveryCount, suspicion: SUSPICION.ranTwice };
-  const isSpared = deliveryCount >= deliveryCountLimit && (isWorker || deliveryCountLimit > 1);
-  return { deliveryCount: deliveryCount - (isSpared ? 1 : 0), suspicion: SUSPICION.ran };
+  const isSpared =
+    deliveryCount >= deliveryCountLimit &&
+    companyOf(locked, deliveryCountLimit) > 1 &&
+    (isWorker || deliveryCountLimit > 1);
+  const isNextLast = deliveryCount + 1 >= deliveryCountLimit;
+  const skipsSteps = isNextLast && (!isWorker || locked.probationMs <= SHORT_PROBATION_MS);
+  const raised = Math.min(Math.max(suspicion + 1, SUSPICION.ran), SUSPICION.isolated);
+  return {
+    deliveryCount: deliveryCount - (isSpared ? 1 : 0),
+    suspicion: skipsSteps ? SUSPICION.isolated : raised,
+  };
 }
 
 /**
@@ -79,5 +91,5 @@ export const HOLDING = { ordinary: 0, suspect: 1, isolated: 2 } as const;
 
 export function holdingOf(locked: Range, deliveryCountLimit: number): number {
   if (locked.suspicion < SUSPICION.ran) return HOLDING.ordinary;
-  return isIsolated(locked, deliveryCountLimit) ? HOLDING.isolated : HOLDING.suspect;
+  return companyOf(locked, deliveryCountLimit) === 1 ? HOLDING.isolated : HOLDING.suspect;
 }

@@ -18,9 +18,9 @@ import { storedRanges } from "./stored-ranges.ts";
 import {
   afterDeath,
   clearedAtMs,
+  companyOf,
   HOLDING,
   holdingOf,
-  isIsolated,
   probationAfter,
   UNDELIVERED,
 } from "./suspects.ts";
@@ -79,6 +79,7 @@ export const REASON_BYTES = 256;
 
 /** Delayed records beyond this number take up places of `maxRecordLocks`, which bounds the state. */
 export const DELAYED_RECORDS = 10_000;
+const ANY_COMPANY = 1_000_000;
 const LONGEST_DELAY_MS = 0x7fff_ffff;
 
 export class ShareWindow {
@@ -555,9 +556,10 @@ function acquiredOf(range: Range, deliveryCountLimit: number): AcquiredRange {
   const { first: firstOffset, last: lastOffset, deliveryCount } = range;
   const acquired = { firstOffset, lastOffset, deliveryCount };
   if (!range.isWorker || range.suspicion === SUSPICION.none) return acquired;
-  const isolated = isIsolated(range, deliveryCountLimit);
-  const ends = isolated && range.probationMs !== Infinity;
-  return { suspect: true, isolated, ...(ends && { isolationMs: range.probationMs }), ...acquired };
+  if (range.suspicion === SUSPICION.held) return { suspect: true, isolated: false, ...acquired };
+  const companyLimit = Math.min(companyOf(range, deliveryCountLimit), ANY_COMPANY);
+  const ending = range.probationMs !== Infinity && { isolationMs: range.probationMs };
+  return { suspect: true, isolated: companyLimit === 1, companyLimit, ...ending, ...acquired };
 }
 
 /** Joins `range` to the previous one, unless that has `maxSize` records already. */
@@ -572,6 +574,8 @@ function addAcquired(
     previous?.lastOffset === first - 1 &&
     previous.deliveryCount === deliveryCount &&
     previous.suspect === range.suspect &&
+    previous.companyLimit === range.companyLimit &&
+    previous.isolationMs === range.isolationMs &&
     first - previous.firstOffset < maxSize;
   if (joins) previous.lastOffset = last;
   else acquired.push(range);

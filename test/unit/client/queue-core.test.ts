@@ -37,6 +37,7 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
       onFatal: () => undefined,
       onLost: ({ offset }) => lost.push(offset),
       onTimeout: () => undefined,
+      onOverdue: () => undefined,
       onEnded: () => undefined,
     },
   );
@@ -57,6 +58,8 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
       deliveryCount = 1,
       nowMs = 0,
       isolated = false,
+      companyLimit = Number(isolated),
+      isolationMs = isolated ? 2_000 : 0,
       begins = true,
       ...more
     } = {},
@@ -77,8 +80,9 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
                 lastOffset: count - 1,
                 deliveryCount,
                 isolated,
+                companyLimit,
                 suspect: isolated,
-                isolationMs: isolated ? 2_000 : 0,
+                isolationMs,
               },
             ],
     };
@@ -233,6 +237,41 @@ describe("with brokers that serve workers", () => {
     expect(step(1, 2_100)).toContain("2 fetch 1");
   });
 
+  it("limits the suspects of all leaders together, and asks for more when one has ended", () => {
+    const { answer, core, step } = setUp([1, 2], { isCurrent });
+    step(6);
+    const [first] = answer("1 fetch 3", { count: 3, companyLimit: 16 });
+    const others = answer("2 fetch 3", { count: 3, companyLimit: 4 });
+    expect(others.map(({ uncounted }) => uncounted)).toEqual([false, true, true]);
+    expect(step(1)).toContain("1 fetch 1 ordinary");
+    core.locks.end(first!, undefined);
+    expect(step(2)).toContain("2 fetch 1");
+  });
+
+  it("fetches nothing for the whole isolation of a last attempt", () => {
+    const { answer, core, step } = setUp([1], { isCurrent });
+    step(1);
+    answer("1 fetch 1", { count: 1, deliveryCount: 5, isolated: true, isolationMs: 60_000 });
+    expect([step(1), core.locks.company.aloneUntilMs()]).toEqual([["1 start 0-0"], 60_100]);
+  });
+
+  it("holds fewer jobs after a block has cost locks, and more again after calm periods", () => {
+    const { answer, core, step } = setUp([1], { isCurrent });
+    step(8);
+    const records = answer("1 fetch 8", { count: 8 });
+    core.onBlocked(16_000, 16_000);
+    for (const record of records) core.locks.end(record, reset);
+    expect(step(8, 16_000)).toEqual(["1 fetch 2"]);
+    const { blockLimit } = core;
+    expect(blockLimit.advance(19_000)).toBe(Infinity);
+    blockLimit.onEnded(true);
+    expect(blockLimit.advance(19_000)).toBe(2);
+    core.blockLimit.onBlocked(4_000, 2, 25_000);
+    for (const _ of records) blockLimit.onEnded(false);
+    const limits = [34, 35, 134, 135, 235].map((seconds) => blockLimit.advance(seconds * 1_000));
+    expect(limits).toEqual([2, 4, 4, 8, Infinity]);
+  });
+
   it("returns a record that waits for a handler, and stops prefetching", () => {
     const { answer, core, step } = setUp([1], { isCurrent, prefetch: 1 });
     step(0);
@@ -281,7 +320,7 @@ describe("with brokers that serve workers", () => {
     const { core, lost, step } = running();
     expect(step(0, 25)).toEqual(["1 watch 0"]);
     core.stop();
-    core.onBlocked(40_000);
+    core.onBlocked(39_000, 40_000);
     expect([step(0, 40_000), lost]).toEqual([["1 renew 0-0"], []]);
     step(0, 43_000);
     expect(lost).toEqual([0]);

@@ -20,21 +20,13 @@ export interface LedPartition extends QueuePartition {
   readonly leader: BrokerId;
   /**
    * Whether locks and outcomes wait for its leader without a limit, because the leader restores the
-   * locks after any outage. False once the partition is revoked or deleted, or the member stops.
+   * locks after any outage. False once the partition is revoked or deleted, or the member closes.
    */
   readonly isAwaited: boolean;
 }
 
-/** What a broker promises for the locks that it gives. */
-export type LockTerms = Pick<
-  ShareResponse,
-  | "forbidsRenewals"
-  | "keepsDelays"
-  | "keepsLocks"
-  | "lockDurationMs"
-  | "lockGraceMs"
-  | "servesWorkers"
->;
+/** What a broker promises for the locks that it gives. A lock must not keep the batches in memory. */
+export type LockTerms = Omit<ShareResponse, "partitions">;
 
 export interface HeldRecord {
   readonly place: LedPartition;
@@ -43,9 +35,9 @@ export interface HeldRecord {
   readonly isLastDelivery: boolean;
   /** A worker died while it held the record. */
   readonly isSuspect: boolean;
-  /** The record may be what kills its workers. */
-  readonly isIsolated: boolean;
-  /** The isolation ends when the record has run this long. With 0, it does not end. */
+  /** How many suspects the member may hold, this one included. 0 if it was running at no death. */
+  readonly companyLimit: number;
+  /** That limit ends when the record has run this long. With 0, it does not end. */
   readonly isolationMs: number;
   readonly terms: LockTerms;
   /** The broker that gave the lock. Without `terms.keepsLocks`, only its stream can acknowledge. */

@@ -47,6 +47,8 @@ export class LeaderStream {
   hasBacklog = true;
   /** False until the broker has said so on this stream. */
   servesWorkers = false;
+  /** Whether the broker stopped answering on an open stream, and has answered on none since. */
+  isSilent = false;
   failure: Failure | undefined;
   /** The partitions of the last fetch. Undefined if the stream is not open. */
   #fetched: readonly PartitionState[] | undefined;

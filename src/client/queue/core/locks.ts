@@ -1,6 +1,7 @@
 /** The records that a member holds: their deadlines, and which acknowledgements are due. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import { Company } from "./company.ts";
 import {
   type HeldRecord,
   type LockTerms,
@@ -14,10 +15,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 const REASON_CHARACTERS = 1_024;
 /** Half of a character is not valid in a protobuf string. */
 const LONE_SURROGATE = /\p{Surrogate}/gu;
-/** How long an isolated record on its last delivery keeps the member from fetching others. */
-const ISOLATION_MS = { usual: 1_000, longest: 10_000 } as const;
-/** The broker times an isolation from the arrival of START, so it ends a little later there. */
-const ISOLATION_SLACK_MS = 100;
+/** How often a lock is looked at again while it is overdue and no leader answers. */
+const OVERDUE_MS = 1_000;
 /** A record that has waited this long for a handler goes back, because another worker may be free. */
 const AHEAD_MS = 250;
 /** The least time for decoding and starting a record. It outlasts a failover and a registry's retries. */
@@ -32,7 +31,7 @@ export type Acquisition = Pick<
   | "deliveryCount"
   | "isLastDelivery"
   | "isSuspect"
-  | "isIsolated"
+  | "companyLimit"
   | "isolationMs"
   | "terms"
   | "brokerId"
@@ -48,6 +47,8 @@ export interface LockEvents {
   onLost(record: HeldRecord, error: OttlaError): void;
   /** The record has reached `maxProcessingMs`, and must be released. */
   onTimeout(record: HeldRecord, error: OttlaError): void;
+  /** Repeated while a running record's lock has either expired, or waits for a leader to restore it. */
+  onOverdue(record: HeldRecord, error: OttlaError): void;
   /** Called once for each record. Without `record.error`, its outcome is durable. */
   onEnded(record: HeldRecord): void;
 }
@@ -61,11 +62,11 @@ export class Locks {
   aheadCount: number;
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
+  readonly company = new Company();
   readonly #options: LockOptions;
   readonly #events: LockEvents;
   /** The latest delivery of each record that has not ended. */
   readonly #held = new Map<QueuePartition, Map<Offset, HeldRecord>>();
-  readonly #isolated = new Set<HeldRecord>();
   #starts: HeldRecord[] = [];
   #outcomes: HeldRecord[] = [];
   #begunAtMs = -NEVER;
@@ -76,38 +77,9 @@ export class Locks {
     this.aheadCount = options.prefetch;
   }
 
-  get holdsIsolated(): boolean {
-    return this.#isolated.size > 0;
-  }
-
-  /**
-   * If the process dies during an isolated record's last delivery, that record becomes a dead letter.
-   * Nothing is fetched before this time, so that a new record is not the real cause.
-   */
-  isolatedUntilMs(): number {
-    let untilMs = 0;
-    for (const { isLastDelivery, isolationMs, sinceMs } of this.#isolated) {
-      const aloneMs = Math.min(isolationMs || ISOLATION_MS.usual, ISOLATION_MS.longest);
-      if (isLastDelivery) untilMs = Math.max(untilMs, sinceMs + aloneMs);
-    }
-    return untilMs;
-  }
-
-  /** Ends the isolation of the records that have run long enough, and returns when the next one has. */
-  endIsolations(nowMs: number): number {
-    let nextMs = NEVER;
-    for (const record of this.#isolated) {
-      if (record.state !== "begun" || record.isolationMs === 0) continue;
-      const endMs = record.sinceMs + record.isolationMs + ISOLATION_SLACK_MS;
-      if (endMs <= nowMs) this.#isolated.delete(record);
-      else nextMs = Math.min(nextMs, endMs);
-    }
-    return nextMs;
-  }
-
   /** The lock began no earlier than `lockedMs`. */
   acquire(acquisition: Acquisition, lockedMs: number, nowMs: number): HeldRecord {
-    const { isIsolated, offset, place, terms } = acquisition;
+    const { companyLimit, offset, place, terms } = acquisition;
     const earlier = this.#held.get(place)?.get(offset);
     if (earlier !== undefined && isOpen(earlier)) this.end(earlier, redeliveryError(earlier));
     const record: HeldRecord = {
@@ -116,7 +88,7 @@ export class Locks {
       deliveryCount: acquisition.deliveryCount,
       isLastDelivery: acquisition.isLastDelivery,
       isSuspect: acquisition.isSuspect,
-      isIsolated,
+      companyLimit,
       isolationMs: acquisition.isolationMs,
       terms,
       brokerId: acquisition.brokerId,
@@ -137,9 +109,7 @@ export class Locks {
     this.waitingCount++;
     this.count++;
     this.renewed(record, terms, lockedMs);
-    // Two leaders can each send an isolated record at the same time.
-    if (isIsolated && this.holdsIsolated && terms.servesWorkers) this.postpone(record, 0);
-    else if (isIsolated) this.#isolated.add(record);
+    if (companyLimit > 0 && !this.company.admit(record)) this.postpone(record, 0);
     return record;
   }
 
@@ -240,7 +210,7 @@ export class Locks {
     if (records?.size === 0) this.#held.delete(record.place);
     record.state = "ended";
     record.error = error;
-    if (record.isIsolated) this.#isolated.delete(record);
+    if (record.companyLimit > 0) this.company.remove(record);
     this.count--;
     if (isBegun && error !== undefined) this.#events.onLost(record, error);
     this.#events.onEnded(record);
@@ -283,7 +253,11 @@ export class Locks {
     const renewals: HeldRecord[] = [];
     for (const record of this.open()) {
       if (nowMs >= record.expiresAtMs && awaitsLeader(record)) {
-        record.expiresAtMs = nowMs + record.terms.lockDurationMs;
+        record.expiresAtMs = nowMs + OVERDUE_MS;
+        this.#events.onOverdue(
+          record,
+          lockError(record, "has a lock that was not renewed in time"),
+        );
       }
       if (nowMs >= record.expiresAtMs) this.end(record, lockError(record, "has an expired lock"));
       else if (nowMs >= record.limitAtMs) this.#onLimit(record);

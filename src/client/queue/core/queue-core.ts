@@ -12,9 +12,10 @@ import type {
   ShareResponse,
 } from "../../cluster/messages.ts";
 import { errorFrom, isDenied } from "../../errors.ts";
+import { BlockLimit } from "./block-limit.ts";
 import { failureAfter, isLeaderLost } from "./failure.ts";
 import { groupBy } from "./group-by.ts";
-import type { HeldRecord, QueuePartition } from "./held-record.ts";
+import type { HeldRecord, LedPartition, LockTerms, QueuePartition } from "./held-record.ts";
 import { type FetchPlan, LeaderStream, type PartitionState, STALL_MS } from "./leader-stream.ts";
 import { type LockEvents, type LockOptions, Locks } from "./locks.ts";
 import { Outbox, type OutboxOptions, type Parcel } from "./outbox.ts";
@@ -50,6 +51,7 @@ export interface Acquired {
 
 export class QueueCore {
   readonly locks: Locks;
+  readonly blockLimit = new BlockLimit();
   /** Whether an operator has paused the group. */
   isPaused = false;
   readonly #options: QueueCoreOptions;
@@ -116,7 +118,8 @@ export class QueueCore {
    * The process could neither send nor read until now, so silence says nothing about a broker. Closing
    * a stream for it would give up locks that are still valid.
    */
-  onBlocked(nowMs: number): void {
+  onBlocked(blockedMs: number, nowMs: number): void {
+    this.blockLimit.onBlocked(blockedMs, this.locks.count, nowMs);
     this.#recoveredAtMs = nowMs + RECOVERY_MS;
     for (const record of this.locks.open()) {
       if (record.state === "begun")
@@ -133,12 +136,11 @@ export class QueueCore {
     for (const [brokerId, own] of groupBy(parcels, (parcel) => parcel.brokerId)) {
       this.#leaders.get(brokerId)?.acknowledge(own);
     }
-    this.#isBefore(locks.endIsolations(nowMs), nowMs);
-    const isShut = takersCount === undefined || this.#isBefore(locks.isolatedUntilMs(), nowMs);
-    this.#fetchAll(
-      isShut ? 0 : Math.max(0, takersCount + locks.aheadCount - locks.waitingCount),
-      nowMs,
-    );
+    this.#isBefore(locks.company.advance(nowMs), nowMs);
+    const isShut = takersCount === undefined || this.#isBefore(locks.company.aloneUntilMs(), nowMs);
+    const wantedCount = isShut ? 0 : takersCount + locks.aheadCount - locks.waitingCount;
+    const roomCount = this.blockLimit.advance(nowMs) - locks.count;
+    this.#fetchAll(Math.max(0, Math.min(wantedCount, roomCount)), nowMs);
     for (const leader of this.#leaders.values()) {
       const calls = leader.takeCalls();
       if (calls.length === 0) continue;
@@ -152,6 +154,7 @@ export class QueueCore {
     const leader = this.#leaders.get(brokerId);
     if (leader === undefined) return [];
     leader.failure = undefined;
+    leader.isSilent = false;
     leader.servesWorkers = response.servesWorkers;
     const parcels = leader.acknowledges.get(response.correlationId);
     if (parcels !== undefined) {
@@ -164,9 +167,10 @@ export class QueueCore {
     if (fetch?.id !== response.correlationId) return [];
     leader.fetch = undefined;
     const times = { lockedMs: response.servesWorkers ? fetch.sentMs : nowMs, nowMs };
-    const acquired = response.partitions.map((result) => ({
+    const { partitions, ...terms } = response;
+    const acquired = partitions.map((result) => ({
       batches: result.batches,
-      records: this.#onFetched(brokerId, result, response, times),
+      records: this.#onFetched(brokerId, result, terms, times),
     }));
     for (const state of fetch.partitions) {
       if (state.failure !== undefined && state.failure.retryAtMs <= nowMs)
@@ -174,6 +178,7 @@ export class QueueCore {
     }
     const count = acquired.reduce((sum, { records }) => sum + records.length, 0);
     if (fetch.credit > 0) leader.hasBacklog = count >= fetch.credit || response.readyCount > 0;
+    if (count > 0) this.blockLimit.lockDurationMs = terms.lockDurationMs;
     this.isPaused = response.paused;
     return acquired.filter(({ records }) => records.length > 0);
   }
@@ -186,6 +191,11 @@ export class QueueCore {
     this.#doubtLocks(brokerId, undefined, error, nowMs);
     if (isDenied(error) || FATAL.has(error.code)) this.#effects.onFatal(error);
     else this.#effects.refreshMetadata();
+  }
+
+  /** A broker that stops closes its streams. One that falls silent may still serve other members. */
+  isCutOffFrom({ leader }: LedPartition): boolean {
+    return this.#leaders.get(leader)?.isSilent === true;
   }
 
   /** From now on, locks and outcomes wait for a leader only until their deadlines. */
@@ -230,12 +240,13 @@ export class QueueCore {
     brokerId === NONE ? NEVER : (this.#leaders.get(brokerId)?.failure?.retryAtMs ?? 0);
 
   #reset(
-    { acknowledges, brokerId, failure }: LeaderStream,
+    { acknowledges, brokerId, failure, isSilent }: LeaderStream,
     error: OttlaError,
     nowMs: number,
   ): void {
     this.#effects.closeStream(brokerId);
     const next = new LeaderStream(brokerId);
+    next.isSilent = isSilent;
     next.failure = failureAfter(failure, error, nowMs);
     this.#leaders.set(brokerId, next);
     for (const parcel of [...acknowledges.values()].flat())
@@ -278,6 +289,8 @@ export class QueueCore {
       this.onStreamEnd(brokerId, new OttlaError("REQUEST_TIMED_OUT", message), nowMs);
     } else if (fetch !== undefined && !this.#isBefore(fetch.stallAtMs, nowMs)) {
       fetch.isStalled = true;
+      const silentAtMs = Math.max(fetch.sentMs + RECOVERY_MS, this.#recoveredAtMs);
+      leader.isSilent ||= leader.servesWorkers && nowMs >= silentAtMs;
       fetch.stallAtMs = nowMs + STALL_MS;
       this.#isBefore(fetch.stallAtMs, nowMs);
       this.#effects.refreshMetadata();
@@ -301,7 +314,7 @@ export class QueueCore {
   #onFetched(
     brokerId: BrokerId,
     result: SharePartitionResultMessage,
-    response: ShareResponse,
+    terms: LockTerms,
     { lockedMs, nowMs }: { readonly lockedMs: number; readonly nowMs: number },
   ): HeldRecord[] {
     const place = this.#partitions.get(partitionKey(result.topicId, result.partition));
@@ -313,29 +326,15 @@ export class QueueCore {
       if (isDenied(error)) this.#effects.onFatal(error);
       else this.#effects.refreshMetadata();
     }
-    const {
-      deliveryCountLimit,
-      forbidsRenewals,
-      keepsDelays,
-      keepsLocks,
-      lockDurationMs,
-      lockGraceMs,
-      servesWorkers,
-    } = response;
-    const terms = {
-      forbidsRenewals,
-      keepsDelays,
-      keepsLocks,
-      lockDurationMs,
-      lockGraceMs,
-      servesWorkers,
-    };
+    const { deliveryCountLimit, servesWorkers } = terms;
     const records: HeldRecord[] = [];
     for (const range of result.acquired) {
-      const { deliveryCount, firstOffset, isolated, isolationMs, lastOffset, suspect } = range;
+      const { deliveryCount, firstOffset, isolationMs, lastOffset, suspect } = range;
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
       // An older broker does not know why the earlier deliveries failed.
-      const isIsolated = servesWorkers ? isolated : isLastDelivery && deliveryCount > 1;
+      const companyLimit = servesWorkers
+        ? range.companyLimit
+        : Number(isLastDelivery && deliveryCount > 1);
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const acquisition = {
           place,
@@ -343,7 +342,7 @@ export class QueueCore {
           deliveryCount,
           isLastDelivery,
           isSuspect: suspect,
-          isIsolated,
+          companyLimit,
           isolationMs,
           terms,
           brokerId,
@@ -356,7 +355,7 @@ export class QueueCore {
 
   #fetchAll(missing: number, nowMs: number): void {
     this.#fullSinceMs = missing > 0 ? undefined : (this.#fullSinceMs ?? nowMs);
-    const skipIsolated = this.locks.holdsIsolated;
+    const skipIsolated = this.locks.company.isFull;
     let free = missing;
     const backlogs: [LeaderStream, PartitionState[]][] = [];
     for (const leader of this.#leaders.values()) {

@@ -22,7 +22,7 @@ test.each([1, 2, 5])(
       window.acknowledge("a", as(isPoisoned ? start : accept, held), 0);
       if (!isPoisoned) continue;
       deathsCount++;
-      window.releaseAll("a");
+      window.releaseAll("a", 0);
       window = windowOver(log, { deliveryCountLimit }, window.stored(true));
     }
     expect(window.deadRanges(Infinity)).toMatchObject([{ first: 23, last: 23 }]);
@@ -91,8 +91,8 @@ test("a record that outlives its probation frees its worker, and survives a late
 });
 
 test.each([
-  [2, 3],
-  [3, 2],
+  [2, 5],
+  [5, 2],
 ])("an isolated record and another suspect never share a worker (%i, %i)", (...suspicions) => {
   const ranges = suspicions.map((suspicion, offset) => ({
     firstOffset: offset,
@@ -103,4 +103,18 @@ test.each([
   }));
   const window = windowOver(log, {}, { startOffset: 0, ranges });
   expect(["a", "a", "b"].map((owner) => take(window, 1, owner)[0]?.firstOffset)).toEqual([0, 2, 1]);
+});
+
+test.each([1, 3, 5])("with %i attempts, a slow poison is narrowed down in steps", (limit) => {
+  const settings = { deliveryCountLimit: limit };
+  let window = windowOver(log, settings);
+  const sizes: number[] = [];
+  while (window.archivingCount === 0) {
+    window = windowOver(log, settings, window.stored(true));
+    window.acknowledge("a", as(start, take(window, 32)), 0);
+    sizes.push(window.lockedCount);
+    window.releaseAll("a", 6_000);
+  }
+  expect(sizes).toEqual([32, 32, 16, 4, 1]);
+  expect(window.deadRanges(Infinity)).toMatchObject([{ first: 0, last: 0, deliveryCount: limit }]);
 });

@@ -1,0 +1,63 @@
+/** The suspects that a member holds. Only the member can limit them, since they come from many leaders. */
+import type { HeldRecord } from "./held-record.ts";
+
+/** How long a last delivery from a broker that knows no suspects runs alone. */
+const BLIND_ISOLATION_MS = 1_000;
+/** The broker times a suspicion from the arrival of START, so it ends a little later there. */
+const SLACK_MS = 100;
+
+export class Company {
+  readonly #records = new Set<HeldRecord>();
+  /** The leader would send a refused record again at once, so none is wanted until one has left. */
+  #hasRefused = false;
+
+  get isFull(): boolean {
+    for (const { companyLimit } of this.#records) {
+      if (this.#records.size >= companyLimit) return true;
+    }
+    return this.#hasRefused;
+  }
+
+  /** Returns false if the record must go back. An older broker would count that as a delivery. */
+  admit(record: HeldRecord): boolean {
+    const fits = !this.isFull && this.#records.size < record.companyLimit;
+    if (!fits && record.terms.servesWorkers) {
+      this.#hasRefused = true;
+      return false;
+    }
+    this.#records.add(record);
+    return true;
+  }
+
+  remove(record: HeldRecord): void {
+    if (this.#records.delete(record)) this.#hasRefused = false;
+  }
+
+  /** Removes the records that have run long enough, and returns when the next one has. */
+  advance(nowMs: number): number {
+    let nextMs = Infinity;
+    for (const record of this.#records) {
+      if (record.state !== "begun" || record.isolationMs === 0) continue;
+      const endMs = record.sinceMs + record.isolationMs + SLACK_MS;
+      if (endMs <= nowMs) this.remove(record);
+      else nextMs = Math.min(nextMs, endMs);
+    }
+    return nextMs;
+  }
+
+  /**
+   * If the process dies during an isolated record's last delivery, that record becomes a dead letter.
+   * Nothing is fetched before this time, so that a new record is not the real cause.
+   */
+  aloneUntilMs(): number {
+    let untilMs = 0;
+    for (const { companyLimit, isLastDelivery, isolationMs, sinceMs, terms } of this.#records) {
+      if (companyLimit > 1 || !isLastDelivery) continue;
+      const aloneMs = terms.servesWorkers
+        ? (isolationMs || terms.lockDurationMs) + SLACK_MS
+        : BLIND_ISOLATION_MS;
+      untilMs = Math.max(untilMs, sinceMs + aloneMs);
+    }
+    return untilMs;
+  }
+}

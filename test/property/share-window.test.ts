@@ -63,6 +63,11 @@ function run(seed: number): number {
     if (!record.isStarted || isSpared) record.count--;
     release(record);
     record.deathsCount = deathsCount;
+    if (owner !== WORKER || record.outcome === undefined) return;
+    for (const other of records.values()) {
+      if (other.deathsCount && !other.lock && (other.probationMs ?? 0) > 3_000)
+        other.deathsCount = 1;
+    }
   };
   const lockOf = (owner: string) => ({
     owner,

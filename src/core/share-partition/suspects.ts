@@ -72,6 +72,17 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
 }
 
 /**
+ * The death of an isolated record explains the earlier ones, so the suspects that would take long to
+ * clear may run together again. If one of them is poisonous too, it is narrowed down anew.
+ */
+export function excuseSuspects(all: readonly Range[]): void {
+  for (const range of all) {
+    if (range.state !== "available" || range.probationMs <= SHORT_PROBATION_MS) continue;
+    range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
+  }
+}
+
+/**
  * A record that runs twice as long as it did before its worker's death was hardly the cause. A
  * poisonous record could stay clear only by doubling its time again and again.
  */

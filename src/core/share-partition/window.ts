@@ -19,6 +19,7 @@ import {
   afterDeath,
   clearedAtMs,
   companyOf,
+  excuseSuspects,
   HOLDING,
   holdingOf,
   probationAfter,
@@ -481,6 +482,7 @@ export class ShareWindow {
     range.suspicion = suspicion;
     if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
     else this.#release(range, cause);
+    if (range.isWorker && range.state !== "available") excuseSuspects(this.#ranges.all);
   }
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */

@@ -117,4 +117,6 @@ test.each([1, 3, 5])("with %i attempts, a slow poison is narrowed down in steps"
   }
   expect(sizes).toEqual([32, 32, 16, 4, 1]);
   expect(window.deadRanges(Infinity)).toMatchObject([{ first: 0, last: 0, deliveryCount: limit }]);
+  take(window, 32);
+  expect(window.lockedCount).toBe(32);
 });

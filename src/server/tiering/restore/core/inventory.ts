@@ -104,25 +104,12 @@ export function inventoryOf(
 export function lacksOf(points: readonly Inventory[], isSingle: boolean): Lack[] {
   const found = new Map<string, Lack>();
   const [chosen, ...earlier] = points as [Inventory, ...Inventory[]];
-  const isCopied = new Map<TopicId, boolean>();
   for (const [index, older] of earlier.entries()) {
     const add = (kind: LackKind, name: string, id = name): void => {
       if (!found.has(`${kind} ${id}`)) found.set(`${kind} ${id}`, { kind, name, point: older.id });
     };
     for (const [name, topic] of older.topics) {
-      const own = chosen.topics.get(name);
-      if (own !== undefined && own.id !== topic.id && !isCopied.has(topic.id)) {
-        const later = points.flatMap(({ topics }) => topics.get(name) ?? []);
-        isCopied.set(
-          topic.id,
-          later.some((one) => one.id === own.id && isCopyOf(one, topic)),
-        );
-      }
-      const kind = lackOf(
-        isCopied.get(topic.id) ? { ...topic, id: own!.id } : topic,
-        own,
-        isSingle,
-      );
+      const kind = lackOf(topic, chosen.topics.get(name), isSingle);
       if (kind !== undefined && !found.has(`topic ${topic.id}`)) add(kind, name, topic.id);
       // A log that went back may have grown past its old end since, with other records.
       if (wentBack(topic, points[index]!.topics.get(name))) add("truncated", name, topic.id);
@@ -167,11 +154,6 @@ export function beforeWipe(points: readonly Inventory[]): Inventory | undefined 
 
 function isRestoredFrom(own: HeldTopic | undefined, source: HeldTopic): boolean {
   return own !== undefined && !isShorter(own, source) && isRestoredAfter(own, source);
-}
-
-/** A longer log proves nothing: it may have been restored from an earlier point, and grown since. */
-function isCopyOf(own: HeldTopic, source: HeldTopic): boolean {
-  return isRestoredFrom(own, source) && !isShorter(source, own);
 }
 
 function isRestoredAfter(own: HeldTopic, source: HeldTopic): boolean {

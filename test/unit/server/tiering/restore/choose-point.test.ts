@@ -124,7 +124,11 @@ test("a newer point without a summary is named, and can be restored", async () =
 });
 
 test.each([
-  ["its last point", [10, 15], []],
+  [
+    "an earlier point, and has the old end again",
+    [5, 10],
+    [{ kind: "restored", name, point: idOf(1) }],
+  ],
   ["an earlier point", [5, 6], [{ kind: "restored", name, point: idOf(1) }]],
   ["an earlier point, and has grown", [5, 15], [{ kind: "restored", name, point: idOf(1) }]],
 ])("a topic that was restored from %s does not count as replaced", async (_, ends, lacks) => {

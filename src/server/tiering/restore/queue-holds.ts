@@ -1,7 +1,9 @@
 /** Finds the jobs that the restored queues will keep from retention. */
+
 import { retentionHoldOf } from "../../../config/group-config.ts";
 import { type ConfigSources, configNumber } from "../../../config/values.ts";
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
+import { longestDelayOf } from "../../../core/group/share/longest-delay.ts";
 import { decodeShareRecord } from "../../../core/group/share/records.ts";
 import { configuredGroups } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
@@ -55,10 +57,10 @@ export async function queueHolds(
       const record = decodeShareRecord(key, value);
       if (record?.type !== "state" || record.value === null) continue;
       const { groupId, partition, topicId } = record;
-      const { ranges, startOffset } = record.value.state;
+      const { startOffset } = record.value.state;
       starts.push({ groupId, topicId, partition, startOffset });
-      for (const { delay } of ranges)
-        longestDelays.set(groupId, Math.max(longestDelays.get(groupId) ?? 0, delay?.lengthMs ?? 0));
+      const delay = longestDelayOf(record.value.state, record.value.longestDelay);
+      longestDelays.set(groupId, Math.max(longestDelays.get(groupId) ?? 0, delay?.lengthMs ?? 0));
     }
   }
   return starts.map(({ groupId, ...start }) => ({

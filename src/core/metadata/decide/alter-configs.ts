@@ -4,14 +4,12 @@
  *   is cleared *before* the key changes.
  * - When `unclean.leader.election.enable` is turned on, leaderless partitions get a leader.
  */
-
 import {
   findConfig,
   isOpenKey,
   splitList,
   validateConfigValue,
 } from "../../../config/definitions.ts";
-import { hasStore } from "../../../config/remote/remote-config.ts";
 import { refuseDynamicSecurity } from "../../../config/security/check-security.ts";
 import { DORMANT_TIERING, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
@@ -119,7 +117,6 @@ function changesOf(
     if (value !== null) validateConfigValue(resource, key, value);
     if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
     if (value === (present ?? null)) continue;
-    if (resource === "broker") checkBackupSchedule(key, value, context);
     changes.push({ type: "config", resource, name, key, value });
   }
   if (resource === "group") checkGroupChanges(image, name, changes, context.properties);
@@ -128,12 +125,6 @@ function changesOf(
   const confirms = replace !== true && seen.has(REMOTE_STORAGE_ENABLE);
   const { properties } = context;
   return checkTiering(image, { name, changes, confirms, properties });
-}
-
-function checkBackupSchedule(key: string, value: string | null, { properties }: Context): void {
-  if (key !== "backup.interval.ms" || Number(value) === 0 || hasStore(properties)) return;
-  const message = `${key} is ${value}, but without an object store it must be 0; first set remote.log.storage.url on every node`;
-  throw new OttlaError("INVALID_CONFIG", message, { field: key });
 }
 
 /** Returns a delete operation for every key that is set but not named in the request. */

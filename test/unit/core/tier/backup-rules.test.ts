@@ -5,7 +5,6 @@ import {
   NO_BACKUPS,
   type PointSummary,
 } from "../../../../src/core/metadata/backups.ts";
-import { decideAlterConfigs } from "../../../../src/core/metadata/decide/alter-configs.ts";
 import {
   decideFinishBackup,
   decideStartBackup,
@@ -192,16 +191,4 @@ test.each([
   const image = { ...new MetadataCluster().image, metadataVersion, topicIds };
   const problems = ids.map((topicId) => ({ kind: "lost", text: "", topicId }) as const);
   expect(incompleteTopics(problems, image)).toEqual(expected);
-});
-
-test.each([
-  ["1000", {}, "INVALID_CONFIG"],
-  ["0", {}, undefined],
-  ["1000", { "remote.log.storage.url": "file:///store" }, undefined],
-])("backup.interval.ms=%s with %j gives the error %s", (value, properties, code) => {
-  const { context, image } = new MetadataCluster(properties);
-  const operations = [{ key: "backup.interval.ms", operation: "set", value }] as const;
-  const resources = [{ resource: "broker", name: "", operations }] as const;
-  const { reply } = decideAlterConfigs(image, { resources, validateOnly: false }, context);
-  expect(reply.resources[0].error?.code).toBe(code);
 });

@@ -18,6 +18,8 @@ export interface RestoreGap {
   readonly partition: PartitionIndex;
   readonly firstOffset: Offset;
   readonly lastOffset: Offset;
+  /** The records exist, but the restore aborted their transaction, whose marker is lost. */
+  readonly aborted?: boolean | undefined;
 }
 
 /** The most gaps in a mark. A partition with a gap beyond them cannot be resumed. */

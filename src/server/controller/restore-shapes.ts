@@ -21,7 +21,12 @@ const name = string(1_000);
 const VALUE_CHARACTERS = 2 * LIMITS.configValueCharacters;
 /** Epochs are int32s, and must have space to grow. */
 const leaderEpoch = integer(0, 2 ** 30);
-const gap = object({ partition: integer(0), firstOffset: integer(0), lastOffset: integer(0) });
+const gap = object({
+  partition: integer(0),
+  firstOffset: integer(0),
+  lastOffset: integer(0),
+  aborted: optional(boolean),
+});
 
 export const RESTORE_SHAPES: {
   readonly [Name in keyof RestoreRequests]: Shape<RestoreRequests[Name]["request"]>;

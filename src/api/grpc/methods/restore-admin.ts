@@ -55,12 +55,18 @@ async function start(
       partition: gap.partition ?? 0,
       firstOffset: checkNumber("gaps.first_offset", gap.firstOffset, 0),
       lastOffset: checkNumber("gaps.last_offset", gap.lastOffset, 0),
+      aborted: gap.aborted === true,
     })),
   }));
   const nextProducerId = checkNumber("next_producer_id", request.nextProducerId, 0);
   const asked = { source, nextProducerId, topics, validateOnly: request.validateOnly ?? false };
   const reply = await broker.controller("start-restore", asked, timeoutMs);
-  return { topics: reply.topics.map(({ gaps = [], ...topic }) => ({ gaps: [...gaps], ...topic })) };
+  return {
+    topics: reply.topics.map(({ gaps = [], ...topic }) => ({
+      gaps: gaps.map((gap) => ({ ...gap, aborted: gap.aborted === true })),
+      ...topic,
+    })),
+  };
 }
 
 async function restoreBatches(

@@ -55,7 +55,10 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
       call("StartRestore", {
         ...rest,
         source: { ...source, topic: source.topic ?? "" },
-        topics: topics.map(({ gaps = [], ...topic }) => ({ gaps, ...topic })),
+        topics: topics.map(({ gaps = [], ...topic }) => ({
+          gaps: gaps.map((gap) => ({ ...gap, aborted: gap.aborted === true })),
+          ...topic,
+        })),
       }),
     "finish-restore": ({ topicId, ...settings }) =>
       call("FinishRestore", { topicId: topicId ?? "", settings: utf8(JSON.stringify(settings)) }),

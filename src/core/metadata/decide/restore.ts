@@ -1,7 +1,7 @@
 /** Starts, finishes and cancels restores. The command drives them, and may repeat every request. */
 
 import { OttlaError } from "../../model/errors.ts";
-import { NONE, type TopicId } from "../../model/ids.ts";
+import { type BrokerId, NONE, type TopicId } from "../../model/ids.ts";
 import { isInternalTopic } from "../../model/internal-topics.ts";
 import {
   REMOTE_STORAGE_METADATA_VERSION,
@@ -68,11 +68,14 @@ export function decideStartRestore(
   if (source.topic !== null) checkSingleTopic(image, request);
   const prepared = imageAfter(image, records);
   const started: StartedTopic[] = [];
-  const missing = topics.filter(({ gaps: added = [], name }) => {
+  const missing = topics.filter((wanted) => {
+    const { gaps: added = [], name } = wanted;
     const topic = topicByName(prepared, name);
     if (topic === undefined) return true;
     checkResumable(topic, source);
     const replicationFactor = topic.partitions[0]?.replicas.length ?? 0;
+    for (const { replicas } of validateOnly ? topic.partitions : [])
+      checkWritable(prepared, { ...wanted, replicationFactor }, replicas);
     const noted = topic.restoring?.gaps ?? [];
     const gaps = withGaps(noted, added);
     if (gaps.length > noted.length) {
@@ -112,8 +115,11 @@ export function decideStartRestore(
 function checkWritable(
   image: MetadataImage,
   { configs, name, replicationFactor }: RestoreTopic,
+  replicas?: readonly BrokerId[],
 ): void {
-  const brokers = placeableBrokers(image).filter(({ id }) => !isLostBroker(image, id));
+  const brokers = placeableBrokers(image).filter(
+    ({ id }) => replicas?.includes(id) ?? !isLostBroker(image, id),
+  );
   const down = brokers.filter(({ fenced, inControlledShutdown }) => fenced || inControlledShutdown);
   const minIsr = Number(configs[MIN_INSYNC_REPLICAS] ?? configuredMinIsr(image, name));
   const neededCount = Math.min(minIsr, replicationFactor, brokers.length);
@@ -121,15 +127,17 @@ function checkWritable(
   if (liveCount >= neededCount) return;
   const ids = down.map(({ id }) => id).sort((left, right) => left - right);
   const takesConfig = name !== SCHEMAS_TOPIC && !isInternalTopic(name, image.metadataVersion);
-  const other = takesConfig ? `, or add --config ${MIN_INSYNC_REPLICAS}=${liveCount}` : "";
+  const other =
+    takesConfig && liveCount > 0 ? `, or add --config ${MIN_INSYNC_REPLICAS}=${liveCount}` : "";
   throw refusal(
-    `topic ${name} needs ${neededCount} running brokers for ${MIN_INSYNC_REPLICAS}=${minIsr}, and the cluster has ${liveCount}; start broker ${ids.join(", ")}${other}`,
+    `topic ${name} needs ${neededCount} running brokers for ${MIN_INSYNC_REPLICAS}=${minIsr}, and has ${liveCount}; start broker ${ids.join(", ")}${other}`,
   );
 }
 
 function withGaps(noted: readonly RestoreGap[], added: readonly RestoreGap[]): RestoreGap[] {
   const keyed = [...noted, ...added].map(
-    (gap) => [`${gap.partition} ${gap.firstOffset} ${gap.lastOffset}`, gap] as const,
+    (gap) =>
+      [`${gap.partition} ${gap.firstOffset} ${gap.lastOffset} ${!gap.aborted}`, gap] as const,
   );
   return [...new Map(keyed).values()].slice(0, RESTORE_GAPS_COUNT);
 }

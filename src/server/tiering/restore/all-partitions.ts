@@ -9,7 +9,7 @@ import { expiredEnd, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
 import { EARLIER_GAP } from "./core/log-mender.ts";
-import type { Piece } from "./core/pieces.ts";
+import type { Piece, Range } from "./core/pieces.ts";
 import { type PlannedTopic, slices } from "./core/plan.ts";
 import { checkLayout } from "./layout.ts";
 import { type CopyContext, copyPartition } from "./partition-copy.ts";
@@ -48,9 +48,11 @@ export async function checkTopics(
   readHolds: () => Promise<readonly QueueHold[]>,
 ): Promise<Checked> {
   const earlier = [...started.values()].flatMap(({ gaps = [], name }) =>
-    gaps.map(({ firstOffset, lastOffset, partition }) =>
-      findingOf(name, partition, { from: firstOffset, to: lastOffset + 1, reason: EARLIER_GAP }),
-    ),
+    gaps
+      .filter(({ aborted }) => !aborted)
+      .map(({ firstOffset, lastOffset, partition }) =>
+        findingOf(name, partition, { from: firstOffset, to: lastOffset + 1, reason: EARLIER_GAP }),
+      ),
   );
   if (earlier.length > 0 && !allowsMissing) {
     const message = `an earlier run of this restore left out ${describeOffsets(earlier[0]!)}; continue it with --allow-missing, or end it with --cancel`;
@@ -122,6 +124,10 @@ export async function copyTopics(
   await untilFailure(partitions, async ({ backup, topic }, checkRunning) => {
     const { partition, sizeBytes } = backup;
     let counted = 0;
+    const noted = (isAborted: boolean): Range[] =>
+      (topic.gaps ?? [])
+        .filter((gap) => gap.partition === partition && (gap.aborted === true) === isAborted)
+        .map(({ firstOffset, lastOffset }) => ({ from: firstOffset, to: lastOffset + 1 }));
     const losses = await copyPartition(
       { ...context, checkRunning },
       {
@@ -130,14 +136,14 @@ export async function copyTopics(
         leaderEpoch: topic.sourceEpochs[partition],
         mayLackMarkers: topic.mayLackMarkers,
         pieces: options.pieces.get(backup),
-        earlierGaps: (topic.gaps ?? [])
-          .filter((gap) => gap.partition === partition)
-          .map(({ firstOffset, lastOffset }) => ({ from: firstOffset, to: lastOffset + 1 })),
-        async noteGaps(found) {
-          const all = found.map(({ from, to }) => ({
+        earlierGaps: noted(false),
+        earlierAborts: noted(true),
+        async noteGaps(found, aborts) {
+          const all = [...found, ...aborts].map(({ from, to }, at) => ({
             partition,
             firstOffset: from,
             lastOffset: to - 1,
+            aborted: at >= found.length,
           }));
           for (const gaps of slices(all, RESTORE_GAPS_COUNT))
             await options.noteGaps({ ...topic, gaps });

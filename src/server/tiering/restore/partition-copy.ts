@@ -53,8 +53,10 @@ export interface PartitionCopy {
   readonly pieces: readonly Piece[] | undefined;
   /** The gaps that the target has noted. */
   readonly earlierGaps: readonly Range[];
-  /** Has the target note gaps, before they are written. */
-  readonly noteGaps: (gaps: readonly Gap[]) => Promise<void>;
+  /** The aborts that it has noted. They stay, even if a marker's outcome is known by now. */
+  readonly earlierAborts?: readonly Range[];
+  /** Has the target note gaps and aborts, before they are written. */
+  readonly noteGaps: (gaps: readonly Gap[], aborted: readonly Range[]) => Promise<void>;
   /** Gets the fraction of the partition that is done. */
   readonly onProgress: (fraction: number) => void;
 }
@@ -74,6 +76,7 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   let source = readLog(context, copy, 0);
   const positions = isOffsets ? await readPositions(context, source.batches) : undefined;
   let log = await send(NONE, EMPTY_BYTES);
+  const hidden = copy.earlierAborts?.filter(({ to }) => to < log.endOffset) ?? [];
   do {
     log = { isAppended: true, endOffset: log.endOffset };
     const from = log.endOffset;
@@ -85,10 +88,13 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
       ? [placed(positions, from)]
       : recordsFrom(context, copy, source.batches, from);
     let notedCount = 0;
+    let abortedCount = 0;
     for await (const request of inRequests(batches)) {
       const gaps = isOffsets ? [] : source.losses.gaps.slice(notedCount);
       checkResumable(copy, from, gaps, earlierGaps);
-      if (gaps.length > 0) await copy.noteGaps(gaps);
+      const aborted = isOffsets ? [] : source.losses.aborted.slice(abortedCount);
+      if (gaps.length + aborted.length > 0) await copy.noteGaps(gaps, aborted);
+      abortedCount += aborted.length;
       earlierGaps.push(...gaps);
       notedCount += gaps.length;
       log = await send(log.endOffset, request);
@@ -99,7 +105,7 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
     if (log.isAppended) log = await send(log.endOffset, EMPTY_BYTES, true);
   } while (!log.isAppended);
   onProgress(1);
-  return source.losses;
+  return { gaps: source.losses.gaps, hidden: [...hidden, ...source.losses.hidden] };
 }
 
 /** The target may have transactions open that only the lost batches would show. */
@@ -125,7 +131,7 @@ function readLog(
   { allowsMissing, bucket, checkRunning }: CopyContext,
   { backup, earlierGaps, leaderEpoch, pieces, topic }: StoredLog,
   first: Offset,
-): { readonly batches: Batches; readonly losses: Losses } {
+): { readonly batches: Batches; readonly losses: LogMender } {
   const from = Math.max(first, backup.startOffset);
   const isRegistry = allowsMissing && topic.name === SCHEMAS_TOPIC;
   const mender = new LogMender({

@@ -147,10 +147,6 @@ export async function prepareRestore(
         "the records of lost manifests are found by the names of their objects; if one of those is lost too, an older copy may take its place, and deleted keys may be back",
         found.rebuilt,
       ),
-      ...listed(
-        "if you put objects back since the earlier run, start again after --cancel, because transactions that it aborted stay hidden and may be unlisted in",
-        [...checked.values()].filter(({ gaps = [] }) => gaps.length > 0).map(({ name }) => name),
-      ),
       ...missingNotes(found.missing, isCompacted),
     ],
   };
@@ -168,7 +164,7 @@ export async function prepareRestore(
         { pieces: found.pieces, noteGaps: (topic) => start([topic], false), onProgress },
       );
       // A topic that was deleted meanwhile would be created again, empty.
-      for (const [name, { topicId }] of await start(topics, true)) {
+      for (const [name, { topicId }] of await start(topics.map(withoutMinIsr), true)) {
         if (topicId === started.get(name)?.topicId) continue;
         const message = `topic ${name} was deleted during the restore; run the command again`;
         throw new OttlaError("RESTORE_REFUSED", message);

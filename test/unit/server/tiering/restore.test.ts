@@ -109,6 +109,30 @@ describe("the controller's part of a restore", () => {
     expect(start(2, 3)).not.toThrow();
   });
 
+  test("a resumed restore needs enough running brokers too", () => {
+    const cluster = new MetadataCluster();
+    cluster.start(1, 2);
+    cluster.register(3);
+    const request = (minIsr: string, validateOnly: boolean) => {
+      const configs = { "min.insync.replicas": minIsr };
+      const topic = {
+        name: "a",
+        partitionsCount: 1,
+        replicationFactor: 3,
+        leaderEpoch: 9,
+        configs,
+      };
+      return { source: WHOLE, topics: [topic], nextProducerId: 0, validateOnly };
+    };
+    const { records } = decideStartRestore(cluster.image, request("2", false), cluster.context);
+    const delta = new MetadataDelta(cluster.image);
+    for (const record of records) delta.replay(record);
+    const begun = delta.apply(cluster.image.index + 1, cluster.image.term);
+    expect(() => decideStartRestore(begun, request("3", true), cluster.context)).toThrow(
+      "start broker 3",
+    );
+  });
+
   test("the mark survives a snapshot", () => {
     const { image, start } = controller();
     const [{ topicId }] = start(["a"]);

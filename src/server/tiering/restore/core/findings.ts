@@ -4,7 +4,7 @@ import type { PartitionIndex } from "../../../../core/model/ids.ts";
 import { byCodeUnits } from "../../../../core/security/order.ts";
 import type { Gap } from "./log-mender.ts";
 
-export interface Finding extends RestoreGap {
+export interface Finding extends Omit<RestoreGap, "aborted"> {
   readonly topic: string;
   readonly reason: string;
 }

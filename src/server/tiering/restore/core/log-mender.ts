@@ -49,6 +49,10 @@ export class LogMender {
     return this.#transactions.hidden;
   }
 
+  get aborted(): readonly Range[] {
+    return this.#transactions.aborted;
+  }
+
   add(chunk: Chunk): Batch[] {
     const { crc32c, earlierGaps = [] } = this.#options;
     const mended: Batch[] = [];

@@ -26,12 +26,13 @@ interface Open extends Range {
 const OUTCOMES = ["aborted", "unknown", "committed"] as const;
 
 export class OpenTransactions {
+  /** The part of `hidden` that has its abort marker. */
+  readonly aborted: Range[] = [];
   readonly #open = new Map<ProducerId, Open>();
-  readonly #hidden: Range[] = [];
 
   /** The transactions that end as aborted although they may have committed. */
   get hidden(): Range[] {
-    return [...this.#hidden, ...[...this.#open.values()].filter(({ unmarked }) => unmarked)];
+    return [...this.aborted, ...[...this.#open.values()].filter(({ unmarked }) => unmarked)];
   }
 
   /** Returns the marker that must replace the batch, if any. */
@@ -65,7 +66,7 @@ export class OpenTransactions {
     const isAborted = marker.committed && abortOf(old, old.witness.footer) !== undefined;
     const isRight = unmarked === undefined || (unmarked === "committed" && marker.committed);
     if (isRight && !isAborted) return undefined;
-    this.#hidden.push({ from: old.from, to: old.to });
+    this.aborted.push({ from: old.from, to: old.to });
     return { ...marker, committed: false };
   }
 
@@ -95,7 +96,7 @@ export class OpenTransactions {
     }
     return ending.map(({ open: { from, producerEpoch, producerId, to }, outcome }) => {
       this.#open.delete(producerId);
-      if (outcome === "unknown") this.#hidden.push({ from, to });
+      if (outcome === "unknown") this.aborted.push({ from, to });
       return { producerId, producerEpoch, committed: outcome === "committed", coordinatorEpoch: 0 };
     });
   }

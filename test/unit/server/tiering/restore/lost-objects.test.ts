@@ -438,3 +438,18 @@ test("a resumed copy refuses a new gap in what the target has already", async ()
   await expect(resume([])).rejects.toThrow("--cancel");
   expect((await resume([{ from: 0, to: 4 }])).gaps).toMatchObject([{ from: 0, to: 4 }]);
 });
+
+test("a resumed copy lists the aborts that an earlier run wrote, although their objects are back", async () => {
+  const { backup, bucket } = await stored(logOf(12, () => record(utf8("v"), 7)));
+  const target = { append: async () => ({ isAppended: true, endOffset: 6 }) };
+  const ignore = () => undefined;
+  const earlierAborts = [
+    { from: 0, to: 3 },
+    { from: 7, to: 9 },
+  ];
+  const { hidden } = await copyPartition(
+    { ports: { codecs: { crc32c } }, bucket, target, checkRunning: ignore } as never,
+    { topic: { name: "t" }, backup, earlierGaps: [], earlierAborts, onProgress: ignore } as never,
+  );
+  expect(hidden).toEqual([{ from: 0, to: 3 }]);
+});

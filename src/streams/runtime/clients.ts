@@ -46,6 +46,12 @@ export class Clients {
     }
   }
 
+  /** Warns of something that affects results. Without a logger, it becomes a process warning. */
+  alert(code: string, fields: object, message: string): void {
+    if (this.options.logger !== undefined) this.warn(fields, message);
+    else process.emitWarning(message, { type: "OttlaWarning", code });
+  }
+
   /** Repeats the call through an outage of any length, once a broker has answered. */
   async retrying<Result>(signal: AbortSignal, call: () => Promise<Result>): Promise<Result> {
     for (;;) {

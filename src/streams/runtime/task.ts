@@ -2,6 +2,7 @@
  * One partition number of a subtopology. A task starts from the group's committed offsets and the
  * changelogs. It starts in the same way after an abort, an unknown outcome or a storage error.
  */
+
 import { abortable } from "../../client/abort.ts";
 import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
@@ -16,9 +17,9 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import { decodeStoreNotes } from "./core/commit-notes.ts";
 import type { Settings } from "./options.ts";
 import { sharedController } from "./signals.ts";
+import { restoreTask } from "./state/restore-task.ts";
 import { type StateParts, TaskState } from "./state/task-state.ts";
 import type { TaskStatus } from "./status.ts";
 
@@ -110,6 +111,7 @@ export class Task {
         const records = await feed.take(input, QUEUE_RECORDS);
         if (records[0] === undefined) continue;
         if (!this.#offsets.has(input.topic)) this.#offsets.set(input.topic, records[0].offset);
+        this.#parts.topics.checkKeys(this.subtopology, records);
         processor.add(input.topic, records);
       }
     }
@@ -257,19 +259,8 @@ export class Task {
   }
 
   async #restore(signal: AbortSignal): Promise<void> {
-    const { feed, settings, topics } = this.#parts;
-    if (this.partition >= topics.tasksOf(this.subtopology)) await topics.check(signal);
-    const partitions = this.inputs.map(({ partition, topic }) => ({ topic, partition }));
-    const committed = await abortable(feed.group.offsets.committed(partitions), signal);
-    await topics.checkNames(committed, signal);
-    await this.#state.restore(
-      committed.flatMap(({ metadata }) => decodeStoreNotes(metadata)),
-      signal,
-    );
-    if (committed.every(({ offset }) => offset < 0) && (await this.#state.hasRows())) {
-      const message = `${settings.applicationId} has state but no committed offset for ${this.name}, so records could count twice; set the group's offsets, or delete the changelog topics to start over`;
-      throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
-    }
+    const { feed } = this.#parts;
+    const committed = await restoreTask(this.#parts, this, this.#state, signal);
     this.#offsets.clear();
     for (const [at, input] of this.inputs.entries()) {
       const offset = committed[at]?.offset ?? NONE;

@@ -1,11 +1,13 @@
 /** Checks an application's topics against its topology, and creates the internal ones. */
+
 import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import type { Plan, Subtopology } from "../plan.ts";
+import type { InputRecord, Plan, Subtopology } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
 import { decodeStoreNotes } from "./core/commit-notes.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
+import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
 
 const CHANGELOG = { "cleanup.policy": "compact" };
@@ -24,11 +26,13 @@ export class Topics {
   readonly #changelogs = new Map<string, CopiedTopic>();
   readonly #sources: readonly string[];
   readonly #internal: readonly string[];
+  readonly #placement: KeyPlacement;
   #tasks = new Map<Subtopology, number>();
 
   constructor(clients: Clients, plan: Plan, settings: Settings) {
     this.#clients = clients;
     this.#plan = plan;
+    this.#placement = new KeyPlacement(clients);
     this.#settings = settings;
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
@@ -44,6 +48,12 @@ export class Topics {
 
   changelog(topic: string): CopiedTopic {
     return this.#changelogs.get(topic) as CopiedTopic;
+  }
+
+  /** Warns if the records, which are of one source, have keys that belong to another task. */
+  checkKeys(subtopology: Subtopology, records: readonly InputRecord[]): void {
+    if (subtopology.stores.length === 0 || this.#internal.includes(records[0]?.topic ?? "")) return;
+    this.#placement.check(records, this.tasksOf(subtopology));
   }
 
   /** Names a mistake before it creates any topic. */

@@ -1,6 +1,7 @@
 /** What a compiled topology offers to the code that runs it: `Streams` or `TestDriver`. */
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Entry } from "../ports/key-value-store.ts";
+import type { BatchSize } from "./core/batch-size.ts";
 
 export interface Plan {
   readonly subtopologies: readonly Subtopology[];
@@ -58,6 +59,18 @@ export interface ProcessorOptions {
   readonly collectsFailures: boolean;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly timers: Pick<Timers, "after">;
+  /** Outlives the processor. Whoever passes it must replace a processor that throws `OversizedBatch`. */
+  readonly batchSize?: BatchSize;
+  /** For a changelog or a sink. Default: no limit. */
+  limitOf?(topic: string): RecordLimit;
+}
+
+/** The size of the records that a topic accepts. */
+export interface RecordLimit {
+  /** A key and a value of this many bytes together need no check. */
+  readonly safeBytes: number;
+  /** Rejects unless a record with this content, and `extraBytes` more, fits once it is compressed. */
+  check(content: Uint8Array, extraBytes: number): Promise<void>;
 }
 
 /**
@@ -73,6 +86,8 @@ export interface Processor {
   readonly hasWork: boolean;
   /** Runs one batch. Calls must not overlap. Aborting `signal` ends async steps and rejects. */
   process(signal: AbortSignal): Promise<BatchResult>;
+  /** Names the input and the slowest step of the latest batch. */
+  describeBatch(): string;
   /** The approximate memory of the changes that `takeChanges` would return. */
   readonly changedBytes: number;
   /** Each row that changed since the last call, once. Call it between batches. */

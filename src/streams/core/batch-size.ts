@@ -1,46 +1,183 @@
 /**
- * Decides where a batch ends. A commit waits for the batch, so a task with async steps takes only a
- * few rounds of calls. A round has at most `concurrency` calls, and one for each key.
+ * Decides where a task's batches end. A commit waits for the batch, so its size follows the time and
+ * memory that the last one took. With async steps it is a few rounds of calls. A round has at most
+ * `concurrency` calls, and one for each key.
+ *
+ * The records of a batch that had to be abandoned are suspects. They are repeated one round at a
+ * time, however fast the records before them are, and singly if that fails too.
  */
 import { text } from "../../core/base/bytes.ts";
+import { MAX_DUE_ROWS } from "./due-rows.ts";
 
 const MAX_RECORDS = 1_000;
 const MAX_BYTES = 4 << 20;
 const MAX_ROUNDS = 16;
 const TARGET_MS = 500;
+/** The share of the transaction's timeout that a batch aims for, if that is less. */
+const TARGET_SHARE = 0.1;
+const GROWTH = 4;
+/** A paused process also misses a deadline, so only repeated misses stop the application. */
+const ATTEMPTS = 3;
 
 interface Sized {
+  readonly topic: string;
+  readonly offset: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
 }
 
-export class BatchSize {
-  readonly #concurrency: number;
-  #rounds = 1;
+export interface BatchCost {
+  readonly elapsedMs: number;
+  /** About the memory of its events. */
+  readonly bytes: number;
+  readonly dueRows: number;
+  readonly hasMoreDue: boolean;
+}
 
-  /** `concurrency` is Infinity for a task without async steps. */
-  constructor(concurrency: number) {
-    this.#concurrency = concurrency;
+/** For each topic, the first and the last offset. */
+type Spans = Map<string, { first: number; last: number }>;
+
+export class OversizedBatch extends Error {}
+
+export class BatchSize {
+  readonly #targetMs: number;
+  readonly #suspects: Spans = new Map();
+  /** The last offsets that the open transaction has processed. */
+  readonly #reached = new Map<string, number>();
+  #batch: readonly Sized[] = [];
+  #records: number;
+  #rounds = 1;
+  #dueRows = MAX_DUE_ROWS;
+  /** Abandoned batches since the task last had no suspects. */
+  #setbacks = 0;
+  /** Abandoned batches since the task last committed any work. */
+  #misses = 0;
+  #hasWorked = false;
+  #hasMoreDue = false;
+  #hasExpired = false;
+
+  /** With a timeout, the first batch is one record, because its cost is unknown. */
+  constructor(transactionTimeoutMs = Infinity) {
+    this.#targetMs = Math.min(TARGET_MS, transactionTimeoutMs * TARGET_SHARE);
+    this.#records = transactionTimeoutMs === Infinity ? MAX_RECORDS : 1;
   }
 
-  /** Returns a function that says whether the next record still fits. The first always does. */
-  open(): (record: Sized) => boolean {
-    let records = Math.min(MAX_RECORDS, this.#rounds * this.#concurrency);
-    let bytes = 0;
+  /** Whether each batch needs a transaction to itself. */
+  get needsWholeTransaction(): boolean {
+    return this.#setbacks > 1 || this.#hasExpired;
+  }
+
+  /** Even the smallest batch does not fit a transaction. */
+  get isStuck(): boolean {
+    return this.#misses >= ATTEMPTS;
+  }
+
+  /**
+   * Returns a function that says whether the next record still fits. The first always does.
+   * `concurrency` is Infinity for a task without async steps.
+   */
+  open(concurrency: number): (record: Sized) => boolean {
+    const isAsync = concurrency !== Infinity;
     const calls = new Map<string, number>();
-    return ({ key, value }) => {
-      if (records-- === 0 || bytes >= MAX_BYTES) return false;
-      bytes += value?.length ?? 0;
-      if (key === null || this.#concurrency === Infinity) return true;
-      const id = text(key);
+    let rounds = this.#rounds;
+    let limit = Math.min(this.#records, rounds * concurrency);
+    let records = 0;
+    let bytes = 0;
+    return (record) => {
+      if (this.#isSuspect(record)) {
+        rounds = 1;
+        limit = Math.min(limit, isAsync && this.#setbacks === 1 ? concurrency : 1);
+      }
+      if (records++ >= limit || bytes >= MAX_BYTES) return false;
+      bytes += record.value?.length ?? 0;
+      if (record.key === null || !isAsync) return true;
+      const id = text(record.key);
       const count = (calls.get(id) ?? 0) + 1;
       calls.set(id, count);
-      return count <= this.#rounds;
+      return count <= rounds;
     };
   }
 
-  finished(elapsedMs: number): void {
-    const fitting = Math.floor((this.#rounds * TARGET_MS) / Math.max(1, elapsedMs));
-    this.#rounds = Math.max(1, Math.min(fitting, 2 * this.#rounds, MAX_ROUNDS));
+  /** Returns how many due rows each step may take. Further records must not overtake the rest. */
+  started(records: readonly Sized[]): number {
+    this.#batch = records;
+    if (records.length === 0) return this.#dueRows;
+    const isWary = this.#misses > 1 || this.#hasExpired || this.#isSuspect(records[0]!);
+    return records.length === 1 && isWary ? 1 : MAX_DUE_ROWS;
   }
+
+  finished({ bytes, dueRows, elapsedMs, hasMoreDue }: BatchCost, concurrency: number): void {
+    const { length } = this.#batch;
+    const timeRoom = this.#targetMs / Math.max(elapsedMs, 0.01);
+    const memoryRoom = MAX_BYTES / Math.max(bytes, 1);
+    const room = Math.min(timeRoom, memoryRoom);
+    // Calls that overlap take no longer than one, so a slow round is no reason to split it.
+    const round = concurrency === Infinity ? 1 : concurrency;
+    const resized = (limit: number, done: number, most: number): number => {
+      const inTime = Math.max(done * timeRoom, this.#setbacks > 1 ? 1 : round);
+      return within(
+        Math.min(inTime, done * memoryRoom, Math.max(limit, done * GROWTH, round)),
+        most,
+      );
+    };
+    if (length > 0) {
+      this.#records = resized(this.#records, length, MAX_RECORDS);
+      this.#rounds = within(this.#rounds * Math.min(room, 2), MAX_ROUNDS);
+    }
+    if (hasMoreDue || (length === 0 && dueRows > 0)) {
+      this.#dueRows = resized(hasMoreDue ? 1 : this.#dueRows, dueRows, MAX_DUE_ROWS);
+    }
+    if (this.#suspects.size > 0) {
+      for (const { offset, topic } of this.#batch) this.#reached.set(topic, offset);
+    }
+    this.#hasWorked ||= length > 0 || dueRows > 0;
+    this.#hasMoreDue = hasMoreDue;
+  }
+
+  /** The latest batch took too long, or too much memory. */
+  abandoned(): void {
+    for (const { offset, topic } of this.#batch) {
+      const { first = offset, last = offset } = this.#suspects.get(topic) ?? {};
+      this.#suspects.set(topic, { first: Math.min(first, offset), last: Math.max(last, offset) });
+    }
+    this.#setbacks++;
+    this.#misses++;
+    this.#shrink();
+  }
+
+  /** The batches were in time, but sending and committing their results was not. */
+  expired(): void {
+    this.#hasExpired = true;
+    this.#shrink();
+  }
+
+  aborted(): void {
+    this.#reached.clear();
+    this.#hasWorked = false;
+  }
+
+  committed(): void {
+    this.#batch = [];
+    if (!this.#hasWorked) return;
+    for (const [topic, { last }] of this.#suspects) {
+      if ((this.#reached.get(topic) ?? -1) >= last) this.#suspects.delete(topic);
+    }
+    if (this.#suspects.size === 0 && !this.#hasMoreDue) this.#setbacks = 0;
+    this.#misses = 0;
+    this.#hasWorked = this.#hasExpired = false;
+  }
+
+  #shrink(): void {
+    this.#records = this.#rounds = this.#dueRows = 1;
+  }
+
+  #isSuspect({ offset, topic }: Sized): boolean {
+    if (this.#suspects.size === 0) return false;
+    const span = this.#suspects.get(topic);
+    return span !== undefined && offset >= span.first && offset <= span.last;
+  }
+}
+
+function within(size: number, most: number): number {
+  return Math.max(1, Math.min(Math.floor(size), most));
 }

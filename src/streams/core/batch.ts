@@ -37,6 +37,7 @@ export class Batch {
   readonly fail: (event: Pick<Event, "input" | "isTimed">, error: unknown) => void;
   #step = 0;
   #serial = 0;
+  #keepsUpdates = true;
   #events: Event[] = [];
 
   constructor(idleMs: number, fail: Batch["fail"]) {
@@ -48,24 +49,27 @@ export class Batch {
     return this.#step;
   }
 
-  /** Returns the array that collects the step's events. */
-  begin(step: number): readonly Event[] {
+  /** Returns the array that collects the step's events. Without `keepsUpdates`, `emit` adds none. */
+  begin(step: number, keepsUpdates = true): readonly Event[] {
+    this.#keepsUpdates = keepsUpdates;
     this.#step = step;
     this.#events = [];
     return this.#events;
   }
 
   emitInput(input: number, keyed: Keyed, value: unknown, timestamp: number): void {
-    this.#push(undefined, input, keyed, value, timestamp, false);
+    this.#events.push(this.#create(undefined, input, keyed, value, timestamp, false));
   }
 
   emit(cause: Event, value: unknown, timestamp = cause.timestamp, keyed: Keyed = cause): Event {
-    return this.#push(cause, cause.input, keyed, value, timestamp, cause.isTimed);
+    const event = this.#create(cause, cause.input, keyed, value, timestamp, cause.isTimed);
+    if (this.#keepsUpdates) this.#events.push(event);
+    return event;
   }
 
   /** `cause` is the event that advanced the time, if there is one. */
   emitTimed(cause: Event | undefined, value: unknown, timestamp: number, keyed: Keyed): void {
-    this.#push(cause, cause?.input ?? -1, keyed, value, timestamp, true);
+    this.#events.push(this.#create(cause, cause?.input ?? -1, keyed, value, timestamp, true));
   }
 
   /** Calls one of the application's functions for an event. */
@@ -78,7 +82,7 @@ export class Batch {
     }
   }
 
-  #push(
+  #create(
     cause: Event | undefined,
     input: number,
     { key, id }: Keyed,
@@ -86,7 +90,7 @@ export class Batch {
     timestamp: number,
     isTimed: boolean,
   ): Event {
-    const event: Event = {
+    return {
       key,
       id,
       value: value ?? null,
@@ -98,8 +102,6 @@ export class Batch {
       isTimed,
       replaced: undefined,
     };
-    this.#events.push(event);
-    return event;
   }
 }
 

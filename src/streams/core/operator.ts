@@ -8,6 +8,7 @@ import type { Binary, Row } from "./rows.ts";
 /**
  * An operator yields whatever may have to be waited for: a read, or the result of a codec. Its host
  * resumes it with the settled value, and does so synchronously if there is nothing to wait for.
+ * It yields at least once for each call of the application, so that the host can interrupt it.
  */
 export type Steps<Result = void> = Generator<unknown, Result, unknown>;
 
@@ -24,10 +25,31 @@ export interface Format {
   decode(data: Binary): unknown;
 }
 
+/**
+ * A store's codec. Every result must be yielded. It is FAILED if the event has been reported to
+ * `batch.fail`, and the operator must then leave its rows as they are.
+ */
+export interface StateFormat {
+  read(data: Binary, owner: Owner): unknown;
+  /** Encodes a value, and checks that it fits the changelog and can be read back. */
+  write(value: unknown, owner: Owner): unknown;
+  /** Checks that data which is already encoded fits the changelog. */
+  admit(data: Binary, owner: Owner): unknown;
+  /** The same for one of `KeyLists`, with one more item. */
+  admitItem(list: readonly unknown[], item: unknown, owner: Owner): unknown;
+}
+
+export type Owner = Pick<Event, "id" | "input" | "isTimed">;
+
+/** No record is to blame for a row that is due, so a failure throws. */
+export function dueOwner(id: Binary): Owner {
+  return { id, input: -1, isTimed: true };
+}
+
 /** One store, including its uncommitted changes. */
 export interface Rows {
   load(keys: readonly Binary[]): Steps;
-  /** Loads about `limit` rows from the start of a range. */
+  /** Loads at most `limit` rows from the start of a range, and fewer if the task is slow. */
   loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange>;
   /** The key must have been loaded or set in this batch. */
   get(key: Binary): Row | undefined;
@@ -43,7 +65,7 @@ export interface LoadedRange {
 export interface Store {
   readonly rows: Rows;
   readonly key: Format;
-  readonly value: Format;
+  readonly value: StateFormat;
 }
 
 /** The second argument of a step's function. */

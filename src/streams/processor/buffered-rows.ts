@@ -21,9 +21,17 @@ interface Slot {
   isChanged: boolean;
 }
 
+/** Limits and counts what a batch does in all of its stores. */
+export interface RowMeter {
+  readonly dueLimit: number;
+  onRange(rows: number, hasMore: boolean): void;
+  onWrite(bytes: number): void;
+}
+
 export class BufferedRows implements Rows {
   readonly #store: string;
   readonly #state: StateReader;
+  readonly #meter: RowMeter | undefined;
   #slots = new Map<Binary, Slot>();
   #changed: Slot[] = [];
   /** Changes that have been taken, but that `state` may not have yet. */
@@ -32,7 +40,8 @@ export class BufferedRows implements Rows {
   #changedBytes = 0;
   #unstoredBytes = 0;
 
-  constructor(store: string, state: StateReader) {
+  constructor(store: string, state: StateReader, meter?: RowMeter) {
+    this.#meter = meter;
     this.#store = store;
     this.#state = state;
   }
@@ -60,7 +69,8 @@ export class BufferedRows implements Rows {
     });
   }
 
-  *loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange> {
+  *loadRange(gte: Binary, lt: Binary, most: number): Steps<LoadedRange> {
+    const limit = Math.min(most, this.#meter?.dueLimit ?? most);
     // Collected before the scan, whose snapshot may lack changes that are stored meanwhile.
     const buffered = this.#unstored.concat(this.#changed);
     const range = { gte: bytesOf(gte), lt: bytesOf(lt), limit };
@@ -75,7 +85,10 @@ export class BufferedRows implements Rows {
     for (const { key, data } of buffered) {
       if (data !== undefined && key < end && key >= gte) keys.add(key);
     }
-    return { keys: [...keys], end };
+    const found = [...keys];
+    const cut = found.length > limit ? found.sort().splice(limit)[0]! : end;
+    this.#meter?.onRange(found.length, cut < lt);
+    return { keys: found, end: cut };
   }
 
   get(key: Binary): Row | undefined {
@@ -90,6 +103,7 @@ export class BufferedRows implements Rows {
       this.#changed.push(slot);
       this.#changedBytes += sizeOf(slot);
     }
+    this.#meter?.onWrite(row?.data.length ?? 0);
     const growth = (row?.data.length ?? 0) - (slot.data?.length ?? 0);
     this.#bytes += growth;
     this.#changedBytes += growth;

@@ -1,10 +1,13 @@
 /** The first and last steps of a task, which decode and encode records. */
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Operator, Steps } from "../core/operator.ts";
-import type { InputRecord } from "../plan.ts";
-import { binaryOf } from "./formats.ts";
+import type { InputRecord, OutputRecord, RecordLimit } from "../plan.ts";
+import { binaryOf, bytesOf } from "./formats.ts";
 import { type GraphTopic, isTableSource, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
+
+/** For one UTF-16 code unit. */
+const MAX_UTF8_BYTES = 3;
 
 export interface BatchInput {
   readonly records: readonly InputRecord[];
@@ -46,7 +49,7 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
 }
 
 /** The value of each event that it emits is an `OutputRecord`. */
-export function sink(to: GraphTopic, naming: Naming): Operator {
+export function sink(to: GraphTopic, naming: Naming, limit: RecordLimit | undefined): Operator {
   const topic = naming.topic(to);
   const formats = naming.topicFormats(to);
   return {
@@ -55,13 +58,24 @@ export function sink(to: GraphTopic, naming: Naming): Operator {
         try {
           const key = event.key === null ? null : yield formats.key.serialize(event.key);
           const value = event.value === null ? null : yield formats.value.serialize(event.value);
-          batch.emit(event, { topic, key, value, timestamp: event.timestamp });
+          const record = { topic, key, value, timestamp: event.timestamp } as OutputRecord;
+          if (limit !== undefined && lengthOf(record) * MAX_UTF8_BYTES > limit.safeBytes) {
+            yield limit.check(
+              bytesOf(binaryOf(record.key ?? "") + binaryOf(record.value ?? "")),
+              0,
+            );
+          }
+          batch.emit(event, record);
         } catch (error) {
           batch.fail(event, error);
         }
       }
     },
   };
+}
+
+export function lengthOf({ key, value }: OutputRecord): number {
+  return (key?.length ?? 0) + (value?.length ?? 0);
 }
 
 function invalidRecord(message: string): OttlaError {

@@ -1,7 +1,7 @@
 /** Applies codecs to the binary strings that operators work with. */
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
-import type { Codec } from "../codecs.ts";
+import { type Codec, codecs } from "../codecs.ts";
 import type { Format } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
 
@@ -12,6 +12,8 @@ const ASCII_PARSERS = new Map<unknown, (text: string) => unknown>([
   [deserializers.string, (text) => text],
   [deserializers.json, JSON.parse],
 ]);
+
+const PLAIN_CODECS = [codecs.string, codecs.bytes, codecs.json()];
 
 export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -31,11 +33,17 @@ type Serialized = Uint8Array | string;
 
 /** Each method returns a promise only if the codec does. */
 export class TopicFormat implements Format {
+  /** The codec is known to read whatever it writes. */
+  readonly isPlain: boolean;
   readonly #codec: Codec<unknown>;
   readonly #context: DeserializerContext;
   readonly #parseAscii: ((text: string) => unknown) | undefined;
 
   constructor(codec: Codec<unknown>, topic: string) {
+    this.isPlain = PLAIN_CODECS.some(
+      ({ deserializer, serializer }) =>
+        codec.serializer === serializer && codec.deserializer === deserializer,
+    );
     this.#codec = codec;
     this.#context = { topic, headers: [] };
     this.#parseAscii = ASCII_PARSERS.get(codec.deserializer);

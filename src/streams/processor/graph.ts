@@ -1,7 +1,7 @@
 /** A topology without its types: the steps that the builder records and that `compile` reads. */
 import { invalidArgument } from "../../client/arguments.ts";
 import type { Codec, Topic } from "../codecs.ts";
-import type { Format, Operator, Rows, Steps, Store, Windowed } from "../core/operator.ts";
+import type { Operator, Rows, StateFormat, Steps, Store, Windowed } from "../core/operator.ts";
 import type { GlobalRows } from "../core/operators/tables.ts";
 import type { Binary } from "../core/rows.ts";
 import type { AsyncHost } from "./map-async.ts";
@@ -30,7 +30,7 @@ export interface GraphStore {
 export interface TaskParts extends AsyncHost {
   store(step: Step): Store;
   /** A second value format for the step's store. */
-  otherFormat(step: Step, codec: Codec<unknown>): Format;
+  otherFormat(step: Step, codec: Codec<unknown>): StateFormat;
   global(topic: GraphTopic): GlobalRows;
 }
 

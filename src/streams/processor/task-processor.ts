@@ -1,6 +1,6 @@
 /** Takes batches from a task's inputs and passes them through its operators. */
 import { abortedError } from "../../client/errors.ts";
-import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
 import { InputMerge } from "../core/input-merge.ts";
@@ -14,9 +14,12 @@ import type {
   ProcessorOptions,
   StateChange,
 } from "../plan.ts";
+import { BatchMeter, keepsUpdates } from "./batch-meter.ts";
 import { BufferedRows } from "./buffered-rows.ts";
+import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
+import { explain, isSetupError, recordName } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import { isTableSource, type Step, type TaskParts } from "./graph.ts";
 import type { Naming } from "./naming.ts";
@@ -25,23 +28,17 @@ import type { Naming } from "./naming.ts";
 const CACHE_BYTES = 4 << 20;
 /** How often an idle task with `closeAfterIdleMs` looks for windows to close. */
 const IDLE_CHECK_MS = 100;
-/** These say nothing about the record. Every record would follow it to the dead-letter topic. */
-const SETUP_ERRORS: readonly ErrorCode[] = [
-  "SCHEMA_REGISTRY_UNAVAILABLE",
-  "SCHEMA_REGISTRY_REFUSED",
-  "SUBJECT_AUTHORIZATION_FAILED",
-  "INCOMPATIBLE_SCHEMA",
-  "MISSING_PACKAGE",
-];
 
 export class TaskProcessor implements Processor {
   readonly #options: ProcessorOptions;
   readonly #merge: InputMerge<InputRecord>;
   readonly #size: BatchSize;
+  readonly #meter: BatchMeter;
+  readonly #concurrency: number;
   readonly #stores = new Map<Step, BufferedRows>();
   readonly #operators = new Map<Step, Operator>();
   readonly #closeAfterIdleMs: number;
-  #input: BatchInput | undefined;
+  #input: (BatchInput & Pick<Batch, "fail">) | undefined;
   /** The first batch has no input. It finds the backlog that an earlier processor left. */
   #isResuming: boolean;
   #lastInputMs: number;
@@ -54,15 +51,20 @@ export class TaskProcessor implements Processor {
       .sort((one, other) => Number(isTableSource(other)) - Number(isTableSource(one)))
       .map((step) => naming.topic(step.source!));
     this.#merge = new InputMerge(sources, (topic) => options.hasUnfetched(topic));
-    this.#size = new BatchSize(Math.min(...steps.map((step) => step.concurrency ?? Infinity)));
+    this.#size = options.batchSize ?? new BatchSize();
+    this.#meter = new BatchMeter(options);
+    this.#concurrency = Math.min(...steps.map((step) => step.concurrency ?? Infinity));
     this.#closeAfterIdleMs = Math.min(...steps.map((step) => step.closeAfterIdleMs ?? Infinity));
     this.#lastInputMs = options.clock.monotonicMs();
     const parts = this.#parts(naming);
     for (const step of steps) {
-      if (step.store) this.#stores.set(step, new BufferedRows(step.store.name, options.state));
+      if (step.store)
+        this.#stores.set(step, new BufferedRows(step.store.name, options.state, this.#meter));
       const operator =
         step.operator?.(parts, step) ??
-        (step.sink ? sink(step.sink, naming) : source(step, naming, () => this.#input!));
+        (step.sink
+          ? sink(step.sink, naming, options.limitOf?.(naming.topic(step.sink)))
+          : source(step, naming, () => this.#input!));
       this.#operators.set(step, operator);
     }
     this.#isResuming = this.#stores.size > 0;
@@ -88,6 +90,10 @@ export class TaskProcessor implements Processor {
     return [...this.#stores.values()].reduce((sum, rows) => sum + rows.changedBytes, 0);
   }
 
+  describeBatch(): string {
+    return this.#meter.describe();
+  }
+
   takeChanges(): readonly StateChange[] {
     const changes = [...this.#stores.values()].map((rows) => rows.takeChanges());
     return ([] as StateChange[]).concat(...changes);
@@ -101,28 +107,27 @@ export class TaskProcessor implements Processor {
     const { clock, collectsFailures } = this.#options;
     const startMs = clock.monotonicMs();
     const idleMs = this.#idleMs(startMs);
-    const records = this.#hasBacklog() ? [] : this.#merge.take(this.#size.open());
+    const records = this.#hasBacklog() ? [] : this.#merge.take(this.#size.open(this.#concurrency));
+    this.#meter.start(records, this.#size.started(records));
     const errors = new Map<number, unknown>();
     const batch = new Batch(idleMs, ({ input, isTimed }, error) => {
       if (signal.aborted) throw abortedError(signal);
-      if (isTimed) throw failure("a result of a closed window or a timer", error);
-      if (SETUP_ERRORS.includes(toOttlaError(error).code)) throw error;
-      const { offset, partition, topic } = records[input]!;
-      if (!collectsFailures)
-        throw failure(`the record at offset ${offset} of ${topic}-${partition}`, error);
+      if (isTimed) throw explain("cannot process a result of a closed window or a timer", error);
+      if (isSetupError(error)) throw error;
+      if (!collectsFailures) throw explain(`cannot process ${recordName(records[input]!)}`, error);
       if (!errors.has(input)) errors.set(input, error);
     });
     this.#trimCache();
-    this.#input = { records, signal };
+    this.#input = { records, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0));
-    const outputs = await this.#run(batch);
+    const outputs = await this.#run(batch, signal);
+    // A successor may be using the batch size by now.
+    if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
     this.#isResuming = false;
     this.#lastBatchMs = clock.monotonicMs();
-    if (records.length > 0) {
-      this.#lastInputMs = this.#lastBatchMs;
-      this.#size.finished(this.#lastBatchMs - startMs);
-    }
+    if (records.length > 0) this.#lastInputMs = this.#lastBatchMs;
+    this.#size.finished(this.#meter.cost(), this.#concurrency);
     const offsets = new Map<string, number>();
     for (const { topic, offset } of records) offsets.set(topic, offset + 1);
     const failures = [...errors]
@@ -131,18 +136,21 @@ export class TaskProcessor implements Processor {
     return { processed: records.length, offsets, outputs, failures, dropped: batch.dropped };
   }
 
-  async #run(batch: Batch): Promise<OutputRecord[]> {
+  async #run(batch: Batch, signal: AbortSignal): Promise<OutputRecord[]> {
     const events = new Map<Step, readonly Event[]>();
     const sent: (readonly Event[])[] = [];
     for (const [step, operator] of this.#operators) {
-      const emitted = batch.begin(step.id);
+      const emitted = batch.begin(step.id, keepsUpdates(step));
+      this.#meter.enter(step);
       events.set(step, emitted);
       await drive(
         operator.run(
           batch,
           step.inputs.map((input) => events.get(input)!),
         ),
+        () => this.#meter.check(signal),
       );
+      this.#meter.leave(emitted);
       if (step.sink !== undefined) sent.push(emitted);
     }
     const ordered = sent.length === 1 ? sent[0]! : sent.flat().sort(compareEvents);
@@ -184,13 +192,23 @@ export class TaskProcessor implements Processor {
 
   #parts(naming: Naming): TaskParts {
     const options = this.#options;
+    const checked = ({ store }: Step, format: TopicFormat): CheckedState =>
+      new CheckedState(
+        store!.name,
+        format,
+        options.limitOf?.(naming.changelog(store!)),
+        (event, error) => this.#input!.fail(event, error),
+      );
     return {
       timers: options.timers,
       signal: () => this.#input!.signal,
-      store: (step) => ({ rows: this.#stores.get(step)!, ...naming.storeFormats(step) }),
+      store: (step) => {
+        const { key, value } = naming.storeFormats(step);
+        return { rows: this.#stores.get(step)!, key, value: checked(step, value) };
+      },
       // The other name gives the codec its own subject in a schema registry.
       otherFormat: (step, codec) =>
-        new TopicFormat(codec, `${naming.changelog(step.store!)}-other`),
+        checked(step, new TopicFormat(codec, `${naming.changelog(step.store!)}-other`)),
       global: (topic) => ({
         ...naming.topicFormats(topic),
         *read(ids) {
@@ -202,9 +220,4 @@ export class TaskProcessor implements Processor {
       }),
     };
   }
-}
-
-function failure(subject: string, cause: unknown): OttlaError {
-  const message = `cannot process ${subject}: ${toOttlaError(cause).message}`;
-  return new OttlaError("INVALID_RECORD", message, { cause });
 }

@@ -23,7 +23,11 @@ export class Instance {
   readonly #globals = new Map<string, GlobalCopy>();
   readonly #counts = noCounts();
 
-  constructor(parts: Omit<TaskParts, "feed" | "readGlobal">, plan: Plan, id: string) {
+  constructor(
+    parts: Omit<TaskParts, "batchSizes" | "feed" | "readGlobal">,
+    plan: Plan,
+    id: string,
+  ) {
     const { clients, directory, settings } = parts;
     const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
     const outlines = plan.subtopologies.map(({ sources, stores }) => ({
@@ -51,6 +55,7 @@ export class Instance {
     this.parts = {
       ...parts,
       feed,
+      batchSizes: new Map(),
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     this.tasks = new Tasks(this.parts, plan.subtopologies, () => this.#hasGlobals());

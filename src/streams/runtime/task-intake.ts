@@ -5,6 +5,7 @@ import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
 import type { Intake, Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Timer } from "../../ports/clock.ts";
+import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
 import { noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
@@ -16,8 +17,7 @@ const CHANGED_BYTES = 8 * 1024 * 1024;
 const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */
 const DEADLINE_SHARE = 0.8;
-/** A paused process also misses a deadline, so only repeated misses stop the application. */
-const DEADLINE_ATTEMPTS = 3;
+const REPEATING = "repeating a transaction in smaller batches";
 
 export class TaskIntake implements Intake<Task> {
   readonly #parts: TaskParts;
@@ -29,6 +29,8 @@ export class TaskIntake implements Intake<Task> {
   readonly #deadline = new AbortController();
   readonly #sends: Promise<unknown>[] = [];
   #timer: Timer | undefined;
+  #startMs: number | undefined;
+  #hasAbandoned = false;
 
   constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
     this.#parts = parts;
@@ -38,26 +40,33 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async next(): Promise<Task | undefined> {
+    if (
+      this.#included.size > 0 &&
+      this.#tasks.all().some(({ batchSize }) => batchSize.needsWholeTransaction)
+    )
+      return undefined;
     if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
     return bytes >= CHANGED_BYTES ? undefined : await this.#tasks.next(this.#end);
   }
 
   async handle(task: Task, output: Output): Promise<void> {
-    const { timers } = this.#parts.clients.environment;
+    const { clock, timers } = this.#parts.clients.environment;
     const limitMs = output.timeoutMs * DEADLINE_SHARE;
     const { signal } = this.#deadline;
+    this.#startMs ??= clock.monotonicMs();
     this.#timer ??= timers.after(limitMs, () => this.#deadline.abort());
     this.#included.add(task);
     try {
       const result = await task.process(signal);
+      // The timer cannot fire during a synchronous call.
+      if (this.#elapsedMs() >= limitMs) this.#deadline.abort();
+      signal.throwIfAborted();
       if (result !== undefined) this.#send(result, output);
     } catch (cause) {
-      if (!signal.aborted) return abortIfStopped(task, output, cause);
-      const message = `a batch of ${task.name} did not finish within ${limitMs} ms; make its async steps faster, or raise transactionTimeoutMs`;
-      const error = new OttlaError("REQUEST_TIMED_OUT", message, { cause });
-      if (++task.timeouts >= DEADLINE_ATTEMPTS) throw error;
-      output.fail(error);
+      if (signal.aborted) this.#abandon(task, output, `did not finish within ${limitMs} ms`);
+      else if (cause instanceof OversizedBatch) this.#abandon(task, output, "took too much memory");
+      else abortIfStopped(task, output, cause);
     }
   }
 
@@ -80,7 +89,10 @@ export class TaskIntake implements Intake<Task> {
   }
 
   onCommitted(): void {
-    for (const task of this.#included) task.onCommitted();
+    for (const task of this.#included) {
+      task.batchSize.committed();
+      task.onCommitted();
+    }
     for (const name of Object.keys(this.#counts) as (keyof RecordCounts)[]) {
       this.#totals[name] += this.#counts[name];
     }
@@ -88,11 +100,41 @@ export class TaskIntake implements Intake<Task> {
 
   onFailed(): void {
     this.#deadline.abort();
-    for (const task of this.#included) task.start();
+    const { clients, settings } = this.#parts;
+    const hasExpired = !this.#hasAbandoned && this.#elapsedMs() >= settings.transactionTimeoutMs;
+    for (const task of this.#included) {
+      if (hasExpired) {
+        const reason = `the results up to ${task.describeBatch()}, were not committed within the transactionTimeoutMs of ${settings.transactionTimeoutMs}`;
+        clients.warn({ task: task.name, reason }, REPEATING);
+        task.batchSize.expired();
+      }
+      task.batchSize.aborted();
+      task.start();
+    }
   }
 
   close(): undefined {
     this.#timer?.cancel();
+  }
+
+  #elapsedMs(): number {
+    const nowMs = this.#parts.clients.environment.clock.monotonicMs();
+    return nowMs - (this.#startMs ?? nowMs);
+  }
+
+  /** Aborts the transaction, or stops the application if no smaller batch is left to try. */
+  #abandon(task: Task, output: Output, problem: string): void {
+    const reason = `a batch of ${task.name} ${problem}: it worked on ${task.describeBatch()}`;
+    this.#hasAbandoned = true;
+    task.batchSize.abandoned();
+    if (task.batchSize.isStuck) {
+      throw new OttlaError(
+        "REQUEST_TIMED_OUT",
+        `${reason}; make that step faster, or raise transactionTimeoutMs`,
+      );
+    }
+    this.#parts.clients.warn({ task: task.name, reason }, REPEATING);
+    output.fail(new OttlaError("REQUEST_TIMED_OUT", reason));
   }
 
   /** The commit waits for the sends, and the transaction reports their failures. */

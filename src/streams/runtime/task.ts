@@ -10,6 +10,7 @@ import { type GroupFeed, hasUntaken } from "../../client/consumer/partition-feed
 import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
+import { BatchSize } from "../core/batch-size.ts";
 import type {
   BatchResult,
   Processor,
@@ -32,6 +33,8 @@ const DOUBT_RETRY_MS = 1_000;
 export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal"> {
   readonly feed: GroupFeed;
   readonly settings: Settings;
+  /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
+  readonly batchSizes: Map<string, BatchSize>;
   /** Stops the application. */
   readonly fail: (error: unknown) => void;
 }
@@ -40,8 +43,7 @@ export class Task {
   readonly subtopology: Subtopology;
   readonly partition: number;
   readonly inputs: readonly PartitionState[];
-  /** Batches that missed their deadline since the committed offsets last advanced. */
-  timeouts = 0;
+  readonly batchSize: BatchSize;
   readonly #parts: TaskParts;
   readonly #state: TaskState;
   readonly #closing = sharedController();
@@ -64,6 +66,9 @@ export class Task {
     this.subtopology = subtopology;
     this.partition = partition;
     this.inputs = inputs;
+    this.batchSize =
+      parts.batchSizes.get(this.name) ?? new BatchSize(parts.settings.transactionTimeoutMs);
+    parts.batchSizes.set(this.name, this.batchSize);
     this.#state = new TaskState(parts, subtopology.stores, partition, () =>
       parts.feed.change.notify(),
     );
@@ -146,6 +151,10 @@ export class Task {
     return result;
   }
 
+  describeBatch(): string {
+    return this.#processor?.describeBatch() ?? "its input";
+  }
+
   async sendChanges(output: Output): Promise<void> {
     await this.#storing;
     await this.#state.send(this.#running().takeChanges(), output);
@@ -165,10 +174,6 @@ export class Task {
   onCommitted(): void {
     const processor = this.#processor;
     if (processor === undefined) return;
-    const hasAdvanced = this.inputs.some(
-      ({ committed = 0, topic }) => (this.#offsets.get(topic) ?? 0) > committed,
-    );
-    if (hasAdvanced) this.timeouts = 0;
     this.#parts.feed.group.offsets.onCommitted(
       this.inputs.flatMap((state) => {
         const end = this.#offsets.get(state.topic);
@@ -240,6 +245,7 @@ export class Task {
     this.#processor = this.subtopology.createProcessor({
       state: this.#state,
       readGlobal,
+      batchSize: this.batchSize,
       hasUnfetched: (topic) =>
         this.inputs.some((input) => input.topic === topic && hasUntaken(input)),
       collectsFailures: settings.deadLetterTopic !== undefined,

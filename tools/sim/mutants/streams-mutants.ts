@@ -133,8 +133,8 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-repeats-a-slow-batch-for-ever",
     file: "src/streams/runtime/task-intake.ts",
-    find: "++task.timeouts",
-    replace: "task.timeouts",
+    find: "task.batchSize.isStuck",
+    replace: "false",
     scenario: "streams-slow-step",
     seeds: "cluster",
   },

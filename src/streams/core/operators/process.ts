@@ -5,7 +5,14 @@
 import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
-import type { Operator, RecordInfo, Steps, Store } from "../operator.ts";
+import {
+  dueOwner,
+  type Operator,
+  type Owner,
+  type RecordInfo,
+  type Steps,
+  type Store,
+} from "../operator.ts";
 import { afterNumbers, type Binary, keyedRow, timedRow } from "../rows.ts";
 import { loadKeys } from "./tables.ts";
 
@@ -69,15 +76,11 @@ export class Process implements Operator {
       yield* this.#fireDue(batch, event);
       // The key's own timer must precede its record, even if that timer is in the backlog.
       if ((this.#timerOf(id) ?? Infinity) <= this.#time.nowMs) yield* this.#fire(batch, event, id);
-      const context = {
-        key,
-        timestamp,
-        state: yield this.#stateOf(id),
-        timerMs: this.#timerOf(id),
-      };
+      const state = yield this.#stateOf(event);
+      if (state === FAILED) continue;
+      const context = { key, timestamp, state, timerMs: this.#timerOf(id) };
       const result = batch.call(event, () => this.#handlers.onRecord(event.value, context));
-      if (result === FAILED) continue;
-      yield* this.#save(id, result);
+      if (result === FAILED || !(yield* this.#save(event, result))) continue;
       for (const value of result.emit ?? []) batch.emit(event, value);
       yield* this.#fireDue(batch, event);
     }
@@ -94,11 +97,12 @@ export class Process implements Operator {
   *#fire(batch: Batch, cause: Event | undefined, id: Binary): Steps {
     const timestamp = this.#timerOf(id)!;
     const key = yield this.#store.key.decode(id);
-    const context = { key, timestamp, state: yield this.#stateOf(id), timerMs: undefined };
+    const owner = dueOwner(id);
+    const context = { key, timestamp, state: yield this.#stateOf(owner), timerMs: undefined };
     const { emit = [], state, timerMs = null } = this.#handlers.onTimer(context);
     // A periodic timer skips the periods that a jump in time has passed, which could be billions.
     const nextMs = timerMs === null ? null : Math.max(timerMs, this.#time.nowMs + 1);
-    yield* this.#save(id, { state, timerMs: nextMs });
+    yield* this.#save(owner, { state, timerMs: nextMs });
     for (const value of emit) batch.emitTimed(cause, value, timestamp, { id, key });
   }
 
@@ -107,24 +111,32 @@ export class Process implements Operator {
     return timerMs === NO_TIMER ? undefined : timerMs;
   }
 
-  #stateOf(id: Binary): unknown {
-    const data = this.#store.rows.get(keyedRow(id))?.data;
-    return data ? this.#store.value.decode(data.slice(HAS_STATE.length)) : undefined;
+  #stateOf(owner: Owner): unknown {
+    const data = this.#store.rows.get(keyedRow(owner.id!))?.data;
+    return data ? this.#store.value.read(data.slice(HAS_STATE.length), owner) : undefined;
   }
 
-  *#save(id: Binary, { state, timerMs }: Result): Steps {
+  /** Returns false, and changes nothing, if the state cannot be stored. */
+  *#save(owner: Owner, { state, timerMs }: Result): Steps<boolean> {
+    const id = owner.id!;
     const { rows, value: format } = this.#store;
     const before = rows.get(keyedRow(id)) ?? { timestamp: NO_TIMER, data: "" };
     const timestamp = timerMs === undefined ? before.timestamp : (timerMs ?? NO_TIMER);
     let { data } = before;
     if (state === null) data = "";
-    else if (state !== undefined) data = HAS_STATE + ((yield format.encode(state)) as Binary);
-    if (timestamp === before.timestamp && data === before.data) return;
+    else if (state !== undefined) {
+      const encoded = yield format.write(state, owner);
+      if (encoded === FAILED) return false;
+      data = HAS_STATE + (encoded as Binary);
+    }
+    if (data === "" && (yield format.admit(data, owner)) === FAILED) return false;
+    if (timestamp === before.timestamp && data === before.data) return true;
     rows.set(keyedRow(id), timestamp === NO_TIMER && data === "" ? undefined : { timestamp, data });
-    if (timestamp === before.timestamp) return;
+    if (timestamp === before.timestamp) return true;
     if (before.timestamp !== NO_TIMER) rows.set(timedRow(before.timestamp, id), undefined);
-    if (timestamp === NO_TIMER) return;
+    if (timestamp === NO_TIMER) return true;
     rows.set(timedRow(timestamp, id), { timestamp, data: "" });
     this.#timers.add(timedRow(timestamp, id));
+    return true;
   }
 }

@@ -8,6 +8,7 @@ import { EventTime } from "../event-time.ts";
 import { KeyLists } from "../key-lists.ts";
 import {
   type Aggregator,
+  dueOwner,
   infoOf,
   type Joiner,
   type Operator,
@@ -101,13 +102,19 @@ export class SessionAggregate implements Operator {
       return;
     }
     const parts: unknown[] = [];
-    for (const span of touched) parts.push(yield format.decode(rows.get(rowOf(id, span))!.data));
+    for (const span of touched)
+      parts.push(yield format.read(rows.get(rowOf(id, span))!.data, event));
+    if (parts.includes(FAILED)) return;
     const value = batch.call(event, () => {
       const before = parts.length === 0 ? initial() : parts.reduce((one, two) => merge(one, two));
       return add(before, event.value, infoOf(event));
     });
     if (value === FAILED) return;
+    const data = yield format.write(value, event);
+    if (data === FAILED) return;
     const spans = this.#spans.of(id);
+    if (touched.length === 0 && (yield format.admitItem(spans, [startMs, endMs], event)) === FAILED)
+      return;
     for (const span of touched) {
       rows.set(rowOf(id, span), undefined);
       spans.splice(spans.indexOf(span), 1);
@@ -116,7 +123,7 @@ export class SessionAggregate implements Operator {
     }
     spans.splice(spans.findLastIndex(([, end]) => end < endMs) + 1, 0, [startMs, endMs]);
     const key = rowOf(id, [startMs, endMs]);
-    rows.set(key, { timestamp: endMs, data: (yield format.encode(value)) as Binary });
+    rows.set(key, { timestamp: endMs, data: data as Binary });
     this.#closing.add(key);
     batch.emit(event, { startMs, endMs, value }, endMs);
   }
@@ -130,7 +137,11 @@ export class SessionAggregate implements Operator {
       const id = afterNumbers(due, 2);
       store.rows.set(due, undefined);
       this.#spans.of(id).shift();
-      const result = { startMs: numberOf(due, 1), endMs, value: yield store.value.decode(data) };
+      const result = {
+        startMs: numberOf(due, 1),
+        endMs,
+        value: yield store.value.read(data, dueOwner(id)),
+      };
       batch.emitTimed(cause, new Final(result), endMs, { id, key: yield store.key.decode(id) });
     }
   }

@@ -14,12 +14,15 @@ function calling<Result>(
   mapper: Mapper<Result>,
   use: (batch: Batch, event: Event, result: Result) => void,
 ): Operator {
-  return immediate((batch, [events = []]) => {
-    for (const event of events) {
-      const result = batch.call(event, () => mapper(event.value, infoOf(event)));
-      if (result !== FAILED) use(batch, event, result);
-    }
-  });
+  return {
+    *run(batch, [events = []]): Steps {
+      for (const event of events) {
+        const result = batch.call(event, () => mapper(event.value, infoOf(event)));
+        if (result !== FAILED) use(batch, event, result);
+        yield;
+      }
+    },
+  };
 }
 
 export function filter(predicate: Mapper): Operator {

@@ -6,7 +6,14 @@ import { type Arrival, type Batch, type Event, FAILED, interleave } from "../bat
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
 import { KeyLists } from "../key-lists.ts";
-import type { Format, Operator, Rows, Steps } from "../operator.ts";
+import {
+  dueOwner,
+  type Format,
+  type Operator,
+  type Rows,
+  type StateFormat,
+  type Steps,
+} from "../operator.ts";
 import { afterNumbers, type Binary, sortable, timedRow } from "../rows.ts";
 import type { JoinRule } from "./tables.ts";
 
@@ -18,8 +25,8 @@ export interface StreamJoinRule extends JoinRule {
 export interface JoinStore {
   readonly rows: Rows;
   readonly key: Format;
-  readonly left: Format;
-  readonly right: Format;
+  readonly left: StateFormat;
+  readonly right: StateFormat;
 }
 
 /** A row's data starts with one of these. An unmatched row is joined with null when it expires. */
@@ -59,6 +66,7 @@ export class StreamJoin implements Operator {
       } else if (event.id === null) {
         const value = batch.call(event, () => joiner(event.value, null));
         if (value !== FAILED) batch.emit(event, value);
+        yield;
       } else if (event.timestamp + graceMs < this.#time.nowMs) {
         batch.dropped.late++;
       } else {
@@ -102,11 +110,16 @@ export class StreamJoin implements Operator {
     const { isLeftJoin, joiner } = this.#rule;
     const partners = this.#partnersOf(arrival);
     const mark = isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
-    this.#keep(arrival, mark + ((yield (isLeft ? left : right).encode(event.value)) as Binary));
+    const encoded = yield (isLeft ? left : right).write(event.value, event);
+    if (encoded === FAILED) return;
+    const timestamps = this.#timestamps.of(sideOf(isLeft, event.id!));
+    if ((yield left.admitItem(timestamps, event.timestamp, event)) === FAILED) return;
+    this.#keep(arrival, mark + (encoded as Binary));
     for (const key of partners) {
       const { data, timestamp } = rows.get(key)!;
       if (data[0] === UNMATCHED) rows.set(key, { timestamp, data: SETTLED + data.slice(1) });
-      const partner = yield (isLeft ? right : left).decode(data.slice(1));
+      const partner = yield (isLeft ? right : left).read(data.slice(1), event);
+      if (partner === FAILED) continue;
       const value = batch.call(event, () =>
         isLeft ? joiner(event.value, partner) : joiner(partner, event.value),
       );
@@ -137,7 +150,7 @@ export class StreamJoin implements Operator {
       this.#timestamps.of(side).shift();
       if (data[0] !== UNMATCHED) continue;
       const id = side.slice(1);
-      const value = joiner(yield store.left.decode(data.slice(1)), null);
+      const value = joiner(yield store.left.read(data.slice(1), dueOwner(id)), null);
       batch.emitTimed(cause, value, timestamp, { id, key: yield store.key.decode(id) });
     }
   }

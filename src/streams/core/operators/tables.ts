@@ -36,6 +36,7 @@ export function sourceTable(store: Store, isJoined: boolean): Operator {
         }
         const key = keyedRow(event.id);
         const input = event.value as TableInput | null;
+        if ((yield store.value.admit(input?.data ?? "", event)) === FAILED) continue;
         const after = input === null ? undefined : { timestamp: event.timestamp, data: input.data };
         const update = batch.emit(event, input?.value);
         if (isJoined) update.replaced = store.rows.get(key);
@@ -55,10 +56,11 @@ export function aggregate(store: Store, { initial, add }: Aggregator): Operator 
           continue;
         }
         const row = store.rows.get(keyedRow(event.id));
-        const before = row === undefined ? initial() : yield store.value.decode(row.data);
+        const before = row === undefined ? initial() : yield store.value.read(row.data, event);
+        if (before === FAILED) continue;
         const value = batch.call(event, () => add(before, event.value, infoOf(event)));
         if (value === FAILED) continue;
-        yield* write(store, batch.emit(event, value, latest(event, row)));
+        yield* write(store, batch, event, value, latest(event, row));
       }
     },
   };
@@ -75,7 +77,8 @@ export function streamTableJoin(table: Store, { joiner, isLeftJoin }: JoinRule):
         }
         const row = partners.get(event);
         if (row === undefined && !isLeftJoin) continue;
-        const partner = row === undefined ? null : yield table.value.decode(row.data);
+        const partner = yield row === undefined ? null : table.value.read(row.data, event);
+        if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));
         if (value !== FAILED) batch.emit(event, value);
       }
@@ -97,11 +100,12 @@ export function tableTableJoin(
         const isEffective = event.value !== null || event.replaced !== undefined;
         if (row === undefined && !(isLeft && isLeftJoin && isEffective)) continue;
         const other =
-          row === undefined ? null : yield (isLeft ? right : left).value.decode(row.data);
+          row === undefined ? null : yield (isLeft ? right : left).value.read(row.data, event);
+        if (other === FAILED) continue;
         const [one, two] = isLeft ? [event.value, other] : [other, event.value];
         const isDeleted = one === null || (two === null && !isLeftJoin);
         const value = isDeleted ? null : batch.call(event, () => joiner(one, two));
-        if (value !== FAILED) yield* write(result, batch.emit(event, value, latest(event, row)));
+        if (value !== FAILED) yield* write(result, batch, event, value, latest(event, row));
       }
     },
   };
@@ -132,7 +136,7 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
         const data = id === null ? undefined : rows.get(id);
         if (data === undefined && !rule.isLeftJoin) continue;
         try {
-          const partner = data === undefined ? null : yield table.value.decode(data);
+          const partner = yield data === undefined ? null : table.value.decode(data);
           batch.emit(event, rule.joiner(event.value, partner));
         } catch (error) {
           batch.fail(event, error);
@@ -172,14 +176,20 @@ export function loadKeys({ rows }: Store, events: readonly Event[]): Steps {
   return rows.load(events.filter(({ id }) => id !== null).map(({ id }) => keyedRow(id!)));
 }
 
-/** Stores an update that was just emitted. A null value deletes the row. */
-function* write(store: Store, update: Event): Steps {
-  const { id, timestamp, value } = update;
-  const key = keyedRow(id!);
-  const data = value === null ? undefined : ((yield store.value.encode(value)) as Binary);
-  const after = data === undefined ? undefined : { timestamp, data };
-  update.replaced = store.rows.get(key);
-  store.rows.set(key, after);
+/** Stores and emits an update. A null value deletes the row. */
+function* write(
+  store: Store,
+  batch: Batch,
+  cause: Event,
+  value: unknown,
+  timestamp: number,
+): Steps {
+  const key = keyedRow(cause.id!);
+  const isDeleted = value === null || value === undefined;
+  const data = yield isDeleted ? store.value.admit("", cause) : store.value.write(value, cause);
+  if (data === FAILED) return;
+  batch.emit(cause, value, timestamp).replaced = store.rows.get(key);
+  store.rows.set(key, isDeleted ? undefined : { timestamp, data: data as Binary });
 }
 
 function latest(event: Event, row: Row | undefined): number {

@@ -8,6 +8,7 @@ import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
 import {
   type Aggregator,
+  dueOwner,
   infoOf,
   type Operator,
   type Rows,
@@ -82,11 +83,13 @@ export class TimeWindowAggregate implements Operator {
           continue;
         }
         const row = rows.get(key);
-        const before = row === undefined ? initial() : yield format.decode(row.data);
+        const before = row === undefined ? initial() : yield format.read(row.data, event);
+        if (before === FAILED) continue;
         const value = batch.call(event, () => add(before, event.value, infoOf(event)));
-        if (value === FAILED) continue;
+        const data = value === FAILED ? FAILED : yield format.write(value, event);
+        if (data === FAILED) continue;
         const timestamp = Math.max(event.timestamp, row?.timestamp ?? 0);
-        rows.set(key, { timestamp, data: (yield format.encode(value)) as Binary });
+        rows.set(key, { timestamp, data: data as Binary });
         if (row === undefined) this.#closing?.add(key);
         batch.emit(event, { startMs, endMs: startMs + sizeMs, value }, timestamp);
       }
@@ -130,7 +133,7 @@ export class TimeWindowAggregate implements Operator {
       const { data, timestamp } = store.rows.get(due)!;
       const startMs = numberOf(due, 0);
       const id = afterNumbers(due, 1);
-      const value = yield store.value.decode(data);
+      const value = yield store.value.read(data, dueOwner(id));
       const result = new Final({ startMs, endMs: startMs + this.#windows.sizeMs, value });
       batch.emitTimed(cause, result, timestamp, { id, key: yield store.key.decode(id) });
     }

@@ -1,0 +1,105 @@
+/** Keeps out of a store what its changelog would refuse, or its codec could not read again. */
+import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
+import { type Batch, FAILED } from "../core/batch.ts";
+import type { Owner, StateFormat } from "../core/operator.ts";
+import type { Binary } from "../core/rows.ts";
+import type { RecordLimit } from "../plan.ts";
+import { explain, isSetupError, keyName } from "./failures.ts";
+import { bytesOf, type TopicFormat } from "./formats.ts";
+
+/** The most that a row adds to its record key and data: prefixes, times and its timestamp. */
+const ROW_BYTES = 40;
+/** The JSON of two timestamps. */
+const LIST_ITEM_BYTES = 36;
+
+const UNREADABLE = "cannot read the state";
+const REFUSED = "cannot hold the new state";
+const ONE_WAY = "could not read back the new state";
+
+export class CheckedState implements StateFormat {
+  readonly #store: string;
+  readonly #format: TopicFormat;
+  readonly #limit: RecordLimit | undefined;
+  readonly #fail: Batch["fail"];
+
+  constructor(
+    store: string,
+    format: TopicFormat,
+    limit: RecordLimit | undefined,
+    fail: Batch["fail"],
+  ) {
+    this.#store = store;
+    this.#format = format;
+    this.#limit = limit;
+    this.#fail = fail;
+  }
+
+  read(data: Binary, owner: Owner): unknown {
+    return this.#decode(data, owner, UNREADABLE);
+  }
+
+  write(value: unknown, owner: Owner): unknown {
+    let data: Binary | PromiseLike<Binary>;
+    try {
+      data = this.#format.encode(value);
+    } catch (error) {
+      return this.#report(owner, REFUSED, error);
+    }
+    if (typeof data === "string") return this.#verify(data, owner);
+    return data.then(
+      (late) => this.#verify(late, owner),
+      (error) => this.#report(owner, REFUSED, error),
+    );
+  }
+
+  admit(data: Binary, owner: Owner): unknown {
+    if (this.#surelyFits(data.length, owner)) return data;
+    return this.#limit!.check(bytesOf(owner.id + data), ROW_BYTES).then(
+      () => data,
+      (error) => this.#report(owner, REFUSED, error),
+    );
+  }
+
+  admitItem(list: readonly unknown[], item: unknown, owner: Owner): unknown {
+    if (this.#surelyFits((list.length + 1) * LIST_ITEM_BYTES, owner)) return undefined;
+    return this.admit(JSON.stringify([...list, item]), owner);
+  }
+
+  #surelyFits(bytes: number, { id }: Owner): boolean {
+    return this.#limit === undefined || ROW_BYTES + id!.length + bytes <= this.#limit.safeBytes;
+  }
+
+  #verify(data: Binary, owner: Owner): unknown {
+    if (this.#format.isPlain) return this.admit(data, owner);
+    const judge = (value: unknown): unknown => {
+      if (value === FAILED) return FAILED;
+      if (value !== null && value !== undefined) return this.admit(data, owner);
+      return this.#report(
+        owner,
+        ONE_WAY,
+        invalidArgument("the deserializer's result", value, "a value"),
+      );
+    };
+    const value = this.#decode(data, owner, ONE_WAY);
+    return isPromiseLike(value) ? value.then(judge) : judge(value);
+  }
+
+  #decode(data: Binary, owner: Owner, problem: string): unknown {
+    try {
+      const value = this.#format.decode(data);
+      if (!isPromiseLike(value)) return value;
+      return value.then(undefined, (error) => this.#report(owner, problem, error));
+    } catch (error) {
+      return this.#report(owner, problem, error);
+    }
+  }
+
+  #report(owner: Owner, problem: string, error: unknown): typeof FAILED {
+    if (isSetupError(error)) throw error;
+    this.#fail(
+      owner,
+      explain(`the store "${this.#store}" ${problem} of the key ${keyName(owner.id!)}`, error),
+    );
+    return FAILED;
+  }
+}

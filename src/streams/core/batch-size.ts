@@ -28,6 +28,8 @@ interface Sized {
 
 export interface BatchCost {
   readonly elapsedMs: number;
+  /** The part of that time in steps whose calls overlap. */
+  readonly asyncMs: number;
   /** About the memory of its events. */
   readonly bytes: number;
   readonly dueRows: number;
@@ -40,6 +42,7 @@ type Spans = Map<string, { first: number; last: number }>;
 export class OversizedBatch extends Error {}
 
 export class BatchSize {
+  readonly #timeoutMs: number;
   readonly #targetMs: number;
   readonly #suspects: Spans = new Map();
   /** The last offsets that the open transaction has processed. */
@@ -52,19 +55,26 @@ export class BatchSize {
   #setbacks = 0;
   /** Abandoned batches since the task last committed any work. */
   #misses = 0;
-  #hasWorked = false;
+  /** The records and due rows that one transaction may take, and those that the open one has. */
+  #budget = Infinity;
+  #spent = 0;
   #hasMoreDue = false;
   #hasExpired = false;
 
   /** With a timeout, the first batch is one record, because its cost is unknown. */
   constructor(transactionTimeoutMs = Infinity) {
+    this.#timeoutMs = transactionTimeoutMs;
     this.#targetMs = Math.min(TARGET_MS, transactionTimeoutMs * TARGET_SHARE);
     this.#records = transactionTimeoutMs === Infinity ? MAX_RECORDS : 1;
   }
 
   /** Whether each batch needs a transaction to itself. */
   get needsWholeTransaction(): boolean {
-    return this.#setbacks > 1 || this.#hasExpired;
+    return this.#setbacks > 1;
+  }
+
+  get isSpent(): boolean {
+    return this.#spent >= this.#budget;
   }
 
   /** Even the smallest batch does not fit a transaction. */
@@ -80,7 +90,7 @@ export class BatchSize {
     const isAsync = concurrency !== Infinity;
     const calls = new Map<string, number>();
     let rounds = this.#rounds;
-    let limit = Math.min(this.#records, rounds * concurrency);
+    let limit = Math.min(this.#records, rounds * concurrency, this.#left());
     let records = 0;
     let bytes = 0;
     return (record) => {
@@ -101,28 +111,33 @@ export class BatchSize {
   /** Returns how many due rows each step may take. Further records must not overtake the rest. */
   started(records: readonly Sized[]): number {
     this.#batch = records;
-    if (records.length === 0) return this.#dueRows;
-    const isWary = this.#misses > 1 || this.#hasExpired || this.#isSuspect(records[0]!);
+    if (records.length === 0) return Math.min(this.#dueRows, this.#left());
+    const isWary = this.#misses > 1 || this.#budget === 1 || this.#isSuspect(records[0]!);
     return records.length === 1 && isWary ? 1 : MAX_DUE_ROWS;
   }
 
-  finished({ bytes, dueRows, elapsedMs, hasMoreDue }: BatchCost, concurrency: number): void {
+  finished(
+    { asyncMs, bytes, dueRows, elapsedMs, hasMoreDue }: BatchCost,
+    concurrency: number,
+  ): void {
     const { length } = this.#batch;
-    const timeRoom = this.#targetMs / Math.max(elapsedMs, 0.01);
-    const memoryRoom = MAX_BYTES / Math.max(bytes, 1);
-    const room = Math.min(timeRoom, memoryRoom);
+    const timeRoom = this.#targetMs / Math.max(elapsedMs, 1);
+    const serialRoom = Math.min(
+      this.#targetMs / Math.max(elapsedMs - asyncMs, 1),
+      MAX_BYTES / Math.max(bytes, 1),
+    );
     // Calls that overlap take no longer than one, so a slow round is no reason to split it.
     const round = concurrency === Infinity ? 1 : concurrency;
     const resized = (limit: number, done: number, most: number): number => {
       const inTime = Math.max(done * timeRoom, this.#setbacks > 1 ? 1 : round);
       return within(
-        Math.min(inTime, done * memoryRoom, Math.max(limit, done * GROWTH, round)),
+        Math.min(inTime, done * serialRoom, Math.max(limit, done * GROWTH, round)),
         most,
       );
     };
     if (length > 0) {
       this.#records = resized(this.#records, length, MAX_RECORDS);
-      this.#rounds = within(this.#rounds * Math.min(room, 2), MAX_ROUNDS);
+      this.#rounds = within(this.#rounds * Math.min(timeRoom, 2), MAX_ROUNDS);
     }
     if (hasMoreDue || (length === 0 && dueRows > 0)) {
       this.#dueRows = resized(hasMoreDue ? 1 : this.#dueRows, dueRows, MAX_DUE_ROWS);
@@ -130,7 +145,7 @@ export class BatchSize {
     if (this.#suspects.size > 0) {
       for (const { offset, topic } of this.#batch) this.#reached.set(topic, offset);
     }
-    this.#hasWorked ||= length > 0 || dueRows > 0;
+    this.#spent += length + dueRows;
     this.#hasMoreDue = hasMoreDue;
   }
 
@@ -142,33 +157,35 @@ export class BatchSize {
     }
     this.#setbacks++;
     this.#misses++;
-    this.#shrink();
+    this.#records = this.#rounds = this.#dueRows = 1;
   }
 
   /** The batches were in time, but sending and committing their results was not. */
   expired(): void {
+    this.#budget = this.#hasExpired ? 1 : within(this.#spent / GROWTH, this.#budget);
     this.#hasExpired = true;
-    this.#shrink();
   }
 
   aborted(): void {
     this.#reached.clear();
-    this.#hasWorked = false;
+    this.#spent = 0;
   }
 
-  committed(): void {
+  committed(elapsedMs: number): void {
     this.#batch = [];
-    if (!this.#hasWorked) return;
+    if (this.#spent === 0) return;
+    if (this.isSpent && elapsedMs < this.#timeoutMs / GROWTH) this.#budget *= 2;
     for (const [topic, { last }] of this.#suspects) {
       if ((this.#reached.get(topic) ?? -1) >= last) this.#suspects.delete(topic);
     }
     if (this.#suspects.size === 0 && !this.#hasMoreDue) this.#setbacks = 0;
     this.#misses = 0;
-    this.#hasWorked = this.#hasExpired = false;
+    this.#spent = 0;
+    this.#hasExpired = false;
   }
 
-  #shrink(): void {
-    this.#records = this.#rounds = this.#dueRows = 1;
+  #left(): number {
+    return Math.max(1, this.#budget - this.#spent);
   }
 
   #isSuspect({ offset, topic }: Sized): boolean {

@@ -83,6 +83,7 @@ export class BatchMeter implements RowMeter {
   cost(): BatchCost {
     return {
       elapsedMs: this.#options.clock.monotonicMs() - this.#startMs,
+      asyncMs: [...this.#stepMs].reduce((sum, [step, ms]) => sum + (step.concurrency ? ms : 0), 0),
       bytes: this.#updateBytes + this.#eventBytes,
       dueRows: this.#dueRows,
       hasMoreDue: this.#hasMoreDue,

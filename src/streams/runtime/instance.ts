@@ -8,6 +8,7 @@ import type { Plan } from "../plan.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
 import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor } from "./core/task-assignor.ts";
+import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
 import { noCounts, type StreamsStatus } from "./status.ts";
@@ -24,7 +25,7 @@ export class Instance {
   readonly #counts = noCounts();
 
   constructor(
-    parts: Omit<TaskParts, "batchSizes" | "feed" | "readGlobal">,
+    parts: Omit<TaskParts, "batchSizes" | "limits" | "feed" | "readGlobal">,
     plan: Plan,
     id: string,
   ) {
@@ -56,6 +57,7 @@ export class Instance {
       ...parts,
       feed,
       batchSizes: new Map(),
+      limits: new RecordLimits(clients.environment, settings.compressionType),
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     this.tasks = new Tasks(this.parts, plan.subtopologies, () => this.#hasGlobals());
@@ -116,7 +118,7 @@ export class Instance {
       onRevoked: (partitions) => tasks.onRevoked(partitions),
     });
     const interval = new CommitInterval(settings.commitIntervalMs, settings.maxCommitIntervalMs);
-    await new TransactionLoop(feed, {
+    const loop = new TransactionLoop(feed, {
       producer: this.#producer as Producer<unknown, unknown>,
       commitIntervalMs: () => interval.next(this.#counts.processed, tasks.lag()),
       stop,
@@ -124,7 +126,14 @@ export class Instance {
         tasks.restartBroken();
         return new TaskIntake(parts, tasks, this.#counts, end);
       },
-    }).run();
+    });
+    for (;;) {
+      try {
+        return await loop.run();
+      } catch (error) {
+        if (!parts.limits.learn(error)) throw error;
+      }
+    }
   }
 
   async #maintain(signal: AbortSignal): Promise<void> {

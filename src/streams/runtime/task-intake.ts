@@ -7,6 +7,8 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
+import { explain, recordName } from "../processor/failures.ts";
+import { isTooLargeFor } from "./record-limits.ts";
 import { noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
 import type { Tasks } from "./tasks.ts";
@@ -45,6 +47,7 @@ export class TaskIntake implements Intake<Task> {
       this.#tasks.all().some(({ batchSize }) => batchSize.needsWholeTransaction)
     )
       return undefined;
+    if ([...this.#included].some(({ batchSize }) => batchSize.isSpent)) return undefined;
     if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
     return bytes >= CHANGED_BYTES ? undefined : await this.#tasks.next(this.#end);
@@ -89,8 +92,9 @@ export class TaskIntake implements Intake<Task> {
   }
 
   onCommitted(): void {
+    this.#parts.limits.forgetOld();
     for (const task of this.#included) {
-      task.batchSize.committed();
+      task.batchSize.committed(this.#elapsedMs());
       task.onCommitted();
     }
     for (const name of Object.keys(this.#counts) as (keyof RecordCounts)[]) {
@@ -150,7 +154,12 @@ export class TaskIntake implements Intake<Task> {
     for (const [topic, records] of byTopic) sends.push(output.sendBatch(topic, records));
     for (const { error, record } of failures) {
       const letter = deadLetterOf(deadLetterTopic as string, record, { group, error, attempts: 1 });
-      sends.push(output.send(letter));
+      sends.push(
+        output.send(letter).catch((cause: unknown) => {
+          if (!isTooLargeFor(letter.topic, cause)) return;
+          this.#parts.fail(explain(`cannot write the dead letter of ${recordName(record)}`, cause));
+        }),
+      );
     }
     // The acknowledgements hold an object for each record, which must not be kept.
     this.#sends.push(Promise.allSettled(sends).then(() => undefined));

@@ -19,6 +19,7 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import type { Settings } from "./options.ts";
+import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { restoreTask } from "./state/restore-task.ts";
 import { type StateParts, TaskState } from "./state/task-state.ts";
@@ -33,6 +34,7 @@ const DOUBT_RETRY_MS = 1_000;
 export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal"> {
   readonly feed: GroupFeed;
   readonly settings: Settings;
+  readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
   /** Stops the application. */
@@ -246,6 +248,7 @@ export class Task {
       state: this.#state,
       readGlobal,
       batchSize: this.batchSize,
+      limitOf: (topic) => this.#parts.limits.of(topic),
       hasUnfetched: (topic) =>
         this.inputs.some((input) => input.topic === topic && hasUntaken(input)),
       collectsFailures: settings.deadLetterTopic !== undefined,

@@ -23,6 +23,7 @@ import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
+import { STREAMS_PROGRESS_MUTANTS } from "./streams-progress-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
@@ -53,4 +54,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCHEDULE_MUTANTS,
   ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,
+  ...STREAMS_PROGRESS_MUTANTS,
 ];

@@ -1,10 +1,12 @@
 import type { Scenario } from "../scenario.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
+import { PROGRESS_SCENARIOS } from "./progress.ts";
 import { RESTORATION_SCENARIOS } from "./restoration.ts";
 
 export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...RESTORATION_SCENARIOS,
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
+  ...PROGRESS_SCENARIOS,
 ];

@@ -1,0 +1,96 @@
+/**
+ * The largest record of each topic that an instance writes. A limit is learned from the broker's
+ * refusal, because an application needs no right to read the settings of its outputs. The repeated
+ * transaction then finds the input that is to blame.
+ */
+import type { ClientEnvironment } from "../../client/environment.ts";
+import type { Compression } from "../../core/model/compression.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { BATCH_HEADER_BYTES } from "../../core/record/batch.ts";
+import type { RecordLimit } from "../plan.ts";
+
+const REFUSAL = /^([\w.-]+)-\d+: batch of .* max\.message\.bytes allows (\d+)/;
+/** The most that a batch adds to the content of its only record. */
+const FRAME_BYTES = BATCH_HEADER_BYTES + 32;
+/** The content compresses a little differently inside its record, and may even grow. */
+const COMPRESSION_MARGIN = 1.01;
+/** A limit is then forgotten, because it may have been raised. */
+const KEEP_MS = 60_000;
+
+interface Learned {
+  readonly bytes: number;
+  readonly compression: Compression;
+  readonly atMs: number;
+}
+
+type Environment = Pick<ClientEnvironment, "clock" | "codecs">;
+
+export class RecordLimits {
+  readonly #environment: Environment;
+  readonly #compression: Compression;
+  readonly #learned = new Map<string, Learned>();
+
+  constructor(environment: Environment, compression: Compression) {
+    this.#environment = environment;
+    this.#compression = compression;
+  }
+
+  of(topic: string): RecordLimit {
+    const learned = this.#learned;
+    return {
+      get safeBytes(): number {
+        const limit = learned.size === 0 ? undefined : learned.get(topic);
+        return (limit?.bytes ?? LIMITS.batchBytes) / COMPRESSION_MARGIN - FRAME_BYTES;
+      },
+      check: (content, extraBytes) => this.#check(topic, content, extraBytes + FRAME_BYTES),
+    };
+  }
+
+  /** Returns whether the error of a transaction has tightened a limit. */
+  learn(error: unknown): boolean {
+    const outer = toOttlaError(error);
+    const { code, message } =
+      outer.code === "TRANSACTION_ABORTED" ? toOttlaError(outer.cause) : outer;
+    const [, topic, allowed] = REFUSAL.exec(message) ?? [];
+    if (code !== "MESSAGE_TOO_LARGE" || topic === undefined) return false;
+    const bytes = Number(allowed);
+    const known = this.#learned.get(topic);
+    if (known?.bytes === bytes && known.compression === "none") return false;
+    // A second refusal shows that the topic does not keep the producer's compression.
+    const compression = known?.bytes === bytes ? "none" : this.#compression;
+    this.#learned.set(topic, { bytes, compression, atMs: this.#environment.clock.monotonicMs() });
+    return true;
+  }
+
+  /** Call it after a commit, so that a limit outlasts the restoration that follows its refusal. */
+  forgetOld(): void {
+    const nowMs = this.#environment.clock.monotonicMs();
+    for (const [topic, { atMs }] of this.#learned) {
+      if (nowMs - atMs > KEEP_MS) this.#learned.delete(topic);
+    }
+  }
+
+  async #check(topic: string, content: Uint8Array, extraBytes: number): Promise<void> {
+    let bytes = content.length + extraBytes;
+    if (bytes > LIMITS.batchBytes)
+      throw tooLarge(topic, bytes, `no topic allows more than ${LIMITS.batchBytes}`);
+    const limit = this.#learned.get(topic);
+    if (limit === undefined) return;
+    if (limit.compression !== "none") {
+      const { length } = await this.#environment.codecs.compress(limit.compression, content);
+      bytes = Math.ceil(length * COMPRESSION_MARGIN) + extraBytes;
+    }
+    if (bytes > limit.bytes)
+      throw tooLarge(topic, bytes, `its max.message.bytes allows ${limit.bytes}`);
+  }
+}
+
+export function isTooLargeFor(topic: string, error: unknown): boolean {
+  return REFUSAL.exec(toOttlaError(error).message)?.[1] === topic;
+}
+
+function tooLarge(topic: string, bytes: number, limit: string): OttlaError {
+  const message = `a record for ${topic} takes about ${bytes} bytes, but ${limit}`;
+  return new OttlaError("MESSAGE_TOO_LARGE", message, { field: "max.message.bytes" });
+}

@@ -8,13 +8,18 @@ const SHORT = { transactionTimeoutMs: 1_000 };
 const DEAD_LETTER = { deadLetter: { topic: "dead" } };
 const SMALL = { "max.message.bytes": 2_000 };
 
+function wallMs(stage: Stage): number {
+  return Math.floor(stage.options.environment!.clock!.wallMs());
+}
+
 /** Each value has its own key. */
 async function fill(stage: Stage, length: number): Promise<number[]> {
   const values = Array.from({ length }, (_, index) => index);
+  const timestamp = wallMs(stage);
   await stage.create(1, "in");
   await stage.producer.sendBatch(
     "in",
-    values.map((value) => ({ key: `k${value}`, value: String(value), timestamp: 0 })),
+    values.map((value) => ({ key: `k${value}`, value: String(value), timestamp })),
   );
   return values;
 }
@@ -82,7 +87,7 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
     "the windows that one record closes can take many transactions",
     async (stage) => {
       const values = await fill(stage, 100);
-      await stage.send("in", "last", 0, 5_000);
+      await stage.send("in", "last", 0, wallMs(stage) + 5_000);
       const finals = (input: Stream<string, number>) =>
         input
           .window({ sizeMs: 1_000 })
@@ -103,12 +108,12 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
     "results that a quota holds back are spread over transactions",
     async (stage) => {
       await stage.create(1, "in", "small");
-      await stage.producer.sendBatch("in", Array(300).fill({ key: "a", value: "10000" }));
+      await stage.producer.sendBatch("in", Array(1_500).fill({ key: "a", value: "10000" }));
       await stage.admin.alterClientQuotas([
-        { entity: { clientId: "limited" }, values: { producer_byte_rate: 100_000 } },
+        { entity: { clientId: "limited" }, values: { producer_byte_rate: 400_000 } },
       ]);
       const one = stage.start("one", padding(), { ...SHORT, clientId: "limited" });
-      await stage.until(() => one.error ?? one.app.status().records.processed, 300, 150_000);
+      await stage.until(() => one.error ?? one.app.status().records.processed, 1_500, 150_000);
     },
   ),
 

@@ -26,7 +26,14 @@ import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { simulation } from "./workloads/simulation.ts";
-import { streamsKeys, streamsRate, streamsRestart } from "./workloads/streams/streams.ts";
+import {
+  streamsAgainst,
+  streamsBacklog,
+  streamsKeyBy,
+  streamsKeys,
+  streamsRate,
+  streamsRestart,
+} from "./workloads/streams/streams.ts";
 import { batchSizes, throughput } from "./workloads/throughput.ts";
 import { validation } from "./workloads/validation.ts";
 
@@ -43,7 +50,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -55,7 +62,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients or bullmq: compare with this built copy of Ottla",
+    "with rows, clients, bullmq or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -112,7 +119,12 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   simulation: () => simulation(runs),
   lateness: () => scheduleLateness(runs),
   pending: () => scheduleMemory(Number(options.pending)),
-  "streams-rate": () => streamsRate(Number(options.scale)),
+  "streams-rate": () =>
+    options.baseline === undefined
+      ? streamsRate(Number(options.scale))
+      : streamsAgainst(options.baseline, runs, Number(options.scale)),
+  "streams-keyby": () => streamsKeyBy(Number(options.scale)),
+  "streams-backlog": () => streamsBacklog(Number(options.scale)),
   "streams-restart": () => streamsRestart(Number(options.scale)),
   "streams-keys": () => streamsKeys(Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),

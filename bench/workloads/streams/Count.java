@@ -17,8 +17,11 @@ public class Count {
 
     var text = Serdes.String();
     var builder = new StreamsBuilder();
-    var input = builder.stream("input", Consumed.with(text, text)).groupByKey();
-    KStream<String, Long> counts = arguments[3].equals("windows")
+    var source = builder.stream("input", Consumed.with(text, text));
+    var input = arguments[3].equals("keyBy")
+        ? source.groupBy((key, value) -> key + "x", Grouped.with("moved", text, text))
+        : source.groupByKey();
+    KStream<String, Long> counts = !arguments[3].equals("totals")
         ? input.windowedBy(TimeWindows.ofSizeWithNoGrace(Duration.ofMinutes(1))).count().toStream((key, count) -> key.key())
         : input.count().toStream();
     counts.mapValues(count -> count.toString()).to(arguments[1], Produced.with(text, text));

@@ -1,18 +1,25 @@
-/** Counts the keys of the topic "input", in windows or in total, into the topic that has its name. */
-import { codecs, Streams, Topology, topic } from "../../../src/streams/index.ts";
+/** Counts the keys of the topic "input" into the topic that has its name, with the build in `root`. */
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type * as StreamsModule from "../../../src/streams/index.ts";
 
-const [bootstrapServers = "", applicationId = "", stateDir = "", mode] = process.argv.slice(2);
+const [bootstrapServers = "", applicationId = "", stateDir = "", mode, root = ""] =
+  process.argv.slice(2);
+const { codecs, Streams, Topology, topic }: typeof StreamsModule = await import(
+  pathToFileURL(join(root, "dist/streams/index.js")).href
+);
 const text = { key: codecs.string, value: codecs.string };
 const topology = new Topology();
-const input = topology.stream(topic("input", text));
+const source = topology.stream(topic("input", text));
+const input = mode === "keyBy" ? source.keyBy("moved", (_, { key }) => `${key}x`, text) : source;
 const counts =
-  mode === "windows"
-    ? input
+  mode === "totals"
+    ? input.count("counts").toStream().map(String)
+    : input
         .window({ sizeMs: 60_000 })
         .count("counts")
         .toStream()
-        .map(({ value }) => String(value))
-    : input.count("counts").toStream().map(String);
+        .map(({ value }) => String(value));
 counts.to(topic(applicationId, text));
 await new Streams(topology, {
   bootstrapServers,

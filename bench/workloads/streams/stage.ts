@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
-import { Admin, Producer } from "../../../src/client/index.ts";
+import { Admin, Consumer, Producer } from "../../../src/client/index.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import { installJars } from "../../../tools/compat/jars.ts";
@@ -13,7 +13,20 @@ import { CACHE_DIRECTORY, LongRun, run } from "../../../tools/compat/programs.ts
 
 export const LIBRARIES = ["ottla", "kafka"] as const;
 export type Library = (typeof LIBRARIES)[number];
-export const PARTITIONS = 3;
+/** "keyBy" changes each key before it counts in windows. */
+export type Mode = "windows" | "keyBy" | "totals";
+
+export interface Progress {
+  readonly count: number;
+  readonly atMs: number;
+}
+
+const PARTITIONS = 3;
+const WINDOW_MS = 60_000;
+/** A repartition topic can end with markers, which a committed offset need not pass. */
+const TRAILING_OFFSETS = 10 * PARTITIONS;
+/** An output that has not grown for this long is complete. */
+const QUIET_MS = 3_000;
 
 /** Without a limit, both runtimes size their heaps by the machine's memory. */
 const HEAP_MB = 512;
@@ -26,6 +39,14 @@ const STALL_MS = 90_000;
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const exit = (): never => process.exit(1);
 
+export function partitionsOf(topic: string): { topic: string; partition: number }[] {
+  return Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition }));
+}
+
+function sumOf(offsets: readonly { readonly offset: number }[]): number {
+  return offsets.reduce((sum, { offset }) => sum + offset, 0);
+}
+
 export class Stage implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly #admin: Admin;
@@ -36,11 +57,7 @@ export class Stage implements AsyncDisposable {
   #sent = 0;
 
   static async open(brokers = 3): Promise<Stage> {
-    const topics = ["input", ...LIBRARIES].map((name) => ({
-      name,
-      partitions: PARTITIONS,
-      replicationFactor: brokers,
-    }));
+    const topics = [{ name: "input", partitions: PARTITIONS, replicationFactor: brokers }];
     const properties = { "default.replication.factor": String(brokers) };
     return new Stage(await startCluster({ brokers, topics, properties }));
   }
@@ -64,8 +81,17 @@ export class Stage implements AsyncDisposable {
     }
   }
 
-  async command(library: Library, mode: "windows" | "totals"): Promise<readonly string[]> {
-    const directory = this.#directory;
+  /** Creates the output topic `name`, which is also the application's id. `root` is a built Ottla. */
+  async command(
+    library: Library,
+    mode: Mode,
+    {
+      name = library,
+      root = PACKAGE_ROOT,
+    }: { readonly name?: string; readonly root?: string } = {},
+  ): Promise<readonly string[]> {
+    await this.#admin.createTopics([{ name, partitions: PARTITIONS }]);
+    const directory = mkdtempSync(join(this.#directory, name));
     if (library === "ottla") {
       const program = fileURLToPath(new URL("count.js", import.meta.url));
       return [
@@ -73,9 +99,10 @@ export class Stage implements AsyncDisposable {
         `--max-old-space-size=${HEAP_MB}`,
         program,
         this.cluster.bootstrapServers.join(),
-        library,
+        name,
         directory,
         mode,
+        root,
       ];
     }
     const jars = await installJars("kafka-streams", CACHE_DIRECTORY);
@@ -100,7 +127,7 @@ export class Stage implements AsyncDisposable {
       `${jars}:${directory}`,
       "Count",
       servers,
-      library,
+      name,
       directory,
       mode,
     ];
@@ -114,22 +141,49 @@ export class Stage implements AsyncDisposable {
     await this.#program?.kill();
   }
 
-  /** Waits until the application has committed `count` input records, by default all. */
-  async committed(library: Library, count = this.#sent): Promise<{ count: number; atMs: number }> {
+  /** Waits until the committed offsets in `topic`, or in all topics, add up to `count`. */
+  async committed(name: string, count = this.#sent, topic?: string): Promise<Progress> {
     let last = { count: 0, atMs: performance.now() };
     while (last.count < count) {
       await sleep(POLL_MS);
-      const offsets = await this.#admin.listGroupOffsets(library).catch((thrown: unknown) => {
+      const offsets = await this.#admin.listGroupOffsets(name).catch((thrown: unknown) => {
         if (toOttlaError(thrown).code === "GROUP_ID_NOT_FOUND") return [];
         throw thrown;
       });
-      const total = offsets.reduce((sum, { offset }) => sum + offset, 0);
+      const total = sumOf(offsets.filter((each) => each.topic === (topic ?? each.topic)));
       if (total > last.count) last = { count: total, atMs: performance.now() };
       if (performance.now() > last.atMs + STALL_MS) {
-        throw new Error(`${library} stalled after ${total} records:\n${this.#program?.stderr}`);
+        throw new Error(`${name} stalled after ${total} records:\n${this.#program?.stderr}`);
       }
     }
     return last;
+  }
+
+  /** Waits until a "keyBy" application has committed its input and its repartition topic. */
+  async drained(name: string): Promise<Progress> {
+    await using probe = new Consumer({
+      ...this.cluster.clientOptions,
+      isolationLevel: "read_uncommitted",
+    });
+    await this.committed(name, this.#sent, "input");
+    const ends = await probe.endOffsets(partitionsOf(`${name}-moved-repartition`));
+    return await this.committed(name, this.#sent + sumOf(ends) - TRAILING_OFFSETS);
+  }
+
+  /** Adds up the last count of each key and window in the application's output. */
+  async counted(name: string): Promise<number> {
+    await using consumer = new Consumer({
+      ...this.cluster.clientOptions,
+      isolationLevel: "read_committed",
+    });
+    await consumer.assign(await consumer.beginningOffsets(partitionsOf(name)));
+    const counts = new Map<string, number>();
+    const quiet = setTimeout(() => void consumer.close(), QUIET_MS);
+    for await (const { key, timestamp, value } of consumer) {
+      counts.set(`${key} ${Math.floor(timestamp / WINDOW_MS)}`, Number(String(value)));
+      quiet.refresh();
+    }
+    return [...counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
   /** The application's peak resident memory, in MB. */

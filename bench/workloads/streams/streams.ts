@@ -1,9 +1,14 @@
 /** `ottla/streams` beside Kafka Streams: one instance each, exactly once, on the same brokers. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { Consumer } from "../../../src/client/index.ts";
 import { type Figure, numberText } from "../../report.ts";
-import { LIBRARIES, type Library, PARTITIONS, Stage } from "./stage.ts";
+import { LIBRARIES, type Library, type Progress, partitionsOf, Stage } from "./stage.ts";
 
 const WINDOWED_RECORDS = 1_800_000;
+const TURN_RECORDS = 600_000;
+const KEY_BY_RECORDS = 900_000;
+const BACKLOG_RECORDS = 200_000;
 const WINDOWED_KEYS = 10_000;
 const KEYS = 1_000_000;
 const RESTART_MS = 300_000;
@@ -19,7 +24,7 @@ export async function streamsRate(scale: number): Promise<Figure[]> {
     stage.start(await stage.command(library, "windows"));
     const warm = await stage.committed(library, (count * 2) / 3);
     const end = await stage.committed(library);
-    rates.push((1_000 * (end.count - warm.count)) / (end.atMs - warm.atMs));
+    rates.push(rateOf(warm, end));
     memory.push(stage.peakMemory());
     await stage.kill();
   }
@@ -27,6 +32,70 @@ export async function streamsRate(scale: number): Promise<Figure[]> {
     ratio("windowed count, against Kafka Streams", rates, "records/s"),
     ratio("memory of the windowed count, against Kafka Streams", memory, "MB"),
   ];
+}
+
+/** The builds take turns in the order A B B A. Each turn is a new application, timed after a third. */
+export async function streamsAgainst(
+  baseline: string,
+  runs: number,
+  scale: number,
+): Promise<Figure[]> {
+  const root = resolve(baseline);
+  if (!existsSync(join(root, "dist/streams/index.js"))) {
+    throw new Error(`--baseline is ${baseline}; it must be a built copy of Ottla 0.3.0 or later`);
+  }
+  await using stage = await Stage.open();
+  const count = Math.ceil(TURN_RECORDS * scale);
+  await stage.send(count, (index) => index % WINDOWED_KEYS);
+  const rates: Record<"ours" | "baseline", number[]> = { ours: [], baseline: [] };
+  for (let turn = 0; turn < 4 * runs; turn++) {
+    const isOurs = turn % 4 === 0 || turn % 4 === 3;
+    const name = `turn${turn}`;
+    stage.start(await stage.command("ottla", "windows", isOurs ? { name } : { name, root }));
+    const warm = await stage.committed(name, count / 3);
+    rates[isOurs ? "ours" : "baseline"].push(rateOf(warm, await stage.committed(name)));
+    await stage.kill();
+  }
+  const values = rates.ours.map((rate, pair) => rate / rates.baseline[pair]!);
+  return [
+    { name: "windowed count, against the baseline", unit: "x", values },
+    { name: "windowed count", unit: "records/s", values: rates.ours },
+    { name: "windowed count of the baseline", unit: "records/s", values: rates.baseline },
+  ];
+}
+
+/** The input is in order, so every record should be counted. The second half is timed. */
+export async function streamsKeyBy(scale: number): Promise<Figure[]> {
+  await using stage = await Stage.open();
+  const count = Math.ceil(KEY_BY_RECORDS * scale);
+  await stage.send(count, (index) => index % WINDOWED_KEYS);
+  const rates: number[] = [];
+  const counted: Figure[] = [];
+  for (const library of LIBRARIES) {
+    stage.start(await stage.command(library, "keyBy"));
+    // Each record has two offsets: one in the input, and one in the repartition topic.
+    const warm = await stage.committed(library, count);
+    rates.push(rateOf(warm, await stage.drained(library)) / 2);
+    const values = [await stage.counted(library)];
+    counted.push({ name: `counted by ${library}, of ${count}`, unit: "records", values });
+    await stage.kill();
+  }
+  return [ratio("keyBy and windowed count, against Kafka Streams", rates, "records/s"), ...counted];
+}
+
+/** Two new applications with a keyBy and a window. The second finds ten times the backlog. */
+export async function streamsBacklog(scale: number): Promise<Figure[]> {
+  await using stage = await Stage.open(1);
+  const count = Math.ceil(BACKLOG_RECORDS * scale);
+  const memory: number[] = [];
+  for (const [name, added] of Object.entries({ short: count, long: 9 * count })) {
+    await stage.send(added, (index) => index % WINDOWED_KEYS);
+    stage.start(await stage.command("ottla", "keyBy", { name }));
+    await stage.drained(name);
+    memory.unshift(stage.peakMemory());
+    await stage.kill();
+  }
+  return [ratio(`memory with a backlog of ${10 * count} records, against ${count}`, memory, "MB")];
 }
 
 export async function streamsRestart(scale: number): Promise<Figure[]> {
@@ -56,10 +125,9 @@ async function timeRestart(
   command: readonly string[],
 ): Promise<number> {
   const { clientOptions } = stage.cluster;
-  const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition }));
   await using probe = new Consumer({ ...clientOptions, isolationLevel: "read_uncommitted" });
   await using consumer = new Consumer({ ...clientOptions, isolationLevel: "read_committed" });
-  await consumer.assign(await probe.endOffsets(partitions));
+  await consumer.assign(await probe.endOffsets(partitionsOf(topic)));
   await stage.kill();
   await stage.send(1, () => LIBRARIES.indexOf(topic));
   const startMs = performance.now();
@@ -81,11 +149,15 @@ export async function streamsKeys(scale: number): Promise<Figure[]> {
   const tenth = await stage.committed("ottla", keys);
   const small = stage.peakMemory();
   const end = await stage.committed("ottla");
-  const rate = (1_000 * (end.count - tenth.count)) / (end.atMs - tenth.atMs);
+  const rate = rateOf(tenth, end);
   return [
     ratio(`memory with ${10 * keys} keys, against ${keys}`, [stage.peakMemory(), small], "MB"),
     { name: "count of new keys", unit: "records/s", values: [rate] },
   ];
+}
+
+function rateOf(from: Progress, to: Progress): number {
+  return (1_000 * (to.count - from.count)) / (to.atMs - from.atMs);
 }
 
 function ratio(name: string, [one = 0, other = 0]: readonly number[], unit: string): Figure {

@@ -127,6 +127,24 @@ it.each(["README.md", "docs/getting-started.md", "docs/concepts.md"])(
   },
 );
 
+it("docs/streams.md: the tutorial is one program, and prints what the page shows", async () => {
+  const tutorial = /## Tutorial.*?\n## /s.exec(textOf("docs/streams.md"))![0];
+  const program = [...tutorial.matchAll(/^```js\n(.*?)^```$/gms)]
+    .map(([, code]) => code)
+    .join("")
+    .replace("127.0.0.1:9192", environment["OTTLA_BOOTSTRAP_SERVERS"]!)
+    .replace(".ottla", directory);
+  await outputOf(node("examples/fleet/report.js"));
+  const fleet = node("--input-type=module", "--eval", program);
+  const [, line, shown] = /\$ npx ottla (.*?)\n(.*?\n)\n/s.exec(tutorial)!;
+  expect(await Promise.race([command(line!), fleet.succeeded()])).toBe(shown!.replace(/^ +/gm, ""));
+  expect(await command("consume fleet-speeds --from-beginning --max-messages 12")).toContain(
+    "topKmh",
+  );
+  fleet.child.kill("SIGINT");
+  expect(tutorial).toContain(`// ${await outputOf(fleet)}\n`);
+});
+
 describe("examples", () => {
   it("hello world reads back its record on every run", async () => {
     expect(await outputOf(node("examples/hello-world.js"))).toBe("offset 0: Hello, world!");

@@ -11,9 +11,8 @@ export interface ClockChange {
 /** The zones that an error suggests for an abbreviation. */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^BST$/, "Europe/London or Asia/Dhaka"],
-  [/^IST$/, "Asia/Kolkata, Europe/Dublin or Asia/Jerusalem"],
   [/^EDT$/, "America/New_York"],
-  [/^C[SD]T$/, "America/Chicago or Asia/Shanghai"],
+  [/^CDT$/, "America/Chicago"],
   [/^MDT$/, "America/Denver"],
   [/^PDT$/, "America/Los_Angeles"],
   [/^A[SD]T$/, "America/Halifax or Asia/Riyadh"],
@@ -26,7 +25,7 @@ const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^AE[SD]T$/, "Australia/Sydney or Australia/Brisbane"],
 ];
 /** Node resolves each of these to a place that many of its users do not mean, such as BST to Dhaka. */
-const MISLEADING = /^(?:[ABCINS]ST|ACT|ART|ECT|MIT)$/i;
+const MISLEADING = /^(?:[ABNS]ST|ACT|ART|ECT|MIT)$/i;
 
 /** By the name in upper case, so that clients cannot grow it with spellings. */
 const formats = new Map<string, Intl.DateTimeFormat>();

@@ -17,7 +17,7 @@ test.each([
   ["0 0 * * 2/2", "UTC", /list the weekdays/],
   ["0 0 *,1 * 1", "UTC", /\* in a list/],
   ["@daily", "BST", /"BST" is an ambiguous abbreviation.*Europe\/London/],
-  ["@daily", "ist", /Asia\/Kolkata/],
+  ["@daily", "sst", /Asia\/Singapore/],
   ["@daily", "AST", /America\/Halifax/],
   ["@daily", "EDT", /America\/New_York/],
   ["@daily", "CEST", /Europe\/Berlin/],
@@ -41,6 +41,14 @@ test.each([
   expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(
     2e12,
   );
+});
+
+test.each([
+  ["IST", "Asia/Kolkata"],
+  ["CST", "America/Chicago"],
+])("%s means %s", (short, zone) => {
+  const cron = cronerCalendar.check("@daily", short);
+  expect(cronerCalendar.next(cron, short, 2e12)).toBe(cronerCalendar.next(cron, zone, 2e12));
 });
 
 test("a stored schedule keeps the meaning of its abbreviation", () => {

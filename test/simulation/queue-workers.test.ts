@@ -308,3 +308,77 @@ test.each([
     expect(await Promise.race([closed, sim.runFor(10_000)])).toBe(true);
   });
 });
+
+test("a close that another queue's handler awaits lets a long job finish", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const signals: AbortSignal[] = [];
+    const run = queue.run({
+      eachMessage: ({ signal }) => signals.push(signal) && sim.runFor(35_000),
+    });
+    await sim.until(() => signals.length > 0);
+    const { queue: other } = await workerOf(sim, 0, { groupId: "other" });
+    void other.run({ eachMessage: () => queue.close() });
+    await run;
+    expect(signals[0]?.aborted).toBe(false);
+  });
+});
+
+test("close does not spend its timeout on the outcome of a deleted topic", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const { value: job } = await queue.messages().next();
+    const closed = queue.close({ timeoutMs: 10 * MINUTE_MS }).then(() => true);
+    await new Admin(sim.clientOptions).deleteTopics([topic]);
+    await sim.runFor(2_000);
+    void job.ack();
+    expect(await Promise.race([closed, sim.runFor(40_000)])).toBe(true);
+  });
+});
+
+test("one kill of a busy worker isolates none of its short jobs", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 8);
+    let startsCount = 0;
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      return new QueueConsumer({ ...clientOptions, ...group }).run({
+        concurrency: 8,
+        retry: { attempts: 1 },
+        eachMessage: () => new Promise(() => startsCount++),
+      });
+    });
+    await sim.until(() => startsCount === 8);
+    await sim.runFor(500);
+    worker.crash({ downMs: 100 });
+    await sim.runFor(3_000);
+    expect(startsCount).toBe(16);
+  });
+});
+
+test("an isolated job takes no blame for a job that began before it", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 1);
+    const started: number[] = [];
+    const start = (name: string, concurrency: number) =>
+      sim.process(name, ({ clientOptions }) => {
+        const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+        return new QueueConsumer({ ...clientOptions, ...group }).run({
+          concurrency,
+          retry: { attempts: 1 },
+          eachMessage: ({ offset }) => new Promise(() => started.push(offset)),
+        });
+      });
+    const first = start("first", 1);
+    await sim.until(() => started.length === 1);
+    await workerOf(sim, 1);
+    const second = start("second", 2);
+    await sim.until(() => started.length === 2);
+    first.crash({ downMs: MINUTE_MS });
+    await sim.runFor(500);
+    second.crash({ downMs: 100 });
+    started.length = 0;
+    await sim.runFor(10_000);
+    expect(started).toEqual([0, 1]);
+  });
+});

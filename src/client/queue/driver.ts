@@ -329,13 +329,21 @@ export class QueueDriver<Key, Value> {
     if (assignment.length === 0 && this.missingTopics.length === 0) this.#refresh();
   }
 
+  /** A member that has left gets no new assignment, and its last outcomes must not await a deleted topic. */
+  #isDrained(): boolean {
+    return this.#stopping.signal.aborted && this.core.locks.open().length === 0;
+  }
+
   #applyLeaders(): void {
     const { cache } = this.#cluster;
     const leaderOf = ({ partition, topic: name, topicId }: QueuePartition): BrokerId => {
       const topic = cache.topic(name);
       return (topic?.id === topicId ? topic.partitions[partition]?.leader : undefined) ?? NONE;
     };
-    this.core.assign(this.assignment, leaderOf, this.#cluster.nowMs());
+    const partitions = this.#isDrained()
+      ? this.assignment.filter(({ topic, topicId }) => cache.topic(topic)?.id === topicId)
+      : this.assignment;
+    this.core.assign(partitions, leaderOf, this.#cluster.nowMs());
     if (this.assignment.some((each) => leaderOf(each) === NONE)) this.#refresh();
     this.#touch();
   }
@@ -360,6 +368,8 @@ export class QueueDriver<Key, Value> {
       const options = { timeoutMs, signal, allowAutoTopicCreation: false };
       const response = await cluster.refresh(this.#options.topics, options).catch(() => undefined);
       for (const { error, name } of response?.topics ?? []) {
+        if (error?.code === "UNKNOWN_TOPIC_OR_PARTITION" && this.#isDrained())
+          cluster.cache.removeTopic(name);
         if (error?.code === "TOPIC_AUTHORIZATION_FAILED")
           this.#fail("fetch", errorFrom(error, `${name}: `));
       }

@@ -22,16 +22,20 @@ export interface HandlerPoolOptions<Key, Value>
 }
 
 /**
- * Whether a handler awaits the caller, which must have resumed from an `await` of its own. V8's async
- * stack trace tells that for free, whereas an AsyncLocalStorage would slow down every promise.
+ * Whether a handler of this member awaits the caller, which must have resumed from an `await` of its own.
+ * V8's async stack trace tells that for free, whereas an AsyncLocalStorage would slow down every promise.
  */
-export function isAwaitedByHandler(): boolean {
+export function isAwaitedByHandler(memberId: string): boolean {
   const { stackTraceLimit } = Error;
   // Unlike an assignment, this does not throw under --frozen-intrinsics.
   Reflect.set(Error, "stackTraceLimit", Infinity);
   const { stack } = new Error();
   Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
-  return String(stack).includes("runQueueHandler");
+  return String(stack).includes(frameName(memberId));
+}
+
+function frameName(memberId: string): string {
+  return `queueHandler_${memberId}`;
 }
 
 export class HandlerPool<Key, Value> {
@@ -45,6 +49,8 @@ export class HandlerPool<Key, Value> {
   constructor(options: HandlerPoolOptions<Key, Value>) {
     const { cluster, driver, rateLimit, signal } = options;
     this.#options = options;
+    const value = frameName(driver.membership.memberId);
+    Object.defineProperty(this.#runQueueHandler, "name", { value });
     this.#stopping = signal ? AbortSignal.any([driver.stopping, signal]) : driver.stopping;
     const clock = {
       nowMs: () => cluster.nowMs(),
@@ -81,8 +87,8 @@ export class HandlerPool<Key, Value> {
     }
   }
 
-  /** `isAwaitedByHandler` looks for this name. */
-  async #runQueueHandler({ delivery, message }: Taken<Key, Value>): Promise<void> {
+  /** `isAwaitedByHandler` looks for the name that the constructor gives it. */
+  readonly #runQueueHandler = async ({ delivery, message }: Taken<Key, Value>): Promise<void> => {
     const { cluster, driver, eachMessage, running } = this.#options;
     const { tracing } = cluster.observer;
     const { record } = delivery;
@@ -98,7 +104,7 @@ export class HandlerPool<Key, Value> {
       this.#retry(record, thrown, false);
     }
     running.delete(record);
-  }
+  };
 
   /**
    * A handler that ignores its timeout for as long again loses its place. Hung handlers keep their

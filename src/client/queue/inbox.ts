@@ -214,7 +214,7 @@ export class Inbox<Key, Value> {
       const nowMs = cluster.nowMs();
       const isQuiet = this.#recordsPerSecond < BUSY_RECORDS_PER_SECOND;
       const waits = record.isSuspect || (isQuiet && record.terms.servesWorkers);
-      if (waits && this.#isStartPending(nowMs)) return;
+      if (waits && (this.#isStartPending(nowMs) || locks.mustWait(record, nowMs))) return;
       this.#ready.shift();
       if (!locks.begin(record, nowMs)) continue;
       const taker = this.#takers.shift() as Taker<Key, Value>;

@@ -182,7 +182,9 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#closing ??= this.#close(timeoutMs);
     if (timeoutMs === undefined) {
       await waitAtMost(this.#closing, CLOSE_MS.loop, timers);
-      if (!this.#closed.signal.aborted && isAwaitedByHandler()) await this.#outwaitOtherHandlers();
+      const { memberId } = this.#driver.membership;
+      if (!this.#closed.signal.aborted && isAwaitedByHandler(memberId))
+        await this.#outwaitOtherHandlers();
     } else if (Number.isFinite(timeoutMs)) {
       await waitAtMost(this.#closing, timeoutMs, timers);
       this.#overdue.abort();

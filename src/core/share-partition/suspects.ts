@@ -16,6 +16,8 @@ const NARROWING = 8;
 const WORKER_COMPANY = [Infinity, 16, 4];
 /** Isolating suspects one after another costs less than further deaths if each is cleared this soon. */
 const SHORT_PROBATION_MS = 3_000;
+/** The probation of a record whose worker died within 100 ms of its start. */
+const INSTANT_PROBATION_MS = 1_200;
 const PROBATION_SLACK_MS = 1_000;
 const LONGEST_PROBATION_MS = 0x7fff_ffff;
 
@@ -51,9 +53,13 @@ export function isolatedCount(all: readonly Range[], deliveryCountLimit: number)
 /**
  * The history of a locked range after its member has died. A last delivery that was not isolated is
  * given back, because another record may have been the cause. For Kafka's consumers, a limit of 1
- * still means one delivery.
+ * still means one delivery. `hadCompany`: the member was running other records of the partition.
  */
-export function afterDeath(locked: Range, deliveryCountLimit: number): History {
+export function afterDeath(
+  locked: Range,
+  deliveryCountLimit: number,
+  hadCompany: boolean,
+): History {
   const { deliveryCount, isStarted, isWorker, suspicion } = locked;
   if (!isStarted) {
     return { deliveryCount: deliveryCount - 1, suspicion: Math.max(suspicion, SUSPICION.held) };
@@ -63,7 +69,10 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
     companyOf(locked, deliveryCountLimit) > 1 &&
     (isWorker || deliveryCountLimit > 1);
   const isNextLast = deliveryCount + 1 >= deliveryCountLimit;
-  const skipsSteps = isNextLast && (!isWorker || locked.probationMs <= SHORT_PROBATION_MS);
+  // One kill of a busy worker must not isolate all of its short jobs.
+  const shortMs =
+    hadCompany && suspicion < SUSPICION.ran ? INSTANT_PROBATION_MS : SHORT_PROBATION_MS;
+  const skipsSteps = isNextLast && (!isWorker || locked.probationMs <= shortMs);
   const raised = Math.min(Math.max(suspicion + 1, SUSPICION.ran), SUSPICION.isolated);
   return {
     deliveryCount: deliveryCount - (isSpared ? 1 : 0),

@@ -315,10 +315,11 @@ export class ShareWindow {
   }
 
   releaseAll(owner: string, nowMs = Infinity): void {
-    for (const range of this.#ranges.all) {
-      if (range.state !== "acquired" || range.owner !== owner) continue;
+    const held = this.#ranges.all.filter((one) => one.state === "acquired" && one.owner === owner);
+    const startedCount = held.reduce((sum, one) => sum + (one.isStarted ? sizeOf(one) : 0), 0);
+    for (const range of held) {
       this.#count("released", sizeOf(range));
-      this.#onDeath(range, nowMs, "its consumer disconnected or closed");
+      this.#onDeath(range, nowMs, "its consumer disconnected or closed", startedCount > 1);
     }
     this.#tidy();
   }
@@ -476,9 +477,13 @@ export class ShareWindow {
     this.#version++;
   }
 
-  #onDeath(range: Range, nowMs: number, cause: string): void {
+  #onDeath(range: Range, nowMs: number, cause: string, hadCompany = false): void {
     if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
-    const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
+    const { deliveryCount, suspicion } = afterDeath(
+      range,
+      this.settings.deliveryCountLimit,
+      hadCompany,
+    );
     range.suspicion = suspicion;
     if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
     else this.#release(range, cause);

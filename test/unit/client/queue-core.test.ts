@@ -255,6 +255,29 @@ describe("with brokers that serve workers", () => {
     expect([step(1), core.locks.company.aloneUntilMs()]).toEqual([["1 start 0-0"], 60_100]);
   });
 
+  it("begins an isolated last attempt after recent jobs, and returns those that have not begun", () => {
+    const { answer, core, step } = setUp([1, 2, 3, 4], { isCurrent });
+    const one = { count: 1, begins: false };
+    step(4);
+    const [recent] = answer("1 fetch 1", { count: 1 });
+    const [before] = answer("2 fetch 1", one);
+    const [alone] = answer("3 fetch 1", { ...one, deliveryCount: 5, isolated: true });
+    const [after] = answer("4 fetch 1", one);
+    expect([before!.uncounted, alone!.uncounted, after!.uncounted]).toEqual([true, false, true]);
+    expect([2_000, 2_100].map((atMs) => core.locks.mustWait(alone!, atMs))).toEqual([true, false]);
+    core.locks.settle(recent!, "accept", "");
+    expect(core.locks.mustWait(alone!, 0)).toBe(false);
+  });
+
+  it("drops the limit of a pause once jobs finish without a block", () => {
+    const { blockLimit } = running().core;
+    blockLimit.onBlocked(300_000, 32, 0);
+    blockLimit.onEnded(true);
+    expect([blockLimit.advance(0), blockLimit.advance(20_000)]).toEqual([1, 1]);
+    blockLimit.onEnded(false);
+    expect(blockLimit.advance(20_000)).toBe(Infinity);
+  });
+
   it("holds fewer jobs after a block has cost locks, and more again after calm periods", () => {
     const { answer, core, step } = setUp([1], { isCurrent });
     step(8);

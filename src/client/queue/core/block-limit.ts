@@ -23,12 +23,16 @@ export class BlockLimit {
   #calmSinceMs = 0;
   #finishedCount = 0;
   #hasLost = false;
+  /** Whether any block has followed the last long one. If not, the process was probably just paused. */
+  #hasBlockedAgain = false;
 
   onBlocked(blockedMs: number, heldCount: number, nowMs: number): void {
     const share = blockedMs / this.lockDurationMs;
+    this.#hasBlockedAgain = true;
     if (share < BLOCK.short || heldCount === 0) return;
     this.#beginCalm(nowMs);
     if (share < BLOCK.long) return;
+    this.#hasBlockedAgain = this.isActive;
     this.blockedMs = blockedMs;
     this.#blockEndMs = nowMs;
     this.#peakCount = Math.max(heldCount, this.isActive ? this.#peakCount : 0);
@@ -47,10 +51,11 @@ export class BlockLimit {
     this.isActive ||= this.#hasLost && sinceBlockMs < this.lockDurationMs;
     this.#hasLost = false;
     if (!this.isActive) return sinceBlockMs < VERDICT_MS ? this.jobsCount : Infinity;
-    const locksCount = this.#finishedCount >= this.jobsCount ? 1 : IDLE_LOCKS;
+    const isTried = this.#finishedCount >= this.jobsCount;
+    const locksCount = isTried ? 1 : IDLE_LOCKS;
     if (nowMs - this.#calmSinceMs >= locksCount * this.lockDurationMs) {
       this.#beginCalm(nowMs);
-      this.isActive = this.jobsCount < this.#peakCount;
+      this.isActive = this.jobsCount < this.#peakCount && (this.#hasBlockedAgain || !isTried);
       this.jobsCount *= this.isActive ? 2 : Infinity;
     }
     return this.jobsCount;

@@ -5,6 +5,8 @@ import type { HeldRecord } from "./held-record.ts";
 const BLIND_ISOLATION_MS = 1_000;
 /** The broker times a suspicion from the arrival of START, so it ends a little later there. */
 const SLACK_MS = 100;
+/** How long a record that must run alone waits for the jobs before it. */
+const LONGEST_WAIT_MS = 30_000;
 
 export class Company {
   readonly #records = new Set<HeldRecord>();
@@ -51,13 +53,27 @@ export class Company {
    */
   aloneUntilMs(): number {
     let untilMs = 0;
-    for (const { companyLimit, isLastDelivery, isolationMs, sinceMs, terms } of this.#records) {
-      if (companyLimit > 1 || !isLastDelivery) continue;
-      const aloneMs = terms.servesWorkers
-        ? (isolationMs || terms.lockDurationMs) + SLACK_MS
-        : BLIND_ISOLATION_MS;
-      untilMs = Math.max(untilMs, sinceMs + aloneMs);
+    for (const record of this.#records) {
+      if (!runsAlone(record)) continue;
+      if (record.state === "waiting" && record.terms.servesWorkers) return Infinity;
+      untilMs = Math.max(untilMs, record.sinceMs + aloneMsOf(record));
     }
     return untilMs;
   }
+}
+
+export function runsAlone({ companyLimit, isLastDelivery }: HeldRecord): boolean {
+  return companyLimit === 1 && isLastDelivery;
+}
+
+/** Whether `other` has begun so lately that it may yet kill the process, with `alone` taking the blame. */
+export function endangers(other: HeldRecord, alone: HeldRecord, nowMs: number): boolean {
+  const provenMs = Math.min(aloneMsOf(alone), LONGEST_WAIT_MS);
+  return other.state === "begun" && nowMs - other.sinceMs < provenMs;
+}
+
+function aloneMsOf({ isolationMs, terms }: HeldRecord): number {
+  return terms.servesWorkers
+    ? (isolationMs || terms.lockDurationMs) + SLACK_MS
+    : BLIND_ISOLATION_MS;
 }

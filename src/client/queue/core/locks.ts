@@ -1,7 +1,7 @@
 /** The records that a member holds: their deadlines, and which acknowledgements are due. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { Company } from "./company.ts";
+import { Company, endangers, runsAlone } from "./company.ts";
 import {
   type HeldRecord,
   type LockTerms,
@@ -110,7 +110,16 @@ export class Locks {
     this.count++;
     this.renewed(record, terms, lockedMs);
     if (companyLimit > 0 && !this.company.admit(record)) this.postpone(record, 0);
+    else if (runsAlone(record)) this.#returnWaiting(this.open().filter((each) => each !== record));
+    else if (nowMs < this.company.aloneUntilMs()) this.#returnWaiting([record]);
     return record;
+  }
+
+  /** Whether the record must run alone, and cannot yet. A death costs it nothing while it waits. */
+  mustWait(record: HeldRecord, nowMs: number): boolean {
+    if (!runsAlone(record) || record.state !== "waiting" || !record.terms.servesWorkers)
+      return false;
+    return this.open().some((other) => endangers(other, record, nowMs));
   }
 
   renewed(record: HeldRecord, { lockDurationMs, lockGraceMs }: LockTerms, nowMs: number): void {
@@ -272,6 +281,13 @@ export class Locks {
       this.dueAtMs = Math.min(this.dueAtMs, expiresAtMs, limitAtMs, renewAtMs);
     }
     return renewals;
+  }
+
+  /** An older broker would count the delivery of a record that goes back. */
+  #returnWaiting(records: readonly HeldRecord[]): void {
+    for (const record of records) {
+      if (record.state === "waiting" && record.terms.servesWorkers) this.postpone(record, 0);
+    }
   }
 
   #onLimit(record: HeldRecord): void {

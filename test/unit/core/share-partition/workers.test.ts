@@ -78,10 +78,10 @@ test("locks are stored in a new version of the record, and only they need it", (
 test("a record that outlives its probation frees its worker, and survives a later death", () => {
   const window = windowOver(log, { deliveryCountLimit: 1, lockDurationMs: 30_000 });
   window.acknowledge("a", as(start, take(window)), 0);
-  window.releaseAll("a", 200);
+  window.releaseAll("a", 100);
   const first = take(window);
-  expect(first).toMatchObject([{ lastOffset: 0, isolationMs: 1_400 }]);
-  window.acknowledge("a", as(start, first), 1_000);
+  expect(first).toMatchObject([{ lastOffset: 0, isolationMs: 1_200 }]);
+  window.acknowledge("a", as(start, first), 1_200);
   window.expire(2_399);
   expect(take(window)).toMatchObject([{ firstOffset: 10 }]);
   window.expire(2_400);

@@ -71,7 +71,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: "restore-forgets-its-gaps",
     file: "src/server/tiering/restore/partition-copy.ts",
-    find: "if (gaps.length > 0) await copy.noteGaps(gaps);",
+    find: "if (gaps.length + aborted.length > 0) await copy.noteGaps(gaps, aborted);",
     replace: "",
     scenario: "restore-resumed-with-gaps",
     seeds: "cluster",

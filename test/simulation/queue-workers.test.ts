@@ -378,7 +378,7 @@ test("an isolated job takes no blame for a job that began before it", async () =
     await sim.runFor(500);
     second.crash({ downMs: 100 });
     started.length = 0;
-    await sim.runFor(10_000);
+    await sim.until(() => started.length === 2);
     expect(started).toEqual([0, 1]);
   });
 });

@@ -264,7 +264,7 @@ describe("with brokers that serve workers", () => {
     const [alone] = answer("3 fetch 1", { ...one, deliveryCount: 5, isolated: true });
     const [after] = answer("4 fetch 1", one);
     expect([before!.uncounted, alone!.uncounted, after!.uncounted]).toEqual([true, false, true]);
-    expect([2_000, 2_100].map((atMs) => core.locks.mustWait(alone!, atMs))).toEqual([true, false]);
+    expect([9_999, 10_000].map((atMs) => core.locks.mustWait(alone!, atMs))).toEqual([true, false]);
     core.locks.settle(recent!, "accept", "");
     expect(core.locks.mustWait(alone!, 0)).toBe(false);
   });

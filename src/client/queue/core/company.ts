@@ -5,8 +5,8 @@ import type { HeldRecord } from "./held-record.ts";
 const BLIND_ISOLATION_MS = 1_000;
 /** The broker times a suspicion from the arrival of START, so it ends a little later there. */
 const SLACK_MS = 100;
-/** How long a record that must run alone waits for the jobs before it. */
-const LONGEST_WAIT_MS = 30_000;
+/** How long a record that must run alone waits for the jobs before it. They may kill more slowly than it died. */
+const WAIT_MS = { least: 10_000, most: 30_000 } as const;
 
 export class Company {
   readonly #records = new Set<HeldRecord>();
@@ -68,7 +68,7 @@ export function runsAlone({ companyLimit, isLastDelivery }: HeldRecord): boolean
 
 /** Whether `other` has begun so lately that it may yet kill the process, with `alone` taking the blame. */
 export function endangers(other: HeldRecord, alone: HeldRecord, nowMs: number): boolean {
-  const provenMs = Math.min(aloneMsOf(alone), LONGEST_WAIT_MS);
+  const provenMs = Math.min(Math.max(aloneMsOf(alone), WAIT_MS.least), WAIT_MS.most);
   return other.state === "begun" && nowMs - other.sinceMs < provenMs;
 }
 

@@ -20,9 +20,9 @@ export const STREAMS_PROGRESS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-closes-all-windows-at-once",
-    file: "src/streams/core/batch-size.ts",
-    find: "records.length === 1 && isWary",
-    replace: "false",
+    file: "src/streams/processor/batch-meter.ts",
+    find: "this.dueLimit = dueLimit;",
+    replace: "",
     scenario: "streams-slow-closing",
     seeds: "cluster",
   },

@@ -105,15 +105,13 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "slow-sends",
-    "results that a quota holds back are spread over transactions",
+    "results that a slow network holds back are spread over transactions",
     async (stage) => {
       await stage.create(1, "in", "small");
-      await stage.producer.sendBatch("in", Array(1_500).fill({ key: "a", value: "10000" }));
-      await stage.admin.alterClientQuotas([
-        { entity: { clientId: "limited" }, values: { producer_byte_rate: 400_000 } },
-      ]);
-      const one = stage.start("one", padding(), { ...SHORT, clientId: "limited" });
-      await stage.until(() => one.error ?? one.app.status().records.processed, 1_500, 150_000);
+      await stage.producer.sendBatch("in", Array(300).fill({ key: "a", value: "10000" }));
+      const one = stage.start("one", padding(), SHORT);
+      stage.limitUpload("one", 1_000_000);
+      await stage.until(() => one.error ?? one.app.status().records.processed, 300, 150_000);
     },
   ),
 

@@ -135,6 +135,13 @@ export class Stage {
     return running;
   }
 
+  /** Limits what a machine can send to the broker. */
+  limitUpload(machine: string, bytesPerSecond: number): void {
+    const { brokers, network } = this.#cluster;
+    const links = [...brokers.values()].map(({ node }) => [machine, node.name] as const);
+    network.setQuality(links, { minMs: 1, meanMs: 0, bytesPerSecond });
+  }
+
   sleep(durationMs: number): Promise<void> {
     return new Promise((resolve) => this.world.schedule(durationMs, "script", resolve));
   }

@@ -22,6 +22,7 @@ import { rootCommand } from "./root-command.ts";
 import { registerSchedule } from "./schedule/schedule.ts";
 import { registerSchema } from "./schema/schema.ts";
 import { registerSecurity } from "./security/security.ts";
+import { registerStreams } from "./streams/streams.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
 import { registerTransaction } from "./transaction/transaction.ts";
@@ -40,6 +41,7 @@ export function makeProgram(): Command {
     registerGroup,
     registerQueue,
     registerTransaction,
+    registerStreams,
     registerSchema,
     registerCluster,
     registerBackup,

@@ -100,10 +100,16 @@ function validatedJson<Output>(
   if (typeof standard?.validate !== "function") {
     throw invalidArgument("schema", schema, "a Standard Schema, such as one of zod or valibot");
   }
-  return (bytes) => {
-    const result = standard.validate(deserializers.json(bytes));
-    return isPromiseLike(result) ? result.then(validValue) : validValue(result);
-  };
+  return (bytes) => validated(schema, deserializers.json(bytes));
+}
+
+/** Returns the schema's output. Throws INVALID_RECORD. */
+export function validated<Output>(
+  schema: StandardSchema<Output>,
+  value: unknown,
+): Output | Promise<Output> {
+  const result = schema["~standard"].validate(value);
+  return isPromiseLike(result) ? result.then(validValue) : validValue(result);
 }
 
 function validValue<Output>(result: SchemaResult<Output>): Output {

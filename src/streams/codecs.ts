@@ -1,4 +1,5 @@
 /** Topics with the codecs of their keys and values, from which a topology gets its types. */
+
 import { checkObject, invalidArgument } from "../client/arguments.ts";
 import {
   type AsyncSerializer,
@@ -7,6 +8,7 @@ import {
   type StandardSchema,
 } from "../client/serializers.ts";
 import { checkTopicName } from "../client/topic-name.ts";
+import { standardJson } from "./json-values.ts";
 
 /** Neither function is called for null. */
 export interface Codec<Value> {
@@ -49,12 +51,8 @@ const bytes: Codec<Uint8Array> = {
   deserializer: (value) => Buffer.from(value),
 };
 
-function stringify(value: unknown): string {
-  const json: string | undefined = JSON.stringify(value);
-  // NaN and Infinity would come back as null.
-  if (json !== undefined && json !== "null") return json;
-  throw invalidArgument("the input of codecs.json", value, "a value that JSON can represent");
-}
+/** The schema behind each deserializer of `codecs.json(schema)`. */
+export const JSON_SCHEMAS = new WeakMap<object, StandardSchema<unknown>>();
 
 export const codecs = {
   /** UTF-8. */
@@ -63,7 +61,8 @@ export const codecs = {
   /** With a Standard Schema, such as one of zod, it validates what it reads and infers the type. */
   json<Value = unknown>(schema?: StandardSchema<Value>): Codec<Value> {
     const parse = schema === undefined ? deserializers.json : deserializers.validatedJson(schema);
-    return { serializer: stringify, deserializer: parse as Codec<Value>["deserializer"] };
+    if (schema !== undefined) JSON_SCHEMAS.set(parse, schema);
+    return { serializer: standardJson, deserializer: parse as Codec<Value>["deserializer"] };
   },
   /** Pairs a serializer and a deserializer, such as those of `ottla/schema`. */
   of<Value>(

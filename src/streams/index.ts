@@ -2,6 +2,18 @@
 // The public types use Buffer, and TypeScript does not load @types/node automatically.
 /// <reference types="node" preserve="true" />
 
+export type { ApplicationOptions } from "./runtime/admin/application.ts";
+export {
+  type ChangelogRecovery,
+  type RecoverApplicationOptions,
+  recoverApplication,
+} from "./runtime/admin/recover.ts";
+export { type RecoveredOffset, recoverOffsets } from "./runtime/admin/recover-offsets.ts";
+export {
+  type ApplicationReset,
+  type ResetApplicationOptions,
+  resetApplication,
+} from "./runtime/admin/reset.ts";
 export { globalTable, type LocalTable, type LocalTableStatus } from "./runtime/global-table.ts";
 export type { GlobalTableOptions, QueryFetch, StreamsOptions } from "./runtime/options.ts";
 export type { QueryHandler } from "./runtime/queries.ts";

@@ -7,9 +7,26 @@ export interface Plan {
   readonly subtopologies: readonly Subtopology[];
   /** Every instance keeps all partitions of these topics, and catches up before it processes. */
   readonly globalTopics: readonly string[];
+  readonly lineage: Lineage;
   /** Takes a table or windowed table of this topology, or its name. Throws INVALID_ARGUMENT. */
   storeOf(table: unknown): QueryableStore;
 }
+
+export interface Lineage {
+  /** For each source, the internal topics in which a record would count twice if it were read again. */
+  readonly fed: ReadonlyMap<string, readonly string[]>;
+  /** By the store's name. */
+  readonly origins: ReadonlyMap<string, StoreOrigin>;
+}
+
+/** A store copies a topic, joins tables, or accumulates the records of a stream. */
+export type StoreOrigin =
+  | { readonly type: "topic"; readonly topic: string }
+  | {
+      readonly type: "tables" /** A key needs a row in each. */;
+      readonly required: readonly string[];
+    }
+  | { readonly type: "records" };
 
 /** The steps that run together. A task is one partition number of a subtopology. */
 export interface Subtopology {

@@ -1,10 +1,12 @@
 /** `ottla cluster restore`, from a cluster of one broker to a new one of two that has no store. */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { codecs, Streams, Topology, topic } from "../../src/streams/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
@@ -26,6 +28,7 @@ const ACL = {
 } as const;
 const QUOTA = { entity: { user: "alice" }, values: { producer_byte_rate: 1_000_000 } };
 const ORDERS = ["2=o2", "3=o3", "4=o4"];
+const stateDir = mkdtempSync(join(tmpdir(), "ottla-restore-state-"));
 let source: Cluster;
 let target: Cluster;
 let admin: Admin;
@@ -77,6 +80,21 @@ async function register({ httpUrl }: Cluster, subject: string, schema: string): 
   return await (await fetch(`${httpUrl}/subjects/${subject}/versions`, request)).json();
 }
 
+/** Adds a click, and runs a streams application until it has counted `total`. */
+async function countClick({ clientOptions }: Cluster, total: number): Promise<void> {
+  await using producer = new Producer(clientOptions);
+  await producer.send({ topic: "taps", value: "home" });
+  const text = { key: codecs.string, value: codecs.string };
+  const topology = new Topology();
+  const counts = topology
+    .stream(topic("taps", text))
+    .keyBy("page", (page) => page, text)
+    .count("n");
+  await using app = new Streams(topology, { ...clientOptions, applicationId: "tally", stateDir });
+  const isCounted = async () => (await app.query(counts).get("home")) === total;
+  await Promise.race([app.run(), eventually(`the count is ${total}`, isCounted)]);
+}
+
 beforeAll(async () => {
   [source, target] = await Promise.all([
     startCluster({ brokers: 1, properties: { ...properties, "remote.log.storage.url": url } }),
@@ -87,6 +105,7 @@ beforeAll(async () => {
   await old.createTopics([
     { name: "orders", partitions: 2, configs: { "retention.ms": "123456789" } },
     { name: "jobs", partitions: 1 },
+    { name: "taps", partitions: 1 },
     { name: "prices", partitions: 1, configs: { "cleanup.policy": "compact" } },
   ]);
   await using producer = new Producer(source.clientOptions);
@@ -105,6 +124,7 @@ beforeAll(async () => {
   await old.alterClientQuotas([QUOTA]);
   await old.createAcls([ACL]);
   ordersId = (await old.describeTopics(["orders"]))[0].id;
+  await countClick(source, 1);
   await old.createBackup();
   await producer.close();
   await source.stop();
@@ -113,7 +133,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await admin?.close();
   await Promise.all([source?.stop(), target?.stop()]);
-  rmSync(store, { recursive: true, force: true });
+  for (const path of [store, stateDir]) rmSync(path, { recursive: true, force: true });
 });
 
 function ordersObject(): { path: string; bytes: Buffer } {
@@ -195,4 +215,22 @@ test("--allow-missing lists a damaged batch, and a consumer reads across it", as
   const missing = [{ topic: "rest", partition: 0, firstOffset: 3, lastOffset: 3 }];
   expect(jsonLines(stdout), stderr).toMatchObject([{ missing, aborted: [] }]);
   expect(await read("rest", 2)).toEqual(["2=o2", "4=o4"]);
+});
+
+test("a streams application continues with new topic ids, and the command resets it", async () => {
+  const streams = async (...words: string[]) => {
+    const connection = ["-b", String(target.bootstrapServers), "--output", "json"];
+    return jsonLines((await ottla(["streams", ...words, ...connection])).stdout);
+  };
+  await countClick(target, 2);
+  await admin.alterGroupOffsets("tally", [{ topic: "taps", partition: 0, offset: 0 }]);
+  expect(await streams("recover", "tally", "--offsets")).toEqual([
+    { topic: "taps", partition: 0, offset: 2, executed: false },
+  ]);
+  const plan = {
+    inputTopics: ["taps"],
+    internalTopics: ["tally-n-changelog", "tally-page-repartition", "tally-streams.ledger"],
+  };
+  expect(await streams("reset", "tally")).toMatchObject([{ ...plan, executed: false }]);
+  expect(await streams("reset", "tally", "--execute")).toMatchObject([{ ...plan, executed: true }]);
 });

@@ -16,6 +16,8 @@ import {
 import {
   codecs,
   globalTable,
+  recoverApplication,
+  resetApplication,
   Streams,
   type StreamsOptions,
   Topology,
@@ -174,6 +176,22 @@ it("shares tasks among instances, forwards queries, and restarts from its disk",
   const again = await start(topology, "app-sums", "second");
   expect(await all(again.app)).toEqual(KEYS.map(() => 30));
   expect(again.app.status().records.restored).toBe(0);
+
+  await again.app.close();
+  const options = { ...user, applicationId: "app-sums" };
+  await expect(resetApplication(options)).rejects.toMatchObject({
+    code: "GROUP_AUTHORIZATION_FAILED",
+  });
+  await admin.deleteTopics(["app-sums-sums-changelog"]);
+  await metadataApplied(cluster);
+  const results = await recoverApplication({ ...options, stateDir: `${root}/second` });
+  expect(results.map(({ result }) => result)).toEqual(["recovered", "recovered"]);
+  const recovered = await start(topology, "app-sums", "first");
+  expect(await all(recovered.app)).toEqual(KEYS.map(() => 30));
+  await recovered.app.close();
+  await admin.createAcls([aclOf("app", "delete group app-sums")]);
+  await metadataApplied(cluster);
+  expect((await resetApplication(options)).internalTopics).toHaveLength(3);
 });
 
 it("stops at an undecodable record, or sends it to the dead-letter topic and counts it", async () => {

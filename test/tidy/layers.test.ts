@@ -89,7 +89,7 @@ const LAYERS = {
   testing: layer(`${PROCESS} client main`, "node:"),
   simulation: layer(`${BROKER} adapters adapters/grpc gen client api/grpc`, "node: @grpc/grpc-js"),
   cli: layer(
-    `${PROCESS} client schema client/schema api/services/inspect main`,
+    `${PROCESS} client schema client/schema streams api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",
   ),
 };

@@ -1,9 +1,11 @@
 /** Turns a topology into the plan that an application or a test driver runs. */
+
 import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
 import { GRAPHS, type GraphTopic, STEPS, type Step } from "./graph.ts";
+import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { queryableStore } from "./store-query.ts";
 import { TaskProcessor } from "./task-processor.ts";
@@ -30,6 +32,7 @@ export function compile(topology: object, applicationId: string): Plan {
   return {
     subtopologies,
     globalTopics: [...new Set(graph.globals.map(({ name }) => name))],
+    lineage: lineageOf(graph.steps, naming),
     storeOf(table) {
       const store = queryable.get(STEPS.get(table as object) ?? table);
       if (store !== undefined) return store;

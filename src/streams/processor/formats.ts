@@ -1,9 +1,12 @@
 /** Applies codecs to the binary strings that operators work with. */
+
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
-import { type Codec, codecs } from "../codecs.ts";
+import type { Codec } from "../codecs.ts";
 import type { Format } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
+import { parseJson } from "../json-values.ts";
+import { INTERNAL_CODECS } from "./internal-codec.ts";
 
 const NOT_ASCII = /[\u0080-\uffff]/;
 
@@ -11,9 +14,8 @@ const NOT_ASCII = /[\u0080-\uffff]/;
 const ASCII_PARSERS = new Map<unknown, (text: string) => unknown>([
   [deserializers.string, (text) => text],
   [deserializers.json, JSON.parse],
+  [INTERNAL_CODECS.json.deserializer, parseJson],
 ]);
-
-const PLAIN_CODECS = [codecs.string, codecs.bytes, codecs.json()];
 
 export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -40,10 +42,7 @@ export class TopicFormat implements Format {
   readonly #parseAscii: ((text: string) => unknown) | undefined;
 
   constructor(codec: Codec<unknown>, topic: string) {
-    this.isPlain = PLAIN_CODECS.some(
-      ({ deserializer, serializer }) =>
-        codec.serializer === serializer && codec.deserializer === deserializer,
-    );
+    this.isPlain = Object.values(INTERNAL_CODECS).includes(codec);
     this.#codec = codec;
     this.#context = { topic, headers: [] };
     this.#parseAscii = ASCII_PARSERS.get(codec.deserializer);

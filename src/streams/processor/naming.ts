@@ -2,6 +2,7 @@
 
 import { TopicFormat } from "./formats.ts";
 import type { GraphStore, GraphTopic, Step } from "./graph.ts";
+import { internalCodec } from "./internal-codec.ts";
 
 export interface Formats {
   readonly key: TopicFormat;
@@ -25,12 +26,16 @@ export class Naming {
 
   topicFormats(topic: GraphTopic): Formats {
     const name = this.topic(topic);
-    return { key: new TopicFormat(topic.key, name), value: new TopicFormat(topic.value, name) };
+    const value = topic.isRepartition ? internalCodec(topic.value) : topic.value;
+    return { key: new TopicFormat(topic.key, name), value: new TopicFormat(value, name) };
   }
 
   storeFormats(step: Step): Formats {
     const store = step.store!;
-    const value = new TopicFormat(store.value, store.valueTopic ?? this.changelog(store));
+    const value = new TopicFormat(
+      internalCodec(store.value),
+      store.valueTopic ?? this.changelog(store),
+    );
     return { key: this.topicFormats(step.keyTopic).key, value };
   }
 }

@@ -1,4 +1,5 @@
 /** Takes batches from a task's inputs and passes them through its operators. */
+
 import { abortedError } from "../../client/errors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, compareEvents, type Event } from "../core/batch.ts";
@@ -22,6 +23,7 @@ import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import { isTableSource, type Step, type TaskParts } from "./graph.ts";
+import { internalCodec } from "./internal-codec.ts";
 import type { Naming } from "./naming.ts";
 
 /** The rows that one task keeps in memory besides its uncommitted changes. */
@@ -208,7 +210,10 @@ export class TaskProcessor implements Processor {
       },
       // The other name gives the codec its own subject in a schema registry.
       otherFormat: (step, codec) =>
-        checked(step, new TopicFormat(codec, `${naming.changelog(step.store!)}-other`)),
+        checked(
+          step,
+          new TopicFormat(internalCodec(codec), `${naming.changelog(step.store!)}-other`),
+        ),
       global: (topic) => ({
         ...naming.topicFormats(topic),
         *read(ids) {

@@ -1,4 +1,5 @@
 /** The admin client and the restore consumer of an instance, or of a standalone global table. */
+
 import { Admin } from "../../client/admin/admin.ts";
 import type { TopicDescription } from "../../client/admin/types.ts";
 import { innerClientOptions } from "../../client/consumer/dead-letters.ts";
@@ -7,6 +8,7 @@ import type { ClientEnvironment } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/options.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { CopiedTopic, LogEnd } from "./core/checkpoint.ts";
+import type { Committed } from "./core/continuity.ts";
 
 export const RETRY_MS = 250;
 /** How often topics are checked for new partitions. */
@@ -75,13 +77,24 @@ export class Clients {
     return found;
   }
 
-  async describe(topic: string, signal: AbortSignal): Promise<TopicDescription> {
+  async describe(
+    topic: string,
+    signal: AbortSignal,
+    advice = "create it first",
+  ): Promise<TopicDescription> {
+    const found = await this.findExpected(topic, signal);
+    if (found === undefined) throw new MissingTopic(topic, advice);
+    return found;
+  }
+
+  /** As `find`, but it asks several times. */
+  async findExpected(topic: string, signal: AbortSignal): Promise<TopicDescription | undefined> {
     for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
       const found = await this.find(topic, signal);
       if (found !== undefined) return found;
       await this.environment.timers.sleep(RETRY_MS, signal);
     }
-    throw new MissingTopic(topic);
+    return undefined;
   }
 
   async settingsOf(
@@ -104,16 +117,35 @@ export class Clients {
     return this.admin.listOffsets(queries, { isolationLevel: "read_uncommitted", signal });
   }
 
+  async logStart(topic: string, partition: number, signal: AbortSignal): Promise<number> {
+    const [start] = await this.admin.listOffsets([{ topic, partition, offset: "beginning" }], {
+      signal,
+    });
+    return start?.offset ?? 0;
+  }
+
+  groupOffsets(
+    groupId: string,
+    options: { readonly requireStable: boolean; readonly signal: AbortSignal },
+  ): Promise<readonly Committed[]> {
+    return this.admin.listGroupOffsets(groupId, options).catch(unlessNoGroup);
+  }
+
   async close(): Promise<void> {
     this.feed.close();
     await this.admin.close();
   }
 }
 
+export function unlessNoGroup(thrown: unknown): never[] {
+  if (toOttlaError(thrown).code === "GROUP_ID_NOT_FOUND") return [];
+  throw thrown;
+}
+
 /** Its code is retriable, but the lookup has been retried already. */
 class MissingTopic extends OttlaError {
-  constructor(topic: string) {
-    super("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist; create it first`);
+  constructor(topic: string, advice: string) {
+    super("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist; ${advice}`);
   }
 }
 

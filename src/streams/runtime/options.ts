@@ -10,7 +10,7 @@ import {
 import { TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../../client/topic-name.ts";
 import { COMPRESSIONS, type Compression } from "../../core/model/compression.ts";
 
-type ConnectionOptions = Omit<ClientOptions, "openTelemetry">;
+export type ConnectionOptions = Omit<ClientOptions, "openTelemetry">;
 
 export interface GlobalTableOptions extends ConnectionOptions {
   /**
@@ -76,7 +76,8 @@ export interface Settings {
   readonly compressionType: Compression;
 }
 
-const { openTelemetry: _, ...CONNECTION_KEYS } = CLIENT_OPTION_KEYS;
+const { openTelemetry: _, ...connectionKeys } = CLIENT_OPTION_KEYS;
+export const CONNECTION_KEYS: KnownKeys<ConnectionOptions> = connectionKeys;
 const TABLE_KEYS: KnownKeys<GlobalTableOptions> = { ...CONNECTION_KEYS, stateDir: true };
 const STREAMS_KEYS: KnownKeys<StreamsOptions> = {
   ...TABLE_KEYS,
@@ -102,10 +103,7 @@ export function checkGlobalTableOptions(options: GlobalTableOptions): void {
 export function streamsSettings(options: StreamsOptions): Settings {
   checkOptions(options, { call: "new Streams()", scope: "admin", known: STREAMS_KEYS });
   const { advertisedUrl, applicationId, deadLetter, replicationFactor, stateDir } = options;
-  if (!matches(APPLICATION_ID, applicationId)) {
-    const allowed = "1 to 100 characters of a-z A-Z 0-9 . _ -, starting with a letter or digit";
-    throw invalidArgument("applicationId", applicationId, allowed);
-  }
+  checkApplicationId(applicationId);
   checkStateDir(stateDir);
   if (
     advertisedUrl !== undefined &&
@@ -146,7 +144,14 @@ export function streamsSettings(options: StreamsOptions): Settings {
   };
 }
 
-function checkStateDir(stateDir: unknown): void {
+export function checkApplicationId(applicationId: unknown): void {
+  if (!matches(APPLICATION_ID, applicationId)) {
+    const allowed = "1 to 100 characters of a-z A-Z 0-9 . _ -, starting with a letter or digit";
+    throw invalidArgument("applicationId", applicationId, allowed);
+  }
+}
+
+export function checkStateDir(stateDir: unknown): void {
   if (!matches(/^[^\0]+$/, stateDir))
     throw invalidArgument("stateDir", stateDir, "a directory's path");
 }

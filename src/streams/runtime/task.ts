@@ -160,6 +160,7 @@ export class Task {
   async sendChanges(output: Output): Promise<void> {
     await this.#storing;
     await this.#state.send(this.#running().takeChanges(), output);
+    this.#parts.topics.recordCommits(this.commits(), output);
   }
 
   /** The position is not committed, because it is after the records that wait in the queues. */

@@ -1,16 +1,29 @@
 /** Checks an application's topics against its topology, and creates the internal ones. */
 
 import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
-import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Output } from "../../client/consumer/transaction-loop.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { NONE } from "../../core/model/ids.ts";
 import type { InputRecord, Plan, Subtopology } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
-import { decodeStoreNotes } from "./core/commit-notes.ts";
+import { decodeStoreNotes, hasNotes } from "./core/commit-notes.ts";
+import {
+  type Committed,
+  checkNoReset,
+  checkRepartitions,
+  checkTask,
+  type History,
+  startOver,
+  withNotes,
+} from "./core/continuity.ts";
+import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
+import { Ledger } from "./state/ledger.ts";
 
-const CHANGELOG = { "cleanup.policy": "compact" };
+export const CHANGELOG = { "cleanup.policy": "compact" };
 /** Records keep their event time, so retention could delete them before they are processed. */
 const REPARTITION = {
   "cleanup.policy": "delete",
@@ -20,6 +33,7 @@ const REPARTITION = {
 };
 
 export class Topics {
+  readonly history: History;
   readonly #clients: Clients;
   readonly #plan: Plan;
   readonly #settings: Settings;
@@ -27,6 +41,12 @@ export class Topics {
   readonly #sources: readonly string[];
   readonly #internal: readonly string[];
   readonly #placement: KeyPlacement;
+  readonly #ledger: Ledger;
+  readonly #ids = new Map<string, string>();
+  /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
+  #stop: AbortSignal | undefined;
+  #nextRefresh: Promise<void> | undefined;
+  #refreshed: Promise<void> = Promise.resolve();
   #tasks = new Map<Subtopology, number>();
 
   constructor(clients: Clients, plan: Plan, settings: Settings) {
@@ -34,6 +54,9 @@ export class Topics {
     this.#plan = plan;
     this.#placement = new KeyPlacement(clients);
     this.#settings = settings;
+    const { applicationId } = settings;
+    this.#ledger = new Ledger(clients, applicationId);
+    this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
   }
@@ -44,6 +67,10 @@ export class Topics {
 
   tasksOf(subtopology: Subtopology): number {
     return this.#tasks.get(subtopology) ?? 0;
+  }
+
+  fedBy(source: string): readonly string[] {
+    return this.#plan.lineage.fed.get(source) ?? [];
   }
 
   changelog(topic: string): CopiedTopic {
@@ -64,49 +91,95 @@ export class Topics {
     const sinks = subtopologies.flatMap((each) => each.sinks.map(({ topic }) => topic));
     const names = [...this.#sources, ...this.#internal, ...sinks, ...globalTopics];
     if (deadLetterTopic !== undefined) names.push(deadLetterTopic);
+    this.#stop = signal;
+    const ledger = this.#ledger;
+    const hasLedger = this.#internal.length > 0;
+    // Another instance may be starting too. It writes topics, ledger and offsets in the opposite order.
+    const ledgerTopic = hasLedger ? await clients.find(ledger.name, signal) : undefined;
+    let offsets = await clients.groupOffsets(applicationId, { requireStable: false, signal });
+    if (ledgerTopic !== undefined) await ledger.read(ledgerTopic, signal);
     const found = await Promise.all(
       [...new Set(names)].map((name) =>
-        this.#internal.includes(name) ? clients.find(name, signal) : clients.describe(name, signal),
+        this.#internal.includes(name)
+          ? this.#findInternal(name, signal)
+          : clients.describe(name, signal),
       ),
     );
     const counts = countsOf(found.filter((topic) => topic !== undefined));
-    const missing = [...taskCounts(subtopologies, counts)].flatMap(([subtopology, partitions]) =>
+    const tasks = taskCounts(subtopologies, counts);
+    const missing = [...tasks].flatMap(([subtopology, partitions]) =>
       internalTopics(subtopology)
         .filter((name) => !counts.has(name))
         .map((name) => this.#newTopic(name, partitions)),
     );
-    const offsets = await clients.admin
-      .listGroupOffsets(applicationId, { signal })
-      .catch((thrown) => {
-        if (toOttlaError(thrown).code === "GROUP_ID_NOT_FOUND") return [];
-        throw thrown;
-      });
-    await this.checkNames(offsets, signal);
+    for (const each of [ledgerTopic, ...found])
+      if (each !== undefined) this.#ids.set(each.name, each.id);
+    checkNoReset(this.history);
+    try {
+      this.#checkOffsets(offsets, tasks);
+    } catch {
+      // Stable offsets can take a transaction's timeout, so they only confirm a problem.
+      offsets = await clients.groupOffsets(applicationId, { requireStable: true, signal });
+      this.#checkOffsets(offsets, tasks);
+    }
+    await this.checkNames(
+      offsets.map((each) => withNotes(this.history, each)),
+      signal,
+    );
+    this.#reportAddedStores(offsets);
+    if (hasLedger && ledgerTopic === undefined)
+      missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
       await clients.admin.createTopics(missing, { ifNotExists: true, signal });
     await this.check(signal);
+    if (hasLedger) await this.#register(offsets, sinks, signal);
+  }
+
+  /** Checks the topics and reads the ledger, after the call began. Tasks that start together share the work. */
+  refresh(): Promise<void> {
+    const signal = this.#stop as AbortSignal;
+    if (this.#internal.length === 0) return Promise.resolve();
+    this.#nextRefresh ??= this.#refreshed.then(async () => {
+      this.#nextRefresh = undefined;
+      await this.#ledger.read(await this.#describe(this.#ledger.name, signal), signal);
+      checkNoReset(this.history);
+      await this.check(signal);
+    });
+    this.#refreshed = this.#nextRefresh.catch(() => undefined);
+    return this.#nextRefresh;
+  }
+
+  /** Throws unless the task can continue from these offsets. Returns them with their notes. */
+  checkTask(subtopology: Subtopology, committed: readonly Committed[]): Committed[] {
+    const inputs = committed.map((each) => withNotes(this.history, each));
+    checkTask(this.history, this.#plan, subtopology, inputs);
+    return inputs;
+  }
+
+  /** Copies a task's offsets to the ledger, in the transaction that commits them. */
+  recordCommits(commits: readonly Committed[], output: Output): void {
+    if (this.#internal.length > 0)
+      this.#ledger.send(
+        commits.map((each) => this.#commitRow(each)),
+        output,
+      );
   }
 
   /** Rejects if a topic is gone, or no longer fits the state. */
   async check(signal: AbortSignal): Promise<void> {
     const clients = this.#clients;
     const names = [...new Set([...this.#sources, ...this.#internal])];
-    const found = await Promise.all(names.map((name) => clients.describe(name, signal)));
+    if (this.#internal.length > 0) names.push(this.#ledger.name);
+    const found = await Promise.all(names.map((name) => this.#describe(name, signal)));
     this.#tasks = taskCounts(this.#plan.subtopologies, countsOf(found));
     const changelogs = found.filter(({ name }) => !this.#sources.includes(name));
     for (const topic of await Promise.all(
       changelogs.map((each) => clients.settingsOf(each, signal)),
     )) {
-      const { cleanupPolicy, id, name } = topic;
+      const { cleanupPolicy, name } = topic;
       if (cleanupPolicy !== "compact") {
         const message = `cleanup.policy of ${name} is ${cleanupPolicy}; expected compact, because retention would delete state`;
         throw new OttlaError("INVALID_CONFIG", message, { field: "cleanup.policy" });
-      }
-      if (id !== (this.#changelogs.get(name)?.id ?? id)) {
-        throw new OttlaError(
-          "INVALID_CONFIG",
-          `${name} was deleted and recreated while the application ran`,
-        );
       }
       this.#changelogs.set(name, topic);
     }
@@ -134,6 +207,90 @@ export class Topics {
       const message = `${applicationId} has run with the ${what}, which this topology lacks; restore that name, or delete the topic ${topic} to discard its data`;
       throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
     }
+  }
+
+  #findInternal(name: string, signal: AbortSignal): Promise<TopicDescription | undefined> {
+    const isExpected = this.#ledger.entries.topic(name) !== undefined;
+    return isExpected ? this.#clients.findExpected(name, signal) : this.#clients.find(name, signal);
+  }
+
+  async #describe(name: string, signal: AbortSignal): Promise<TopicDescription> {
+    const isInternal = this.#internal.includes(name) || name === this.#ledger.name;
+    const advice = "start the application again, which checks whether state was lost";
+    const topic = await this.#clients.describe(name, signal, isInternal ? advice : undefined);
+    if (isInternal && topic.id !== (this.#ids.get(name) ?? topic.id)) {
+      throw new OttlaError(
+        "INVALID_CONFIG",
+        `${name} was deleted and recreated while the application ran; ${advice}`,
+      );
+    }
+    this.#ids.set(name, topic.id);
+    return topic;
+  }
+
+  #checkOffsets(offsets: readonly Committed[], tasks: ReadonlyMap<Subtopology, number>): void {
+    const byName = new Map(offsets.map((each) => [`${each.topic} ${each.partition}`, each]));
+    checkRepartitions(this.history, this.#plan, offsets);
+    for (const [subtopology, count] of tasks) {
+      for (let partition = 0; partition < count; partition++) {
+        const inputs = subtopology.sources.map(
+          ({ topic }) =>
+            byName.get(`${topic} ${partition}`) ?? { topic, partition, offset: NONE, metadata: "" },
+        );
+        this.checkTask(subtopology, inputs);
+      }
+    }
+  }
+
+  #reportAddedStores(offsets: readonly Committed[]): void {
+    const { applicationId } = this.#settings;
+    for (const { changelogTopic, name } of this.#plan.subtopologies.flatMap(
+      ({ stores }) => stores,
+    )) {
+      const read = offsets.find(
+        ({ metadata, topic }) => hasNotes(metadata) && this.fedBy(topic).includes(changelogTopic),
+      );
+      if (read === undefined || this.#ids.has(changelogTopic)) continue;
+      const message = `the added store "${name}" starts empty, at the current offsets of ${read.topic}; if it needs the earlier records, ${startOver(applicationId)}`;
+      this.#clients.alert("OTTLA_STREAMS_ADDED_STORE", { store: name }, message);
+    }
+  }
+
+  /** Enters the internal topics in the ledger, and the commits that were made without one. */
+  async #register(
+    offsets: readonly Committed[],
+    sinks: readonly string[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { entries } = this.#ledger;
+    const unrecorded = offsets.filter(
+      (each) => hasNotes(each.metadata) && !entries.lastCommit(each),
+    );
+    const rows = [
+      ...this.#internal.map((name) => ledgerRows.topic(name, this.#idsOf(name))),
+      ...unrecorded.map((each) => this.#commitRow(each)),
+      ledgerRows.intermediate(
+        this.#sources.filter((name) => sinks.includes(name) && !this.#internal.includes(name)),
+      ),
+    ];
+    for (const name of entries.topics) {
+      const isDropped = !this.#internal.includes(name) && !(await this.#clients.find(name, signal));
+      if (isDropped) rows.push(ledgerRows.topic(name, null));
+    }
+    await this.#ledger.write(rows, signal);
+  }
+
+  #commitRow(input: Committed): LedgerRow {
+    const { metadata, offset, topic } = input;
+    const fedIds = this.fedBy(topic).map((name) => this.#idsOf(name).topicId);
+    return ledgerRows.commit(input, { offset, metadata, fedIds, ...this.#idsOf(topic) });
+  }
+
+  #idsOf(topic: string): OwnedTopic {
+    return {
+      ledgerId: this.#ids.get(this.#ledger.name) ?? "",
+      topicId: this.#ids.get(topic) ?? "",
+    };
   }
 
   #newTopic(name: string, partitions: number): NewTopic {

@@ -22,6 +22,7 @@ import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
+import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
 import { STREAMS_PROGRESS_MUTANTS } from "./streams-progress-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
@@ -55,4 +56,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,
   ...STREAMS_PROGRESS_MUTANTS,
+  ...STREAMS_CONTINUITY_MUTANTS,
 ];

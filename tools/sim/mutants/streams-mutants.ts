@@ -60,8 +60,8 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-trusts-any-changelog-end",
-    file: "src/streams/runtime/state/task-state.ts",
-    find: "offset < (recordsEnd ?? 0)",
+    file: "src/streams/runtime/state/changelog-check.ts",
+    find: "end < committedEnd",
     replace: "false",
     scenario: "streams-short-changelog",
     seeds: "cluster",

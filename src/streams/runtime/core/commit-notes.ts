@@ -21,6 +21,10 @@ export function encodeStoreNotes(notes: readonly StoreNote[]): string {
 }
 
 /** An offset that an operator has set has no notes. */
+export function hasNotes(metadata: string): boolean {
+  return metadata.split(" ", 1)[0] === MARK;
+}
+
 export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");
   if (mark !== MARK) return [];
@@ -38,4 +42,13 @@ export function notedEnd(
 ): number | undefined {
   const own = notes.filter((note) => note.store === store && topicId.startsWith(note.topicId));
   return own.length === 0 ? undefined : Math.max(...own.map(({ end }) => end));
+}
+
+/** Replaces the note about the same store, and keeps all other words. */
+export function withStoreNote(metadata: string, note: StoreNote): string {
+  const word = encodeStoreNotes([note]).split(" ")[1];
+  return metadata
+    .split(" ")
+    .map((each) => (each.startsWith(`${note.store}:`) ? word : each))
+    .join(" ");
 }

@@ -51,7 +51,7 @@ function existingCount(subtopology: Subtopology, counts: PartitionCounts): numbe
   requireEqual(
     all,
     "a partition count has changed, so keys no longer match their state",
-    "use a new applicationId to process the input again",
+    'run "ottla streams reset" or use a new applicationId, to process the input again',
   );
   return all[0] === undefined ? undefined : counts.get(all[0]);
 }

@@ -48,7 +48,7 @@ export class LocalStore implements TopicCopy {
   }
 
   async clear(): Promise<void> {
-    await this.#release();
+    await this.release();
     await this.#directory.remove(this.#name).catch((thrown) => this.#fail(thrown));
     this.failure = undefined;
     await this.open();
@@ -81,6 +81,15 @@ export class LocalStore implements TopicCopy {
     return this.#scan({ gte: rowKey(gte), lt: rowKey(lt) }, limit);
   }
 
+  /** All rows, in order. */
+  async *pages(limit: number): AsyncGenerator<Entry[]> {
+    let rows = await this.#scan({ gte: Uint8Array.of(ROW) }, limit);
+    for (let last = rows.at(-1); last !== undefined; last = rows.at(-1)) {
+      yield rows;
+      rows = await this.#scan({ gte: Buffer.concat([rowKey(last.key), Uint8Array.of(0)]) }, limit);
+    }
+  }
+
   async hasRows(): Promise<boolean> {
     return (await this.#scan({ gte: Uint8Array.of(ROW) }, 1)).length > 0;
   }
@@ -88,12 +97,13 @@ export class LocalStore implements TopicCopy {
   /** A store that has failed is deleted, so that its next user does not trust it. */
   async close(): Promise<void> {
     const wasOpen = this.#store !== undefined;
-    await this.#release();
+    await this.release();
     if (this.failure !== undefined) await this.#directory.remove(this.#name).catch(() => undefined);
     else if (wasOpen) this.#directory.onClosed(this.#name);
   }
 
-  async #release(): Promise<void> {
+  /** Closes the store and keeps its files, even after a failure. */
+  async release(): Promise<void> {
     const store = this.#store;
     this.#store = undefined;
     // Every write was synced, so a failure to close loses nothing.

@@ -1,11 +1,12 @@
 /** Restores a task's stores, and checks that they fit the group's offsets. */
 import { abortable } from "../../../client/abort.ts";
 import type { GroupFeed } from "../../../client/consumer/partition-feed.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import type { Subtopology } from "../../plan.ts";
-import { decodeStoreNotes } from "../core/commit-notes.ts";
-import type { Settings } from "../options.ts";
+import { decodeStoreNotes, hasNotes } from "../core/commit-notes.ts";
+import { type Committed, discontinuity, lastCommitOf, startOver } from "../core/continuity.ts";
 import type { StateParts, TaskState } from "./task-state.ts";
+
+type Parts = StateParts & { readonly feed: GroupFeed };
 
 interface RestoredTask {
   readonly name: string;
@@ -15,26 +16,68 @@ interface RestoredTask {
 
 /** Returns the committed offset of each source, in their order. */
 export async function restoreTask(
-  {
-    feed,
-    settings,
-    topics,
-  }: StateParts & { readonly feed: GroupFeed; readonly settings: Settings },
-  { name, partition, subtopology }: RestoredTask,
+  parts: Parts,
+  task: RestoredTask,
   state: TaskState,
   signal: AbortSignal,
-): Promise<readonly { readonly offset: number; readonly metadata: string }[]> {
+): Promise<readonly Committed[]> {
+  const { feed, topics } = parts;
+  const { partition, subtopology } = task;
   if (partition >= topics.tasksOf(subtopology)) await topics.check(signal);
   const partitions = subtopology.sources.map(({ topic }) => ({ topic, partition }));
   const committed = await abortable(feed.group.offsets.committed(partitions), signal);
-  await topics.checkNames(committed, signal);
+  // A reset, a rewind and a deleted topic all leave an input without notes.
+  if (committed.some(({ metadata }) => !hasNotes(metadata)))
+    await abortable(topics.refresh(), signal);
+  const inputs = topics.checkTask(subtopology, committed);
+  await topics.checkNames(inputs, signal);
+  for (const [at, input] of inputs.entries()) {
+    if (input.offset < 0 && subtopology.sources[at]?.isRepartition)
+      await checkUnread(parts, input, signal);
+  }
   await state.restore(
-    committed.flatMap(({ metadata }) => decodeStoreNotes(metadata)),
+    inputs.flatMap(({ metadata }) => decodeStoreNotes(metadata)),
     signal,
   );
-  if (committed.every(({ offset }) => offset < 0) && (await state.hasRows())) {
-    const message = `${settings.applicationId} has state but no committed offset for ${name}, so records could count twice; set the group's offsets, or delete the changelog topics to start over`;
-    throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
+  if (!inputs.some(({ metadata }) => hasNotes(metadata)) && (await state.hasRows()))
+    checkUnnoted(parts, task, inputs);
+  return inputs;
+}
+
+/** The application deletes only the repartition records that it has processed. */
+async function checkUnread(
+  { clients, topics: { history } }: Parts,
+  input: Committed,
+  signal: AbortSignal,
+): Promise<void> {
+  const { partition, topic } = input;
+  const start = await clients.logStart(topic, partition, signal);
+  if (start <= (lastCommitOf(history, input)?.offset ?? 0)) return;
+  const problem = `${topic}-${partition} has lost its records before offset ${start}, and has no committed offset`;
+  throw discontinuity(
+    history.applicationId,
+    problem,
+    "set the group's offsets to continue without them",
+  );
+}
+
+/** Judges state for which neither the offsets nor the ledger say how much input it includes. */
+function checkUnnoted(
+  { clients, topics }: Parts,
+  { name }: RestoredTask,
+  inputs: readonly Committed[],
+): void {
+  const { applicationId, entries } = topics.history;
+  if (inputs.every(({ offset }) => offset < 0)) {
+    const problem = `${applicationId} has state but no committed offset for ${name}, so records could count twice`;
+    throw discontinuity(applicationId, problem, "set the group's offsets");
   }
-  return committed;
+  if (entries.inputs.length > 0 || inputs.every(({ topic }) => topics.fedBy(topic).length === 0))
+    return;
+  if (inputs.every(({ offset }) => offset <= 0)) {
+    const problem = `${applicationId} has state, but the offsets of ${name} were rewound to 0, so records would count twice`;
+    throw discontinuity(applicationId, problem, "set the offsets back");
+  }
+  const message = `the offsets of ${name} were set by hand before ${applicationId} had a ledger; if they were rewound, records count twice, so ${startOver(applicationId)}`;
+  clients.alert("OTTLA_STREAMS_OFFSETS", { task: name }, message);
 }

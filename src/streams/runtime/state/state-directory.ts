@@ -43,6 +43,12 @@ export class StateDirectory {
     };
   }
 
+  async checkExists(): Promise<void> {
+    if ((await this.#disk.files.read(`${this.#path}/instance-id`)) !== undefined) return;
+    const message = `${this.#path} has no state; expected the stateDir of one of the application's instances`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "stateDir" });
+  }
+
   /** Rejects with DIRECTORY_LOCKED. */
   async lock(): Promise<void> {
     const { files } = this.#disk;

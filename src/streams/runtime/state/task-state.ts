@@ -1,14 +1,14 @@
 /** One task's stores: their restoration, their changelogs, and their committed rows. */
 import type { Output } from "../../../client/consumer/transaction-loop.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import type { Entry } from "../../../ports/key-value-store.ts";
 import type { PlannedStore, ScanRange, StateChange, StateReader } from "../../plan.ts";
 import type { Clients } from "../clients.ts";
-import type { LogEnd } from "../core/checkpoint.ts";
 import { encodeStoreNotes, notedEnd, type StoreNote } from "../core/commit-notes.ts";
+import { lostChangelog } from "../core/continuity.ts";
 import { localName } from "../core/task-assignor.ts";
 import { together } from "../signals.ts";
 import type { Topics } from "../topics.ts";
+import { inspectChangelog } from "./changelog-check.ts";
 import { LocalStore } from "./local-store.ts";
 import { Restorer } from "./restorer.ts";
 import type { StateDirectory } from "./state-directory.ts";
@@ -76,13 +76,13 @@ export class TaskState implements StateReader {
     return together(this.#all(), signal, async (store, stop) => {
       const topic = topics.changelog(store.changelogTopic);
       const recordsEnd = notedEnd(notes, store.name, topic.id);
-      const [{ offset }] = (await clients.highWatermarks(topic.name, [partition], stop)) as [
-        LogEnd,
-      ];
-      if (offset < (recordsEnd ?? 0)) {
-        const message = `${topic.name}-${partition} ends at offset ${offset}, but state was committed up to offset ${recordsEnd}`;
-        throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
-      }
+      const own = notes.filter((note) => note.store === store.name);
+      const { end: offset, problem } = await inspectChangelog(
+        clients,
+        { topic, partition, notes: own },
+        stop,
+      );
+      if (problem !== undefined) throw lostChangelog(topics.history.applicationId, problem);
       await store.restorer.restore(topic, [{ partition, offset, recordsEnd }], stop);
       store.sent = [];
       store.end = offset;
@@ -98,7 +98,12 @@ export class TaskState implements StateReader {
         .map(({ key, value }) => ({ key, value, partition }));
       store.sent = rows;
       if (rows.length === 0) return;
-      const last = (await output.sendBatch(store.changelogTopic, rows)).at(-1);
+      const acknowledged = await output.sendBatch(store.changelogTopic, rows);
+      if (acknowledged.some(({ offset }) => offset >= 0 && offset < store.end)) {
+        const problem = `${store.changelogTopic}-${partition} was recreated or truncated while the application ran`;
+        throw lostChangelog(this.#parts.topics.history.applicationId, problem);
+      }
+      const last = acknowledged.at(-1);
       // A retry's acknowledgement may lack the offset. An earlier end only repeats some restoration.
       store.end = Math.max(store.end, (last?.offset ?? -1) + 1);
     });

@@ -1,4 +1,5 @@
 import type { Scenario } from "../scenario.ts";
+import { CONTINUITY_SCENARIOS } from "./continuity.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
@@ -6,6 +7,7 @@ import { RESTORATION_SCENARIOS } from "./restoration.ts";
 
 export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...RESTORATION_SCENARIOS,
+  ...CONTINUITY_SCENARIOS,
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,

@@ -1,6 +1,6 @@
 /** The known ways in which stream processors restore wrong state, or never finish restoring. */
 import assert from "node:assert/strict";
-import { globalTable, Topology } from "../../../../src/streams/index.ts";
+import { globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { CHANGELOG, numbers, type Running, type Stage, streamsScenario } from "./stage.ts";
 
@@ -86,10 +86,11 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "recreated-changelog",
-    "local state of a deleted changelog is discarded",
+    "local state from before a reset is discarded",
     async (stage) => {
       await (await begin(stage)).app.close();
-      await stage.admin.deleteTopics([CHANGELOG]);
+      await resetApplication({ ...stage.options, applicationId: "app" });
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
       const two = stage.start("two");
       await stage.send("in", "b", 5);
       await stage.outputIs(1, 5);

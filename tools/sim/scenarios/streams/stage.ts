@@ -71,7 +71,7 @@ export class Stage {
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
-    this.options = this.#boot("script");
+    this.options = this.boot("script");
     this.admin = new Admin(this.options);
     this.producer = new Producer(this.options);
   }
@@ -118,7 +118,7 @@ export class Stage {
   /** A machine keeps its disk from one start to the next. */
   start(machine: string, topology = summing(), more: Partial<StreamsOptions> = {}): Running {
     const app = new Streams(topology, {
-      ...this.#boot(machine),
+      ...this.boot(machine),
       applicationId: "app",
       stateDir: "/state",
       ...more,
@@ -164,7 +164,8 @@ export class Stage {
     assert.match(String(running.error), message);
   }
 
-  #boot(name: string): ClientOptions {
+  /** Starts the machine, after a crash if it is running. */
+  boot(name: string): ClientOptions {
     const { network, world } = this.#cluster;
     let node = this.#nodes.get(name);
     if (node === undefined) {

@@ -1,0 +1,77 @@
+/** The codecs of stores and repartition topics, whose values must come back as they were written. */
+import { invalidArgument } from "../../client/arguments.ts";
+import { deserializers, serializers, validated } from "../../client/serializers.ts";
+import { type Codec, codecs, JSON_SCHEMAS } from "../codecs.ts";
+import { isJson, isRevived, parseJson, standardJson, TAG, taggedJson } from "../json-values.ts";
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+function parse(bytes: Buffer): unknown {
+  return bytes[0] === TAG.charCodeAt(0) ? parseJson(bytes.toString()) : deserializers.json(bytes);
+}
+
+/** Each reads whatever it writes. */
+export const INTERNAL_CODECS: Readonly<Record<"json" | "string" | "bytes", Codec<unknown>>> = {
+  json: {
+    serializer: (value) => (isJson(value) ? JSON.stringify(value) : taggedJson(value)),
+    deserializer: parse,
+  },
+  string: {
+    serializer: (value) => {
+      if (typeof value === "string" && !LONE_SURROGATE.test(value)) return value;
+      throw invalidArgument(
+        "the input of codecs.string",
+        value,
+        "a string that UTF-8 can represent",
+      );
+    },
+    deserializer: codecs.string.deserializer,
+  },
+  bytes: {
+    serializer: (value) => {
+      if (ArrayBuffer.isView(value))
+        return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+      throw invalidArgument("the input of codecs.bytes", value, "a Uint8Array");
+    },
+    deserializer: codecs.bytes.deserializer,
+  },
+};
+
+/** The application's own codecs stay as they are. */
+export function internalCodec(codec: Codec<unknown>): Codec<unknown> {
+  const { deserializer, serializer } = codec;
+  for (const name of ["string", "bytes"] as const) {
+    if (serializer === codecs[name].serializer && deserializer === codecs[name].deserializer)
+      return INTERNAL_CODECS[name];
+  }
+  if (serializer !== standardJson && serializer !== serializers.json) return codec;
+  if (deserializer === deserializers.json) return INTERNAL_CODECS.json;
+  const schema = JSON_SCHEMAS.get(deserializer);
+  if (schema === undefined) return { serializer: standardJson, deserializer };
+  const validate = (value: unknown): unknown => validated(schema, value);
+  return {
+    serializer: (value) => (isJson(value) ? JSON.stringify(value) : chooseForm(value, validate)),
+    deserializer: (bytes) => validate(parse(bytes)),
+  };
+}
+
+/** Prefers standard JSON if the schema rebuilds the value from it, as `z.coerce.date()` does. */
+async function chooseForm(value: unknown, validate: (value: unknown) => unknown): Promise<string> {
+  let accepted: string | undefined;
+  try {
+    const json = standardJson(value);
+    if (isRevived(value, await validate(JSON.parse(json)))) return json;
+    accepted = json;
+  } catch {
+    // The tagged form either works, or reports the problem.
+  }
+  const tagged = taggedJson(value);
+  try {
+    await validate(parseJson(tagged));
+    return tagged;
+  } catch (thrown) {
+    // The schema asks for what `toJSON` gives, such as a string in place of a Date.
+    if (accepted !== undefined) return accepted;
+    throw thrown;
+  }
+}

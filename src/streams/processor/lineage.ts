@@ -1,0 +1,40 @@
+/** Finds which state depends on which input, for the checks of offsets and deployments. */
+import type { Lineage, StoreOrigin } from "../plan.ts";
+import type { Step } from "./graph.ts";
+import type { Naming } from "./naming.ts";
+
+export function lineageOf(steps: readonly Step[], naming: Naming): Lineage {
+  const sources = new Map<string, Step>();
+  const origins = new Map<string, StoreOrigin>();
+  for (const step of steps) {
+    if (step.source) sources.set(naming.topic(step.source), step);
+    if (step.store) origins.set(step.store.name, originOf(step, naming));
+  }
+  const downstream = (first: Step): Step[] => {
+    const found = new Set([first]);
+    for (const { outputs, sink } of found) {
+      const reader = sink && sources.get(naming.topic(sink));
+      for (const next of reader ? [reader] : outputs) found.add(next);
+    }
+    return [...found].slice(1);
+  };
+  const accumulates = ({ store }: Step): boolean =>
+    store !== undefined && origins.get(store.name)?.type === "records";
+  const topicsOf = (step: Step): string[] => {
+    if (accumulates(step)) return [naming.changelog(step.store!)];
+    return step.source?.isRepartition && downstream(step).some(accumulates)
+      ? [naming.topic(step.source)]
+      : [];
+  };
+  const fed = new Map(
+    [...sources].map(([topic, step]) => [topic, downstream(step).flatMap(topicsOf)]),
+  );
+  return { fed, origins };
+}
+
+function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {
+  if (label === "table") return { type: "topic", topic: naming.topic(inputs[0]!.keyTopic) };
+  const [left, right] = inputs.map(({ store }) => (store?.isQueryable ? store.name : undefined));
+  if (left === undefined || right === undefined) return { type: "records" };
+  return { type: "tables", required: label === "leftJoin" ? [left] : [left, right] };
+}

@@ -1,0 +1,45 @@
+/** Sets an application's offsets back to those that its ledger has. */
+import { OttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { lastCommitOf } from "../core/continuity.ts";
+import { Ledger } from "../state/ledger.ts";
+import {
+  type ApplicationOptions,
+  countInstances,
+  readHistory,
+  stillRunning,
+  withClients,
+} from "./application.ts";
+
+export interface RecoveredOffset {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/**
+ * Gives a stopped application the offsets of its last commits, where they were rewound, were deleted
+ * or have expired. Returns those that change. Rejects with NON_EMPTY_GROUP while an instance runs.
+ */
+export function recoverOffsets(options: ApplicationOptions): Promise<readonly RecoveredOffset[]> {
+  return withClients(options, { call: "recoverOffsets()", known: {} }, async (clients, signal) => {
+    const { applicationId, dryRun } = options;
+    if (await countInstances(clients, applicationId, signal)) throw stillRunning(applicationId);
+    const ledger = new Ledger(clients, applicationId);
+    const offsets = await clients.groupOffsets(applicationId, { requireStable: true, signal });
+    const history = await readHistory(clients, applicationId, ledger, signal);
+    if (!history.ids.has(ledger.name)) {
+      const message = `${ledger.name} does not exist, so the offsets of ${applicationId} are unknown`;
+      throw new OttlaError("GROUP_ID_NOT_FOUND", message, { field: "applicationId" });
+    }
+    const changes = ledger.entries.inputs.flatMap(({ partition, topic }) => {
+      const last = history.ids.has(topic) ? lastCommitOf(history, { topic, partition }) : undefined;
+      const current = offsets.find((each) => each.topic === topic && each.partition === partition);
+      if (last === undefined || (current?.offset ?? NONE) >= last.offset) return [];
+      return [{ topic, partition, offset: last.offset, metadata: last.metadata }];
+    });
+    if (!dryRun && changes.length > 0)
+      await clients.admin.alterGroupOffsets(applicationId, changes, { signal });
+    return changes.map(({ metadata: _, ...each }) => each);
+  });
+}

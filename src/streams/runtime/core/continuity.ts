@@ -1,0 +1,173 @@
+/** Decides whether an application can continue from its offsets without changing or losing state. */
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { Plan, StoreOrigin, Subtopology } from "../../plan.ts";
+import { decodeStoreNotes, hasNotes } from "./commit-notes.ts";
+import {
+  type Input,
+  type LastCommit,
+  LEDGER_SUFFIX,
+  type LedgerEntries,
+} from "./ledger-entries.ts";
+
+export interface Committed {
+  readonly topic: string;
+  readonly partition: number;
+  /** Negative if the group has none. */
+  readonly offset: number;
+  readonly metadata: string;
+}
+
+export interface History {
+  readonly applicationId: string;
+  readonly entries: LedgerEntries;
+  /** The ids of the topics that exist. */
+  readonly ids: ReadonlyMap<string, string>;
+}
+
+export function startOver(applicationId: string): string {
+  return `run "ottla streams reset ${applicationId}" to start over`;
+}
+
+/** A task retries this code for a while, because a failover can briefly look the same. */
+export function discontinuity(applicationId: string, problem: string, remedy: string): OttlaError {
+  return new OttlaError(
+    "OFFSET_OUT_OF_RANGE",
+    `${problem}; ${remedy}, or ${startOver(applicationId)}`,
+  );
+}
+
+export function lostChangelog(applicationId: string, problem: string): OttlaError {
+  const remedy = `the state directories are kept, so write the changelog again with "ottla streams recover ${applicationId} --state-dir DIRECTORY"`;
+  return discontinuity(applicationId, problem, remedy);
+}
+
+export function checkNoReset({ applicationId, entries }: History): void {
+  if (!entries.isResetting) return;
+  const message = `a reset of ${applicationId} is running or was interrupted; finish it with "ottla streams reset ${applicationId} --execute"`;
+  throw new OttlaError("INVALID_CONFIG", message);
+}
+
+/** Topic ids from before a restore cannot be compared. */
+function isRestored(
+  { applicationId, ids }: History,
+  entry: { readonly ledgerId: string },
+): boolean {
+  return entry.ledgerId !== ids.get(`${applicationId}${LEDGER_SUFFIX}`);
+}
+
+/** A re-created input has other records, so its predecessor's commit says nothing about it. */
+export function lastCommitOf(history: History, input: Input): LastCommit | undefined {
+  const last = history.entries.lastCommit(input);
+  const isSame =
+    last && (isRestored(history, last) || last.topicId === history.ids.get(input.topic));
+  return isSame ? last : undefined;
+}
+
+/** An offset that an operator has moved forward gets back the notes of the last commit. */
+export function withNotes(history: History, input: Committed): Committed {
+  const last = lastCommitOf(history, input);
+  if (hasNotes(input.metadata) || last === undefined || input.offset < last.offset) return input;
+  return { ...input, metadata: last.metadata };
+}
+
+/** `inputs` has every source of one task, after `withNotes`. */
+export function checkTask(
+  history: History,
+  plan: Plan,
+  { stores }: Subtopology,
+  inputs: readonly Committed[],
+): void {
+  const { applicationId, ids } = history;
+  const notes = inputs.flatMap(({ metadata }) => decodeStoreNotes(metadata));
+  for (const input of inputs) checkNotRewound(history, plan, input);
+  for (const { changelogTopic, name } of stores) {
+    if (!ids.has(changelogTopic) && notes.some(({ end, store }) => store === name && end > 0)) {
+      throw lostChangelog(
+        applicationId,
+        `${changelogTopic} was deleted, but the store "${name}" has committed state`,
+      );
+    }
+    if (notes.some(({ store }) => store === name)) continue;
+    const origin = plan.lineage.origins.get(name) as StoreOrigin;
+    if (origin.type === "records" || !hasEarlierRows(plan, name, inputs)) continue;
+    const topic = fillingTopic(plan, name);
+    const rewind =
+      topic &&
+      `stop all instances and run "ottla group reset-offsets ${applicationId} --topic ${topic} --to-earliest --execute", which also repeats that topic's outputs, or `;
+    const message = `the added table "${name}" would lack the rows that ${applicationId} has already read; ${rewind ?? ""}${startOver(applicationId)}`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
+  }
+}
+
+function checkNotRewound(history: History, { lineage }: Plan, input: Committed): void {
+  const { applicationId, ids } = history;
+  const { offset, partition, topic } = input;
+  const last = lastCommitOf(history, input);
+  if (last === undefined || Math.max(0, offset) >= last.offset) return;
+  const holder = lineage.fed.get(topic)?.findLast((name) => {
+    const id = ids.get(name);
+    return id !== undefined && (isRestored(history, last) || last.fedIds.includes(id));
+  });
+  if (holder === undefined) return;
+  const problem =
+    offset < 0
+      ? `${applicationId} has state but no committed offset for ${topic}-${partition}`
+      : `the offset of ${topic}-${partition} was rewound from ${last.offset} to ${offset}`;
+  const remedy = `continue from the last commits with "ottla streams recover ${applicationId} --offsets"`;
+  throw discontinuity(
+    applicationId,
+    `${problem}, so records would count twice in ${holder}`,
+    remedy,
+  );
+}
+
+/** Whether a table has rows, or should have rows, that the remaining input will not write again. */
+function hasEarlierRows(plan: Plan, name: string, inputs: readonly Committed[]): boolean {
+  const origin = plan.lineage.origins.get(name) as StoreOrigin;
+  if (origin.type === "tables")
+    return origin.required.every((table) => hasEarlierRows(plan, table, inputs));
+  return inputs.some(({ metadata, offset, topic }) =>
+    origin.type === "topic"
+      ? topic === origin.topic && offset > 0 && hasNotes(metadata)
+      : decodeStoreNotes(metadata).some(({ end, store }) => store === name && end > 0),
+  );
+}
+
+/** A topic that fills the table when it is read again, without counting twice elsewhere. */
+function fillingTopic(plan: Plan, name: string): string | undefined {
+  const origin = plan.lineage.origins.get(name);
+  if (origin?.type === "tables")
+    return origin.required.map((table) => fillingTopic(plan, table)).find(Boolean);
+  return origin?.type === "topic" && plan.lineage.fed.get(origin.topic)?.length === 0
+    ? origin.topic
+    : undefined;
+}
+
+/** `offsets` has all that the group has committed. Brokers delete a topic's offsets with it. */
+export function checkRepartitions(
+  history: History,
+  plan: Plan,
+  offsets: readonly Committed[],
+): void {
+  const isRead = (name: string): boolean => offsets.some(({ topic }) => topic === name);
+  for (const { sinks, sources } of plan.subtopologies) {
+    const hasWritten = offsets.some(
+      (each) =>
+        sources.some(({ topic }) => topic === each.topic) &&
+        hasNotes(withNotes(history, each).metadata),
+    );
+    for (const { isRepartition, topic } of sinks) {
+      const known = history.entries.topic(topic);
+      const id = history.ids.get(topic);
+      if (!isRepartition || !hasWritten || known === undefined || known.topicId === id) continue;
+      if (id !== undefined && (isRestored(history, known) || isRead(topic))) continue;
+      const problem = `${topic} was deleted, with any records that were not processed yet`;
+      const create =
+        id === undefined
+          ? "create it with its earlier partition count and retention.ms=-1, and "
+          : "";
+      const remedy = `to continue without them, ${create}run "ottla group reset-offsets ${history.applicationId} --topic ${topic} --to-earliest --execute"`;
+      throw discontinuity(history.applicationId, problem, remedy);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The records of an application's ledger. It keeps what the group's offsets cannot, because they
+ * expire, can be rewound, and vanish with their topic. Values are JSON.
+ *
+ * | Key | Value |
+ * |---|---|
+ * | `topic NAME` | An `OwnedTopic`, or null once it was dropped |
+ * | `input TOPIC PARTITION` | The input's `LastCommit` |
+ * | `intermediate` | The names of other topics that the application both writes and reads |
+ * | `reset` | Whether a reset has begun |
+ */
+
+export const LEDGER_SUFFIX = "-streams.ledger";
+
+interface Entry {
+  /** The ledger's id when the entry was written. A restore from a backup changes all topic ids. */
+  readonly ledgerId: string;
+  readonly topicId: string;
+}
+
+/** An internal topic of the application. */
+export type OwnedTopic = Entry;
+
+export interface LastCommit extends Entry {
+  readonly offset: number;
+  readonly metadata: string;
+  /** The ids of the input's topics in `Lineage.fed`. */
+  readonly fedIds: readonly string[];
+}
+
+export type LedgerRow = readonly [key: string, value: unknown];
+
+export interface Input {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+const TOPIC = "topic ";
+const INPUT = "input ";
+
+export const ledgerRows = {
+  topic: (name: string, entry: OwnedTopic | null): LedgerRow => [`${TOPIC}${name}`, entry],
+  commit: (input: Input, entry: LastCommit): LedgerRow => [inputKey(input), entry],
+  intermediate: (names: readonly string[]): LedgerRow => ["intermediate", names],
+  reset: (hasBegun: boolean): LedgerRow => ["reset", hasBegun],
+} as const;
+
+function inputKey({ partition, topic }: Input): string {
+  return `${INPUT}${topic} ${partition}`;
+}
+
+export class LedgerEntries {
+  readonly #values = new Map<string, unknown>();
+
+  apply([key, value]: LedgerRow): void {
+    if (value === null) this.#values.delete(key);
+    else this.#values.set(key, value);
+  }
+
+  includes([key, value]: LedgerRow): boolean {
+    return JSON.stringify(this.#values.get(key) ?? null) === JSON.stringify(value);
+  }
+
+  get isResetting(): boolean {
+    return this.#values.get("reset") === true;
+  }
+
+  get intermediateTopics(): readonly string[] {
+    return (this.#values.get("intermediate") ?? []) as string[];
+  }
+
+  get topics(): string[] {
+    return [...this.#values.keys()]
+      .filter((key) => key.startsWith(TOPIC))
+      .map((key) => key.slice(TOPIC.length));
+  }
+
+  /** The partitions that have a `LastCommit`. */
+  get inputs(): Input[] {
+    return [...this.#values.keys()].flatMap((key) => {
+      const [, topic = "", partition] = key.split(" ");
+      return key.startsWith(INPUT) ? [{ topic, partition: Number(partition) }] : [];
+    });
+  }
+
+  topic(name: string): OwnedTopic | undefined {
+    return this.#values.get(`${TOPIC}${name}`) as OwnedTopic | undefined;
+  }
+
+  lastCommit(input: Input): LastCommit | undefined {
+    return this.#values.get(inputKey(input)) as LastCommit | undefined;
+  }
+}

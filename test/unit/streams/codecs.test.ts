@@ -1,0 +1,126 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { deserializers, serializers } from "../../../src/client/index.ts";
+import { type Codec, codecs, TestDriver, Topology, topic } from "../../../src/streams/index.ts";
+import { parseJson, taggedJson } from "../../../src/streams/json-values.ts";
+import { internalCodec } from "../../../src/streams/processor/internal-codec.ts";
+
+const FORMATS = { key: codecs.string, value: codecs.json() };
+const input = topic("in", FORMATS);
+const CONTEXT = { topic: "out", headers: [] };
+const at = new Date(7);
+const ISO = '{"at":"1970-01-01T00:00:00.007Z"}';
+
+/** Passes the value through a repartition topic and a store. */
+async function stored<Value>(
+  given: unknown,
+  value = codecs.json() as Codec<Value>,
+): Promise<unknown> {
+  const topology = new Topology();
+  const table = topology
+    .stream(input)
+    .map(() => given as Value)
+    .keyBy("all", () => "k", { key: codecs.string, value })
+    .aggregate("last", { initial: () => given as Value, add: (_, each) => each, value });
+  const driver = new TestDriver(topology);
+  await driver.send(input, { key: "a", value: 1 });
+  return await driver.query(table).get("k");
+}
+
+class Money {
+  readonly cents = 5;
+  get euros(): number {
+    return this.cents / 100;
+  }
+}
+
+describe("state", () => {
+  it.each([
+    [Infinity],
+    [{ low: -Infinity, mean: NaN }],
+    [at],
+    [new Set(["é", at])],
+    [new Map([[{ id: 1n }, ["Date", "7"]]])],
+    [[1, undefined]],
+    [Buffer.from("ab")],
+    ["~[]"],
+    [{ ["__proto__"]: at }],
+  ])("keeps %o", async (value) => {
+    expect(await stored(value)).toStrictEqual(value);
+    expect(await stored(value, codecs.json(z.unknown()))).toStrictEqual(value);
+    expect(await stored(value, codecs.of(serializers.json, deserializers.json))).toStrictEqual(
+      value,
+    );
+  });
+
+  it("keeps the tagged form, which changelogs hold", () => {
+    const value = [
+      undefined,
+      1n,
+      NaN,
+      { at },
+      new Set([1]),
+      new Map([["a", null]]),
+      Object.create(null),
+      Buffer.of(1),
+      Uint8Array.of(2),
+    ];
+    const text =
+      '~["Array",[["undefined"],["BigInt","1"],["Number","NaN"],{"at":["Date","7"]},["Set",[1]],["Map",[["a",null]]],["Dictionary",{}],["Buffer","AQ=="],["Uint8Array","Ag=="]]]';
+    expect(taggedJson(value)).toBe(text);
+    expect(parseJson(text)).toStrictEqual(value);
+  });
+
+  it.each([
+    [new Money()],
+    [/a/],
+    [() => 1],
+    [Symbol("a")],
+    [new URL("http://a")],
+    [new Float64Array(1)],
+  ])("refuses %o", async (part) => {
+    await expect(stored({ part })).rejects.toThrow(/has an instance of \w+ in "part"/);
+  });
+
+  it("refuses a cycle, half a character, and a string as bytes", async () => {
+    const cycle: unknown[] = [];
+    cycle.push(cycle);
+    await expect(stored(cycle)).rejects.toThrow("no cycle");
+    await expect(stored("\ud83d", codecs.string)).rejects.toThrow("UTF-8");
+    await expect(stored("a", codecs.bytes)).rejects.toThrow("Uint8Array");
+  });
+
+  it("follows the schema", async () => {
+    const codec = (field: z.ZodType) => codecs.json<unknown>(z.object({ at: field }));
+    for (const field of [z.date(), z.coerce.date()])
+      expect(await stored({ at }, codec(field))).toEqual({ at });
+    for (const field of [z.string(), z.coerce.date()])
+      expect(await internalCodec(codec(field)).serializer({ at }, CONTEXT)).toBe(ISO);
+    const money = { at: new Money() };
+    expect(await stored(money, codec(z.unknown().transform(() => new Money())))).toStrictEqual(
+      money,
+    );
+    await expect(stored({ at: NaN }, codec(z.number().nullable()))).rejects.toThrow("schema");
+  });
+});
+
+describe("an output", () => {
+  const write = (value: unknown) => codecs.json().serializer(value, CONTEXT);
+
+  it("is standard JSON", () => {
+    expect(write({ at, absent: undefined })).toBe(ISO);
+    expect(write(new Money())).toBe('{"cents":5}');
+  });
+
+  it.each([
+    [NaN],
+    [Infinity],
+    [1n],
+    [new Set()],
+    [new Map()],
+    [new Date(NaN)],
+    [Promise.resolve()],
+  ])("refuses %o", (part) => {
+    expect(() => write([{ part }])).toThrow('in "part"; expected a value that JSON can represent');
+  });
+});

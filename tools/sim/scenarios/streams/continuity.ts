@@ -1,0 +1,280 @@
+/** Operations and deployments that would lose state or count records twice, and their remedies. */
+import assert from "node:assert/strict";
+import {
+  recoverApplication,
+  recoverOffsets,
+  resetApplication,
+  Topology,
+} from "../../../../src/streams/index.ts";
+import type { Scenario } from "../scenario.ts";
+import { begin } from "./restoration.ts";
+import { CHANGELOG, numbers, type Stage, SUM, streamsScenario, summing } from "./stage.ts";
+
+const REPARTITION = "app-all-repartition";
+const LEDGER = "app-streams.ledger";
+
+/** The task that reads `in` has no store of its own. */
+function rekeyed(): Topology {
+  const topology = new Topology();
+  const { key, value } = numbers("in");
+  topology
+    .stream(numbers("in"))
+    .keyBy("all", () => "all", { key, value })
+    .aggregate("sums", SUM)
+    .toStream()
+    .to(numbers("out"));
+  return topology;
+}
+
+async function runOnce(stage: Stage, topology: Topology): Promise<void> {
+  await stage.create(1, "in");
+  const one = stage.start("one", topology);
+  await stage.send("in", "a", 1);
+  await stage.outputIs(1);
+  await one.app.close();
+}
+
+function setOffset(stage: Stage, topic: string, offset: number): Promise<void> {
+  return stage.admin.alterGroupOffsets("app", [{ topic, partition: 0, offset }]);
+}
+
+async function recover(stage: Stage, machine: string, dryRun = false): Promise<string> {
+  const results = await recoverApplication({
+    ...stage.boot(machine),
+    applicationId: "app",
+    stateDir: "/state",
+    dryRun,
+  });
+  return results.map(({ result }) => result).join();
+}
+
+async function appTopics(stage: Stage): Promise<string[]> {
+  return (await stage.admin.listTopics())
+    .map(({ name }) => name)
+    .filter((name) => name.startsWith("app"))
+    .sort();
+}
+
+function recreateChangelog(stage: Stage): Promise<unknown> {
+  return stage.admin.createTopics([
+    { name: CHANGELOG, partitions: 1, configs: { "cleanup.policy": "compact" } },
+  ]);
+}
+
+export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
+  streamsScenario(
+    "deleted-changelog",
+    "a deleted changelog is recovered from the last copy",
+    async (stage) => {
+      await runOnce(stage, summing());
+      const two = stage.start("two");
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 3);
+      await two.app.close();
+      await stage.admin.deleteTopics([CHANGELOG]);
+      await stage.stops(stage.start("two"), /changelog was deleted, but.*streams recover app/);
+      assert.equal(await recover(stage, "two", true), "recovered");
+      await recreateChangelog(stage);
+      await stage.stops(stage.start("two"), /changelog-0 was deleted and recreated/);
+      assert.equal(await recover(stage, "one"), "no-copy");
+      assert.equal(await recover(stage, "two"), "recovered");
+      assert.equal(await recover(stage, "two"), "");
+      stage.start("one");
+      await stage.send("in", "a", 4);
+      await stage.outputIs(1, 3, 7);
+    },
+  ),
+
+  streamsScenario(
+    "changelog-replaced-live",
+    "nothing is committed to a changelog that replaces the running one",
+    async (stage) => {
+      const one = await begin(stage);
+      await stage.admin.deleteTopics([CHANGELOG]);
+      await recreateChangelog(stage);
+      await stage.send("in", "b", 5);
+      await stage.stops(one, /recreated/);
+      assert.equal(await recover(stage, "one"), "recovered");
+      stage.start("two");
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 5, 3);
+    },
+  ),
+
+  streamsScenario(
+    "truncated-changelog",
+    "a changelog that lacks its first records is refused",
+    async (stage) => {
+      await runOnce(stage, summing());
+      const setPolicy = (policy: string) =>
+        stage.admin.alterConfigs([
+          {
+            type: "topic",
+            name: CHANGELOG,
+            changes: [{ operation: "set", key: "cleanup.policy", value: policy }],
+          },
+        ]);
+      await setPolicy("delete");
+      await stage.admin.deleteRecords([{ topic: CHANGELOG, partition: 0, beforeOffset: 2 }]);
+      await setPolicy("compact");
+      await stage.stops(stage.start("two"), /lost its records before offset 2/);
+      assert.equal(await recover(stage, "one"), "not-empty");
+      await stage.admin.deleteTopics([CHANGELOG]);
+      assert.equal(await recover(stage, "one"), "recovered");
+      assert.equal(await stage.start("two").get("a"), 1);
+    },
+  ),
+
+  streamsScenario(
+    "deleted-repartition",
+    "a deleted repartition topic needs the operator's consent",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      await stage.admin.deleteTopics([REPARTITION]);
+      await stage.stops(stage.start("one", rekeyed()), /repartition was deleted.*create it/);
+      await stage.create(1, REPARTITION);
+      await stage.stops(stage.start("one", rekeyed()), /repartition was deleted/);
+      await setOffset(stage, REPARTITION, 0);
+      stage.start("one", rekeyed());
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 3);
+    },
+  ),
+
+  streamsScenario(
+    "rewound-offsets",
+    "offsets may skip records, but not repeat them in a sum",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      await setOffset(stage, "in", 0);
+      await stage.stops(stage.start("two", rekeyed()), /in-0 was rewound from 1 to 0/);
+      await stage.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+      await stage.stops(stage.start("two", rekeyed()), /no committed offset.*--offsets/);
+      const recovered = await recoverOffsets({ ...stage.options, applicationId: "app" });
+      assert.deepEqual(recovered, [{ topic: "in", partition: 0, offset: 1 }]);
+      const resumed = stage.start("two", rekeyed());
+      assert.equal(await resumed.get("all"), 1);
+      await resumed.app.close();
+      await stage.send("in", "a", 2);
+      await stage.send("in", "a", 4);
+      await setOffset(stage, "in", 2);
+      const two = stage.start("two", rekeyed());
+      await stage.outputIs(1, 5);
+      await two.app.close();
+      // A reset by hand may leave the ledger.
+      await stage.admin.deleteGroups(["app"]);
+      await stage.admin.deleteTopics([CHANGELOG, REPARTITION]);
+      stage.start("two", rekeyed());
+      await stage.outputIs(1, 5, 1, 3, 7);
+    },
+  ),
+
+  streamsScenario(
+    "added-table",
+    "an added table is refused until its topic is read again",
+    async (stage) => {
+      const version = (number: number): Topology => {
+        const topology = new Topology();
+        const rates = topology.table(numbers("rates"));
+        const table = number > 1 ? topology.table(numbers("in")) : undefined;
+        if (table === undefined) topology.stream(numbers("in")).to(numbers("out"));
+        if (number > 2)
+          table?.join(rates, (one, other) => one * other, { name: "both", value: SUM.value });
+        return topology;
+      };
+      await stage.create(1, "rates");
+      await stage.send("rates", "a", 10);
+      await runOnce(stage, version(1));
+      for (const [number, store, value] of [
+        [2, "in", 1],
+        [3, "both", 10],
+      ] as const) {
+        await stage.stops(
+          stage.start("one", version(number)),
+          new RegExp(`added table "${store}".*--topic in `),
+        );
+        await setOffset(stage, "in", 0);
+        const one = stage.start("one", version(number));
+        await stage.until(() => one.get("a", store), value);
+        await one.app.close();
+      }
+    },
+  ),
+
+  streamsScenario(
+    "other-partitioner",
+    "keys in the wrong partition cause one warning",
+    async (stage) => {
+      await stage.create(2, "in");
+      const warnings: unknown[] = [];
+      const ignore = (): void => undefined;
+      const warn = (_: unknown, text: unknown): void => void warnings.push(text);
+      stage.start("one", summing(), {
+        logger: { debug: ignore, info: ignore, error: ignore, warn },
+      });
+      const told = () => warnings.filter((text) => String(text).includes("murmur2_random")).length;
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1);
+      assert.equal(told(), 0);
+      for (const partition of [0, 1, 0, 1])
+        await stage.producer.send({ topic: "in", partition, key: "a", value: "1" });
+      await stage.until(() => stage.output.length, 5);
+      assert.equal(told(), 1);
+    },
+  ),
+
+  streamsScenario(
+    "reset",
+    "a reset spares running instances and other applications",
+    async (stage) => {
+      const options = { ...stage.options, applicationId: "app" };
+      await assert.rejects(resetApplication(options), { code: "GROUP_ID_NOT_FOUND" });
+      const one = await begin(stage);
+      const other = stage.start("two", summing(), { applicationId: "app-eu" });
+      await stage.outputIs(1, 1);
+      await other.app.close();
+      await stage.create(1, "app-audit-changelog");
+      await assert.rejects(resetApplication(options), { code: "NON_EMPTY_GROUP" });
+      await one.app.close();
+      await assert.rejects(
+        resetApplication({ ...options, dryrun: true } as typeof options),
+        /dryrun/,
+      );
+      const plan = await resetApplication({ ...options, dryRun: true });
+      assert.deepEqual([plan.inputTopics, plan.internalTopics], [["in"], [CHANGELOG, LEDGER]]);
+      // Release 0.3.0 kept no ledger.
+      await stage.admin.deleteTopics([LEDGER]);
+      const { unclaimedTopics } = await resetApplication(options);
+      assert.deepEqual(unclaimedTopics, ["app-audit-changelog"]);
+      assert.deepEqual(await appTopics(stage), [
+        "app-audit-changelog",
+        "app-eu-streams.ledger",
+        "app-eu-sums-changelog",
+      ]);
+      stage.start("one");
+      await stage.outputIs(1, 1, 1);
+    },
+  ),
+
+  streamsScenario(
+    "interrupted-reset",
+    "no instance runs on what an interrupted reset has left",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      const interruption = new AbortController();
+      const options = { ...stage.options, applicationId: "app" };
+      const ended = assert.rejects(resetApplication({ ...options, signal: interruption.signal }));
+      while ((await appTopics(stage)).includes(REPARTITION)) await stage.sleep(0);
+      interruption.abort();
+      await ended;
+      await stage.stops(
+        stage.start("one", rekeyed()),
+        /reset of app is running or was interrupted/,
+      );
+      await resetApplication(options);
+      assert.deepEqual(await appTopics(stage), []);
+      stage.start("one", rekeyed());
+      await stage.outputIs(1, 1);
+    },
+  ),
+];

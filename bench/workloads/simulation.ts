@@ -4,6 +4,7 @@ import { pathToFileURL } from "node:url";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { type ClientOptions, Producer } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
+import { runOutside } from "../../src/simulation/sandbox/guest.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import type { Figure } from "../report.ts";
 
@@ -53,7 +54,7 @@ async function runTimesMs(
   seeds: number,
   test: (sim: Simulation) => Promise<void>,
 ): Promise<number[]> {
-  const realNow = performance.now.bind(performance);
+  const realNow = (): number => runOutside(() => performance.now());
   const times: number[] = [];
   let lastMs = realNow();
   await simulate({ topics: [topic], seeds }, async (sim) => {

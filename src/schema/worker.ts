@@ -16,28 +16,32 @@ import type { Outcome, SchemaJob } from "./jobs.ts";
 
 export type WorkerLimits = Record<Extract<keyof typeof SCHEMA_LIMITS, `worker${string}`>, number>;
 
+type Thread = Pick<JobThread<SchemaJob, Outcome<unknown>>, "run" | "close">;
+
 /** Every method rejects with a `SchemaError`. */
 export class SchemaWorker {
-  readonly #thread: JobThread<SchemaJob, Outcome<unknown>>;
+  readonly #thread: Thread;
   readonly #maxQueued: number;
   #queued = 0;
   #closed = false;
 
-  constructor(timers: Timers, overrides: Partial<WorkerLimits> = {}) {
+  constructor(timers: Timers, overrides: Partial<WorkerLimits> = {}, thread?: Thread) {
     const limits = { ...SCHEMA_LIMITS, ...overrides };
     this.#maxQueued = limits.workerQueuedJobs;
-    this.#thread = new JobThread(timers, {
-      file: "schema/thread.js",
-      heapMb: limits.workerHeapMb,
-      jobMs: limits.workerJobMs,
-      idleMs: limits.workerIdleMs,
-      exceeded: (limit) =>
-        new SchemaError(
-          "TOO_COSTLY",
-          `the schema needed more than ${limit}; simplify it or its patterns`,
-        ),
-      busy: (reason) => new SchemaError("BUSY", `${reason}; try again`),
-    });
+    this.#thread =
+      thread ??
+      new JobThread<SchemaJob, Outcome<unknown>>(timers, {
+        file: "schema/thread.js",
+        heapMb: limits.workerHeapMb,
+        jobMs: limits.workerJobMs,
+        idleMs: limits.workerIdleMs,
+        exceeded: (limit) =>
+          new SchemaError(
+            "TOO_COSTLY",
+            `the schema needed more than ${limit}; simplify it or its patterns`,
+          ),
+        busy: (reason) => new SchemaError("BUSY", `${reason}; try again`),
+      });
   }
 
   /** Parses, validates and prints a schema. */

@@ -11,6 +11,7 @@
 export type {
   CrashOptions,
   FaultClass,
+  HealOptions,
   InstanceOptions,
   KillBrokerOptions,
   ProcessOptions,

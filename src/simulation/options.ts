@@ -35,6 +35,16 @@ export interface SimulateOptions {
   readonly maxVirtualMs?: number | undefined;
   /** Whether to search for fewer faults that still fail a failed seed. Default true. */
   readonly shrink?: boolean | undefined;
+  /**
+   * Whether to run the first seed and a failed seed twice, and to fail if the runs differ. Without
+   * the check, a seed may not replay. Default true.
+   */
+  readonly checkDeterminism?: boolean | undefined;
+}
+
+export interface HealOptions {
+  /** Ends the random faults at once, although consumers still have a backlog. Default false. */
+  readonly immediately?: boolean | undefined;
 }
 
 export interface ProcessOptions {
@@ -42,7 +52,7 @@ export interface ProcessOptions {
   readonly instances?: number | undefined;
   /** Whether random faults may crash or freeze the process. Default true. */
   readonly crashes?: boolean | undefined;
-  /** Restarts the process after an uncaught error, which otherwise fails the run. Default false. */
+  /** Restarts the process after an uncaught error or a nonzero exit code, which otherwise fail the run. Default false. */
   readonly restartOnError?: boolean | undefined;
 }
 
@@ -111,7 +121,9 @@ export const parseSimulateOptions = parser<SimulateOptions>({
   properties: optional(recordOf(setting)),
   maxVirtualMs: optional(duration),
   shrink: flag,
+  checkDeterminism: flag,
 });
+export const parseHealOptions = parser<HealOptions>({ immediately: flag });
 export const parseProcessOptions = parser<ProcessOptions>({
   instances: optional(integer(1, 100)),
   crashes: flag,

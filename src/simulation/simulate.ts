@@ -12,6 +12,7 @@ import type { SeedResult, Simulation } from "./types.ts";
 const SEEDS_WITH_FAULTS = 20;
 /** A count and not a time, so that a replay shrinks to the same faults. */
 const SHRINK_RUNS_MAX = 60;
+const WORK_UNDER_FAULTS_MIN = 0.5;
 
 type Play = (faults: readonly Fault[]) => Promise<Outcome>;
 
@@ -35,7 +36,11 @@ export async function simulate(
     const play: Play = (faults) => runOnce({ seed: each, faults, options: parsed, test });
     const plan = drawFaults(each, parsed.faults ?? []);
     const outcome = await play(plan);
-    if (outcome.failure?.isEscape !== true && (outcome.failure || results.length === 0)) {
+    if (
+      parsed.checkDeterminism !== false &&
+      outcome.failure?.isEscape !== true &&
+      (outcome.failure || results.length === 0)
+    ) {
       const second = await play(plan);
       if (second.failure?.isEscape) throw failureError(second, { isReplay });
       if (second.traceHash !== outcome.traceHash || !failsAlike(outcome, second)) {
@@ -47,10 +52,20 @@ export async function simulate(
         throw failureError(outcome, { isReplay });
       throw failureError(await shrink(outcome, play), { isReplay, shrunkFrom: outcome });
     }
-    const { faults, traceHash, virtualMs } = outcome;
-    results.push({ seed: each, virtualMs, faults, traceHash });
+    const { faults, traceHash, virtualMs, workUnderFaults } = outcome;
+    results.push({ seed: each, virtualMs, faults, workUnderFaults, traceHash });
   }
+  if (parsed.faults?.length) warnOfFewFaults(results);
   return results;
+}
+
+function warnOfFewFaults(results: readonly SeedResult[]): void {
+  const share = results.reduce((sum, each) => sum + each.workUnderFaults, 0) / results.length;
+  if (share >= WORK_UNDER_FAULTS_MIN) return;
+  process.emitWarning(
+    `The test passed, but only ${Math.floor(100 * share)}% of its work ran under faults. Keep the workload going for longer, and let consumers commit it, before sim.heal().`,
+    "SimulationWarning",
+  );
 }
 
 function seedsOf({ faults = [], seeds }: SimulateOptions): readonly number[] {

@@ -3,6 +3,7 @@ import type { RawRecord } from "../client/consumer/core/messages.ts";
 import type { ClientEnvironment } from "../client/environment.ts";
 import type {
   CrashOptions,
+  HealOptions,
   InstanceOptions,
   KillBrokerOptions,
   ProcessOptions,
@@ -25,6 +26,11 @@ export interface ProcessContext {
   readonly instance: number;
   /** Aborts when the test calls `stop`. A crash does not abort it. */
   readonly signal: AbortSignal;
+  /**
+   * Calls `hook` once when this process crashes or otherwise ends, so that a fake can roll back. The
+   * hook runs as code of the test, and may be async. Returns a function that removes the hook.
+   */
+  readonly onCrash: (hook: () => unknown) => () => void;
   /** Waits for virtual time. */
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -63,8 +69,11 @@ export interface Simulation {
   skip(ms: number): Promise<void>;
   /** Waits until `condition` returns a truthy value, or rejects after `timeoutMs`. */
   until(condition: () => unknown, options?: UntilOptions): Promise<void>;
-  /** Ends all faults, injects no further ones, and waits until the cluster has recovered. */
-  heal(): Promise<void>;
+  /**
+   * Ends all faults, and waits until the cluster has recovered. Before that, random faults go on
+   * while the processes' consumer groups and queues work off their backlog.
+   */
+  heal(options?: HealOptions): Promise<void>;
   /** Reads a topic's committed records, in order of partition and offset. */
   records(topic: string): Promise<RawRecord[]>;
   /** Adds a line to the timeline. */
@@ -98,6 +107,12 @@ export interface SeedResult {
   readonly virtualMs: number;
   /** The random faults that happened. */
   readonly faults: readonly string[];
+  /**
+   * The share of the work that was done before `heal` ended the random faults, from 0 to 1, or 0 if
+   * none happened. It counts the records that processes commit or acknowledge. Without consumer
+   * groups and queues, it counts sends and fetches.
+   */
+  readonly workUnderFaults: number;
   /** Equal for two runs with the same events and the same requests. */
   readonly traceHash: string;
 }

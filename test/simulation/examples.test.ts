@@ -7,6 +7,7 @@ test.each([
   ["duplicate-send", /20 orders became 2\d records/],
   ["lost-write", /60 orders were acknowledged, and \d+ are stored/],
   ["half-transfer", /balance is -\d+/],
+  ["lost-payment", /20 orders became 1\d payments/],
 ])(
   "the bug of %s is found within 50 seeds, and its fix passes that seed",
   async (name, message) => {
@@ -18,5 +19,6 @@ test.each([
     expect(error.cause.message).toMatch(message);
     const [passed] = await run([error.seed], true);
     expect(passed?.faults).not.toEqual([]);
+    await example.close?.();
   },
 );

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { readFileSync, write } from "node:fs";
 import { stat } from "node:fs/promises";
 import { type AddressInfo, connect, createServer } from "node:net";
@@ -15,6 +15,7 @@ import { test } from "vitest";
 
 const savedSetInterval = setInterval;
 const savedRandom = Math.random;
+const savedNow = Date.now;
 const OWN_LINE = /\nLine: .*sandbox\.test\.\w+:\d+/;
 
 function inProcess(main: () => unknown): Promise<unknown> {
@@ -41,6 +42,8 @@ test("clocks and timers are virtual, and real again afterwards", async () => {
     performance.now,
     console.log,
     sleep,
+    Promise.prototype.then,
+    process.exit,
   ];
   const before = globals();
   await simulate({ brokers: 1 }, async () => {
@@ -193,4 +196,83 @@ test("every uncaught error of a process fails its seed", async () => {
   ]) {
     await assertFails(inProcess(main), /^Seed 1: app-0 failed .* boom/, OWN_LINE);
   }
+});
+
+test("a Date.now that was saved after the import is virtual", async () => {
+  await simulate({ brokers: 1 }, () => assert.equal(savedNow(), Date.now()));
+});
+
+test("process.exit ends only the simulated process, and a code other than 0 is an error", async () => {
+  await simulate({ brokers: 1 }, async (sim) => {
+    const seen: string[] = [];
+    const main = (code: number) => () => {
+      setTimeout(() => seen.push("timer"), 10);
+      seen.push(`start ${code}`);
+      process.exit(code);
+    };
+    sim.process("done", main(0));
+    sim.process("failing", main(1), { restartOnError: true });
+    await sim.runFor(1_500);
+    assert.equal(seen.join(), "start 0,start 1,start 1");
+  });
+  await assertFails(
+    inProcess(() => process.exit(3)),
+    /app-0 failed .*process.exit\(3\)/,
+    OWN_LINE,
+  );
+  await assertFails(
+    inProcess(() => process.abort()),
+    /app-0 failed .*process.abort/,
+  );
+  await assertFails(
+    inProcess(() => process.kill(process.pid)),
+    /app-0 failed .*SIGTERM/,
+  );
+  await assertFails(
+    simulate({ brokers: 1 }, () => process.exit(0)),
+    /test failed .*process.exit\(0\)/,
+  );
+});
+
+test("a shared fake wakes neither a frozen nor a crashed process", async () => {
+  await simulate({ brokers: 1 }, async (sim) => {
+    const bus = new EventEmitter();
+    const waiting: (() => void)[] = [];
+    const answer = () => new Promise<void>((resolve) => waiting.push(resolve));
+    let shared = answer();
+    setInterval(() => {
+      for (const resolve of waiting.splice(0)) resolve();
+      shared = answer();
+      bus.emit("tick");
+    }, 10);
+    const ran = new Set<string>();
+    const ranIn = async (ms: number) => {
+      ran.clear();
+      await sim.runFor(ms);
+      return [...ran].sort().join();
+    };
+    const app = sim.process("app", ({ onCrash }) => {
+      const loop = async (name: string, next: () => Promise<unknown>) => {
+        for (;;) {
+          await next();
+          ran.add(name);
+        }
+      };
+      const chain = () => void answer().finally(() => ran.add("chain") && chain());
+      chain();
+      void loop("own", answer);
+      void loop("shared", () => shared);
+      void loop("once", () => once(bus, "tick"));
+      bus.on("other", () => ran.add("listener"));
+      onCrash(() => sleep(5).then(() => ran.add("hook")));
+      onCrash(() => ran.add("removed hook"))();
+    });
+    await sim.runFor(25);
+    app.freeze(100);
+    assert.equal(await ranIn(90), "");
+    assert.equal(await ranIn(30), "chain,once,own,shared");
+    app.crash();
+    assert.equal(await ranIn(100), "hook");
+    assert.equal(bus.emit("other"), false);
+  });
 });

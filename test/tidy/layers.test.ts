@@ -87,7 +87,10 @@ const LAYERS = {
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client main`, "node:"),
-  simulation: layer(`${BROKER} adapters adapters/grpc gen client api/grpc`, "node: @grpc/grpc-js"),
+  simulation: layer(
+    `${BROKER} adapters adapters/grpc gen schema client client/schema api/grpc api/http api/services/registry`,
+    "node: @grpc/grpc-js",
+  ),
   cli: layer(
     `${PROCESS} client schema client/schema streams api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",

@@ -160,7 +160,7 @@ interface Response {
   readonly text: string;
 }
 
-function parseResponse(url: URL, { status, text }: Response): unknown {
+export function parseResponse(url: URL, { status, text }: Response): unknown {
   let json: unknown;
   try {
     json = status === 204 ? null : JSON.parse(text);

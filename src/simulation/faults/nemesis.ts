@@ -3,6 +3,7 @@ import type { SimBroker } from "../cluster/sim-cluster.ts";
 import { seconds } from "../report/timeline.ts";
 import type { Machine } from "../run/machine.ts";
 import type { Stage, TakenStep } from "../run/stage.ts";
+import type { Incarnation } from "../world/sim-node.ts";
 import type { Fault } from "./plan.ts";
 
 export class Nemesis {
@@ -10,20 +11,33 @@ export class Nemesis {
   readonly reached: Fault[] = [];
   /** The timeline's lines for the faults that happened. */
   readonly happened: string[] = [];
+  /** When the last fault of a process ends, in `runningMs`. */
+  lastProcessFaultMs = Number.NEGATIVE_INFINITY;
   readonly #stage: Stage;
   readonly #machines: ReadonlyMap<string, Machine>;
   /** The faults that wait for steps, and for how many more. */
   readonly #armed = new Map<Fault, number>();
-  #isStopped = false;
+  /** The processes that have received records. Only their steps work off a backlog. */
+  readonly #consumers = new Set<Incarnation | undefined>();
+  /** Also true while shrinking has left no fault, so that `heal` waits as in the failed run. */
+  readonly #isEnabled: boolean;
+  #forBacklog: readonly Fault[] = [];
+  #phase: "test" | "backlog" | "stopped" = "test";
+  /** Of the backlog. */
+  #finishedShare: () => number = () => 0;
+  #messagesCount = 0;
+  #atStop: { readonly finishedCount: number; readonly messagesCount: number } | undefined;
 
-  constructor(stage: Stage, machines: ReadonlyMap<string, Machine>) {
+  constructor(stage: Stage, machines: ReadonlyMap<string, Machine>, isEnabled: boolean) {
     this.#stage = stage;
     this.#machines = machines;
+    this.#isEnabled = isEnabled;
     stage.onStep.add((step) => this.#count(step));
   }
 
   start(plan: readonly Fault[]): void {
-    for (const fault of plan) {
+    this.#forBacklog = plan.filter(({ inBacklog }) => inBacklog !== undefined);
+    for (const fault of plan.filter(({ inBacklog }) => inBacklog === undefined)) {
       this.#later(fault.atMs, () => {
         this.reached.push(fault);
         if (fault.steps.length === 0) this.#inject(fault, undefined);
@@ -32,21 +46,60 @@ export class Nemesis {
     }
   }
 
-  stop(): void {
-    this.#isStopped = true;
+  /** Replaces the timed faults by ones that are spread over the records. False if faults are off. */
+  aimAtBacklog(recordsCount: number): boolean {
+    if (!this.#isEnabled || this.#phase !== "test") return false;
+    this.#phase = "backlog";
+    const { workload } = this.#stage;
+    const { finishedCount } = workload;
+    this.#finishedShare = () => (workload.finishedCount - finishedCount) / recordsCount;
     this.#armed.clear();
+    for (const fault of this.#forBacklog) {
+      this.reached.push(fault);
+      this.#armed.set(
+        fault,
+        fault.count + Math.floor(recordsCount * (fault.inBacklog?.stepsPerRecord ?? 0)),
+      );
+    }
+    return true;
   }
 
+  stop(): void {
+    this.#phase = "stopped";
+    this.#armed.clear();
+    this.#atStop ??= {
+      finishedCount: this.#stage.workload.finishedCount,
+      messagesCount: this.#messagesCount,
+    };
+  }
+
+  /** See `SeedResult`. */
+  workUnderFaults(): number {
+    if (this.happened.length === 0) return 0;
+    if (this.#atStop === undefined) return 1;
+    const { workload } = this.#stage;
+    const recordsCount = workload.finishedCount + workload.backlog();
+    if (recordsCount > 0) return this.#atStop.finishedCount / recordsCount;
+    return this.#messagesCount > 0 ? this.#atStop.messagesCount / this.#messagesCount : 1;
+  }
+
+  /** Each phase ends with a repair of all faults, so its pending actions are dropped. */
   #later(delayMs: number, action: () => void): void {
+    const phase = this.#phase;
     this.#stage.afterRunning(delayMs, () => {
-      if (!this.#isStopped) action();
+      if (this.#phase === phase) action();
     });
   }
 
   #count(step: TakenStep): void {
     const machine = this.#machines.get(step.machine);
+    if (step.type === "write" || (machine && step.bringsRecords)) this.#messagesCount++;
+    if (machine && step.bringsRecords) this.#consumers.add(machine.node.incarnation);
+    const isWork = this.#consumers.has(machine?.node.incarnation) && this.#finishedShare() < 1;
+    if (this.#phase === "backlog" && !isWork) return;
     for (const [fault, left] of this.#armed) {
       if (!fault.steps.includes(step.type) || !mayHit(fault, machine)) continue;
+      if (this.#finishedShare() < (fault.inBacklog?.share ?? 0)) continue;
       this.#armed.set(fault, left - 1);
       if (left > 1) continue;
       this.#armed.delete(fault);
@@ -86,6 +139,7 @@ export class Nemesis {
   }
 
   #hitProcess({ durationMs, kind }: Fault, machine: Machine): string {
+    this.lastProcessFaultMs = this.#stage.runningMs + durationMs;
     if (kind === "crash process") {
       machine.crash({ downMs: durationMs });
       return "crashes";

@@ -25,6 +25,16 @@ export interface Fault {
   readonly count: number;
   /** Picks the broker or process, modulo their number, if no step does. */
   readonly target: number;
+  /** Set for a fault that ignores `atMs`, and has a place in the backlog that `heal` finds. */
+  readonly inBacklog?: BacklogPlace;
+}
+
+/** Commits show progress only every few seconds, so some faults count the handlers' steps instead. */
+interface BacklogPlace {
+  /** The fault waits until this share of the backlog is committed. */
+  readonly share: number;
+  /** It then waits for this many more steps per record of the backlog. */
+  readonly stepsPerRecord: number;
 }
 
 const STEPS: readonly (readonly Step[])[] = [
@@ -42,25 +52,51 @@ const LONGEST_MS: Partial<Record<Fault["kind"], number>> = {
   "crash process": 3_000,
 };
 const HORIZON_MS = 86_400_000;
+/** Longer than the default interval of automatic commits. */
+const WARM_UP_MS_MAX = 8_000;
+/** A handler takes no step of its own, or several for each record. Each entry is the range of one fault. */
+const STEPS_PER_RECORD = [0, 1, 2, 6];
+const BACKLOG_PARTS = [0, 1, 2];
 
 export function drawFaults(seed: number, classes: readonly FaultClass[]): readonly Fault[] {
   if (classes.length === 0) return [];
   const prng = new Prng(seed).fork("faults");
   const kinds = [...new Set(classes)].sort().flatMap((name) => KINDS[name]);
   const faults: Fault[] = [];
-  // The first fault comes at once, for short tests. The gaps grow, so that long tests make progress.
-  for (let atMs = 0; atMs < HORIZON_MS; ) {
+  const draw = (atMs: number): Fault => {
     const kind = prng.pick(kinds);
     const longMs = LONGEST_MS[kind] ?? 6_000;
-    faults.push({
+    return {
       kind,
       atMs,
       durationMs: prng.between(100, prng.pick([1_000, longMs, longMs])),
       steps: kind === "lose response" ? ["write"] : prng.pick(STEPS),
       count: prng.between(1, prng.pick([2, 10])),
       target: prng.uint32(),
-    });
+    };
+  };
+  // The first fault comes at once, for short tests. The gaps grow, so that long tests make progress.
+  for (let atMs = 0; atMs < HORIZON_MS; ) {
+    faults.push(draw(atMs));
     atMs += prng.below(prng.pick([100, 1_000, 3_000]) + Math.floor(atMs / 5));
   }
-  return faults;
+  // A crash stalls its group. Every third seed lets processes run first, so that it hits later work.
+  const warmUpMs = seed % 3 === 0 ? prng.below(WARM_UP_MS_MAX) : 0;
+  const isEarly = ({ atMs, kind }: Fault): boolean =>
+    atMs < warmUpMs && KINDS.processes.some((each) => each === kind);
+  const fraction = (): number => prng.uint32() / 2 ** 32;
+  const places: BacklogPlace[] = [
+    ...STEPS_PER_RECORD.map((most) => ({ share: 0, stepsPerRecord: most * fraction() })),
+    ...BACKLOG_PARTS.map((part) => ({
+      share: (part + fraction()) / BACKLOG_PARTS.length,
+      stepsPerRecord: 0,
+    })),
+  ];
+  const forBacklog = places.map((inBacklog): Fault => {
+    const fault = draw(0);
+    const steps: readonly Step[] =
+      fault.kind === "lose response" ? fault.steps : ["write", "receive", "wait"];
+    return { ...fault, steps, inBacklog };
+  });
+  return [...faults.filter((fault) => !isEarly(fault)), ...forBacklog];
 }

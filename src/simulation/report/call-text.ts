@@ -4,7 +4,7 @@ import { type Calls, METHODS } from "../../gen/ottla.api.js";
 import { offsetsText } from "./client-events.ts";
 
 /** By `ShareAcknowledgement.Type`. */
-const OUTCOMES = ["settles", "accepts", "releases", "rejects", "renews the lock on"];
+const OUTCOMES = ["settles", "accepts", "releases", "rejects", "renews the lock on", "starts on"];
 
 type Texts<Side extends "request" | "response"> = {
   readonly [Name in keyof Calls]?: (
@@ -77,13 +77,18 @@ const RESPONSES: Texts<"response"> = {
     ),
 };
 
-/** Returns "" for a message that the timeline leaves out. */
-export function callText(call: CallNames, side: "request" | "response", bytes: Uint8Array): string {
+/** Returns undefined for a method that the timeline leaves out. The text can be empty. */
+export function readMessage(
+  call: CallNames,
+  side: "request" | "response",
+  bytes: Uint8Array,
+): { readonly message: unknown; readonly text: string } | undefined {
   const describe = (side === "request" ? REQUESTS : RESPONSES)[call.method];
-  if (describe === undefined) return "";
+  if (describe === undefined) return undefined;
   // The generated types show only the direction that a client needs.
-  const codec = METHODS[call.method][side] as { decode(bytes: Uint8Array): never };
-  return describe(codec.decode(bytes), call).join(" and ");
+  const codec = METHODS[call.method][side] as { decode(bytes: Uint8Array): unknown };
+  const message = codec.decode(bytes);
+  return { message, text: describe(message as never, call).join(" and ") };
 }
 
 function range(first: number, last: number): string {

@@ -18,7 +18,10 @@ const TEXTS: { readonly [Name in EventName]?: (event: AllEvents[Name]) => string
 };
 
 /** Does not subscribe to Node's channels, whose subscriptions can depend on garbage collection. */
-export function timelineDiagnostics(log: (text: string) => void): Diagnostics {
+export function timelineDiagnostics(
+  log: (text: string) => void,
+  onRebalance: (event: AllEvents["rebalance"]) => void,
+): Diagnostics {
   return {
     warn: systemDiagnostics.warn,
     channel(name) {
@@ -28,6 +31,7 @@ export function timelineDiagnostics(log: (text: string) => void): Diagnostics {
         hasSubscribers: true,
         publish(event) {
           if (describe !== undefined) log(describe(event as never));
+          if (name === "ottla:rebalance") onRebalance(event as never);
           real.publish(event);
         },
       };

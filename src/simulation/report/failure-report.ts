@@ -50,7 +50,8 @@ export function divergenceError(first: Outcome, second: Outcome): SimulationErro
       : [`First run:  ${one}`, `Second run: ${two}`],
     [
       "Create all state inside the test function. Look for a counter or cache in a module, and for a",
-      "clock or random function that was saved before simulate().",
+      "random function that was saved before simulate(). If a library keeps that state, set",
+      "checkDeterminism: false.",
     ],
   ]);
 }

@@ -6,9 +6,16 @@ import type { PartitionImage } from "../../core/metadata/image.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { SimBroker } from "../cluster/sim-cluster.ts";
 import type { Nemesis } from "../faults/nemesis.ts";
-import { checkFunction, duration, parseKillOptions, parseUntilOptions } from "../options.ts";
+import {
+  checkFunction,
+  duration,
+  parseHealOptions,
+  parseKillOptions,
+  parseUntilOptions,
+} from "../options.ts";
 import { seconds } from "../report/timeline.ts";
 import type { Simulation } from "../types.ts";
+import { heal } from "./heal.ts";
 import type { Machine } from "./machine.ts";
 import { processStarter } from "./process-controls.ts";
 import type { Stage } from "./stage.ts";
@@ -66,13 +73,9 @@ export function createControls(
         parseUntilOptions(options).timeoutMs,
       );
     },
-    async heal() {
-      callerIn(stage).log("ends all faults");
-      nemesis.stop();
+    async heal(options) {
       responsesToLose = 0;
-      stage.heal();
-      for (const machine of machines.values()) machine.recover();
-      await waitUntil(stage, () => stage.isSettled(), "the cluster has not recovered");
+      await heal(stage, machines, nemesis, parseHealOptions(options));
     },
     records: (topic) => readRecords(stage, topic),
     log: (text) => callerIn(stage).log(string(text, "text")),

@@ -1,10 +1,10 @@
 /** A machine that runs one instance of a user's program, and restarts it as a supervisor would. */
 import { bootstrapServers } from "../cluster/broker-settings.ts";
-import { type CrashOptions, duration, type ProcessOptions } from "../options.ts";
+import { type CrashOptions, checkFunction, duration, type ProcessOptions } from "../options.ts";
 import { timelineDiagnostics } from "../report/client-events.ts";
 import { messageOf } from "../report/outcome.ts";
 import { seconds } from "../report/timeline.ts";
-import { type Guest, runAs } from "../sandbox/guest.ts";
+import { type Guest, runAs, runOutside } from "../sandbox/guest.ts";
 import { simEnvironment } from "../transport/sim-environment.ts";
 import type { ProcessContext } from "../types.ts";
 import { SimNode } from "../world/sim-node.ts";
@@ -18,6 +18,7 @@ export interface Program extends ProcessOptions {
   readonly main: (context: ProcessContext) => unknown;
 }
 
+const REGISTRY_LATENCY_MS = 2;
 const RESTART_MS = 1_000;
 const STOP_TIMEOUT_MS = 30_000;
 
@@ -39,6 +40,7 @@ export class Machine {
   /** Asks the current process to end. */
   #terminate: () => void = () => {};
   #isStopped = false;
+  readonly #crashHooks = new Set<() => unknown>();
 
   constructor(stage: Stage, program: Program) {
     const { world } = stage;
@@ -49,6 +51,15 @@ export class Machine {
     this.#stage = stage;
     this.#program = program;
     stage.attach(this.node);
+    this.node.onEnd.push(() => {
+      this.cleanUp();
+      for (const hook of this.#crashHooks) stage.runAsTest(hook);
+      this.#crashHooks.clear();
+    });
+  }
+
+  cleanUp(): void {
+    for (const cleanup of this.node.guest?.cleanups.splice(0) ?? []) runOutside(cleanup);
   }
 
   start(): void {
@@ -63,9 +74,16 @@ export class Machine {
       guest.onWait(duration(ms, "ms"));
       await ports.timers.sleep(ms);
     };
+    const onCrash: ProcessContext["onCrash"] = (hook) => {
+      checkFunction("hook", hook);
+      const entry = (): unknown => hook();
+      if (incarnation.alive) this.#crashHooks.add(entry);
+      else this.#stage.runAsTest(entry);
+      return () => void this.#crashHooks.delete(entry);
+    };
     const run = async (): Promise<void> => {
       try {
-        await main({ clientOptions, name, instance, signal, sleep });
+        await main({ clientOptions, name, instance, onCrash, signal, sleep });
       } catch (thrown) {
         if (!(signal.aborted && isAbort(thrown))) guest.onError(thrown);
       }
@@ -128,18 +146,37 @@ export class Machine {
     const log = (text: string): void => {
       if (incarnation.alive) stage.timeline.add(name, text);
     };
-    return {
+    const isProcess = name !== "test";
+    const diagnostics = timelineDiagnostics(log, ({ partitions }) =>
+      stage.workload.noteAssignment(name, partitions),
+    );
+    const guest: Guest = {
+      isProcess,
+      cleanups: [],
       incarnation,
       ports,
       clientOptions: {
         bootstrapServers: bootstrapServers({ brokersCount: stage.cluster.brokers.length }),
-        environment: { ...simEnvironment(ports), diagnostics: timelineDiagnostics(log) },
+        environment: { ...simEnvironment(ports), diagnostics },
       },
       prng: node.prng.fork("guest"),
       log,
       onWait: (ms) => {
         if (incarnation.alive)
           stage.step({ type: "wait", machine: name, text: `begins to wait for ${seconds(ms)}` });
+      },
+      askRegistry: async (...request) => {
+        await ports.timers.sleep(REGISTRY_LATENCY_MS);
+        return await runOutside(() => stage.registry.answer(...request));
+      },
+      onExit: (code, error) => {
+        if (!incarnation.alive) return;
+        if (!isProcess || code !== 0) guest.onError(error);
+        else {
+          log(`exits with code ${code}`);
+          this.#isStopped = true;
+          node.crash();
+        }
       },
       onEscape: (error) => stage.fail(name, error, true),
       onError: (thrown) => {
@@ -150,6 +187,7 @@ export class Machine {
         } else stage.fail(name, thrown);
       },
     };
+    return guest;
   }
 }
 

@@ -34,7 +34,7 @@ export async function runOnce({ faults, options, seed, test }: Run): Promise<Out
   const stage = await startBrokers(seed, options);
   const { timeline, world } = stage;
   const machines = new Map<string, Machine>();
-  const nemesis = new Nemesis(stage, machines);
+  const nemesis = new Nemesis(stage, machines, (options.faults ?? []).length > 0);
   let hasBegun = false;
   let hasReturned = false;
 
@@ -44,23 +44,21 @@ export async function runOnce({ faults, options, seed, test }: Run): Promise<Out
     hasBegun = true;
     timeline.restart();
     nemesis.start(faults);
-    stage.afterRunning(maxVirtualMs, () =>
-      stage.fail(
-        "test",
-        `It has not returned within maxVirtualMs (${maxVirtualMs}). Raise that, or use sim.skip() for a long wait.`,
-      ),
-    );
+    limitTime(stage, maxVirtualMs);
     await test(createControls(stage, machines, nemesis));
     hasReturned = true;
   };
   watchTraffic(stage);
-  new Machine(stage, { name: "test", instance: 0, main }).start();
+  const tester = new Machine(stage, { name: "test", instance: 0, main });
+  tester.start();
+  stage.test = tester.node.guest;
   const isOver = (): boolean => hasReturned || stage.failure !== undefined;
   await withSandbox(() =>
     world
       .runUntil(isOver, Number.POSITIVE_INFINITY)
       .catch((thrown: unknown) => stage.fail("cluster", thrown)),
   );
+  for (const machine of machines.values()) machine.cleanUp();
   const { failure } = stage;
   if (!hasBegun) throw failure?.thrown;
   return {
@@ -70,8 +68,21 @@ export async function runOnce({ faults, options, seed, test }: Run): Promise<Out
     traceHash: world.traceHash,
     plan: nemesis.reached,
     faults: nemesis.happened,
+    workUnderFaults: nemesis.workUnderFaults(),
     lines: timeline.lines,
   };
+}
+
+function limitTime(stage: Stage, maxVirtualMs: number, leftMs = maxVirtualMs): void {
+  const { backlogMs } = stage;
+  stage.afterRunning(leftMs, () => {
+    if (stage.backlogMs > backlogMs) limitTime(stage, maxVirtualMs, stage.backlogMs - backlogMs);
+    else
+      stage.fail(
+        "test",
+        `It has not returned within maxVirtualMs (${maxVirtualMs}). Raise that, or use sim.skip() for a long wait.`,
+      );
+  });
 }
 
 async function startBrokers(

@@ -3,9 +3,11 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 import { type ClusterSettings, defaultBrokerConfig } from "../cluster/broker-settings.ts";
 import { type SimBroker, SimCluster } from "../cluster/sim-cluster.ts";
 import type { Step } from "../faults/plan.ts";
+import { Workload } from "../faults/workload.ts";
+import { SimRegistry } from "../registry/sim-registry.ts";
 import type { Failure } from "../report/outcome.ts";
 import { Timeline } from "../report/timeline.ts";
-import { runOutside } from "../sandbox/guest.ts";
+import { type Guest, runOutside } from "../sandbox/guest.ts";
 import { isApplication, placesOf } from "../sandbox/stacks.ts";
 import { isolate } from "../world/network/partitions.ts";
 import type { LogLine, SimNode } from "../world/sim-node.ts";
@@ -17,6 +19,7 @@ export interface TakenStep {
   /** As in "billing-0 sends a record to orders-0", without the name. */
   readonly text: string;
   readonly broker?: string;
+  readonly bringsRecords?: boolean;
   /** Resets the write's connection when the broker next responds on it. */
   readonly loseResponse?: (report: (who: string, text: string) => void) => void;
 }
@@ -36,7 +39,12 @@ export class Stage {
   readonly cluster: SimCluster;
   readonly timeline: Timeline;
   readonly onStep = new Set<(step: TakenStep) => void>();
+  readonly workload = new Workload();
   failure: Failure | undefined;
+  test: Guest | undefined;
+  /** How long `heal` has waited for a backlog. */
+  backlogMs = 0;
+  #registry: SimRegistry | undefined;
   readonly #nodes: SimNode[] = [];
   readonly #cuts = new Map<SimNode, Cut>();
   #skippedMs = 0;
@@ -57,6 +65,16 @@ export class Stage {
   /** Virtual time without the skips. */
   get runningMs(): number {
     return this.world.nowMs - this.#skippedMs;
+  }
+
+  get registry(): SimRegistry {
+    this.#registry ??= new SimRegistry(this.cluster);
+    return this.#registry;
+  }
+
+  /** Calls `action` in a new event, as code of the test function. */
+  runAsTest(action: () => unknown): void {
+    this.test?.incarnation.later(0, "compute", "hook", action);
   }
 
   /** Adds a client's machine to the network. */

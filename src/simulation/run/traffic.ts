@@ -1,5 +1,5 @@
 /** Watches the clients' calls, for the timeline, the trace hash and the faults that wait for a step. */
-import { type CallNames, callText } from "../report/call-text.ts";
+import { type CallNames, readMessage } from "../report/call-text.ts";
 import type { ClientDown, ClientUp } from "../transport/client-channel.ts";
 import { CLIENT_CHANNEL } from "../transport/client-channel.ts";
 import type { Connection } from "../world/network/sim-connection.ts";
@@ -34,7 +34,10 @@ export function watchTraffic(stage: Stage): void {
     else if ("bytes" in sent) {
       // The world hashes only sizes, which would hide a value that differs between two runs.
       world.mix(crc32c(sent.bytes));
-      const text = callText(call, "request", sent.bytes);
+      const request = readMessage(call, "request", sent.bytes);
+      if (request === undefined) return;
+      const { text } = request;
+      stage.workload.noteRequest(machine, call, request.message);
       const loseResponse: TakenStep["loseResponse"] = (report) => {
         call.onResponse = () => {
           call.onResponse = undefined;
@@ -50,12 +53,15 @@ export function watchTraffic(stage: Stage): void {
     const call = calls.get(stream);
     if (call?.client !== to.node.name) return;
     const { bytes } = message as ClientDown;
-    if (bytes === undefined) return;
+    const response = bytes && readMessage(call, "response", bytes);
+    if (response === undefined) return;
+    stage.workload.noteResponse(call, response.message);
     take({
       type: "receive",
       machine: call.client,
       broker: from,
-      text: callText(call, "response", bytes),
+      text: response.text,
+      bringsRecords: call.method !== "Produce",
     });
   });
 }

@@ -11,6 +11,14 @@ export interface Guest {
   readonly ports: Ports;
   readonly clientOptions: SimulatedClientOptions;
   readonly prng: Prng;
+  /** False for the test function, which never crashes or freezes. */
+  readonly isProcess: boolean;
+  /** Called when the process or the run ends. */
+  readonly cleanups: (() => void)[];
+  /** Its code called `process.exit`. The error has the line. */
+  onExit(code: number, error: Error): void;
+  /** Answers a request to the run's schema registry. */
+  askRegistry(method: string, path: string, body: object | undefined): Promise<unknown>;
   /** Its code set a timer. */
   onWait(delayMs: number): void;
   /** Its code threw, or left a rejection unhandled. */

@@ -35,9 +35,12 @@ export class Patches {
   intercept(owner: object, name: string, handler: ProxyHandler<() => unknown>): void {
     const target: unknown = Reflect.get(owner, name);
     if (typeof target !== "function") return;
+    this.define(owner, name, { value: new Proxy(target, handler), writable: true });
+  }
+
+  define(owner: object, name: PropertyKey, descriptor: PropertyDescriptor): void {
     const before = Object.getOwnPropertyDescriptor(owner, name);
-    const value = new Proxy(target, handler);
-    Reflect.defineProperty(owner, name, { value, configurable: true, writable: true });
+    Reflect.defineProperty(owner, name, { configurable: true, ...descriptor });
     this.onRestore(() => {
       if (before === undefined) Reflect.deleteProperty(owner, name);
       else Reflect.defineProperty(owner, name, before);

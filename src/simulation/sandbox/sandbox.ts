@@ -1,14 +1,23 @@
 /** Installs the replaced globals and the search for escapes, for as long as any run is in progress. */
 import nodeModule from "node:module";
-import { replaceClocks } from "./clocks.ts";
+import { HttpClient } from "../../client/schema/http-client.ts";
+import { replaceClocks, replaceClocksForGood } from "./clocks.ts";
+import { guardContinuations } from "./continuations.ts";
 import { detectEscapes } from "./escapes.ts";
-import { runAs, stopTracking } from "./guest.ts";
+import { replaceExits } from "./exits.ts";
+import { type Guest, runAs, stopTracking } from "./guest.ts";
+import { ID_LIBRARY_PROBES } from "./id-libraries.ts";
 import { Patches, REAL_PROCESS } from "./patches.ts";
+import { Probes } from "./probes.ts";
 import { replaceRandomness } from "./randomness.ts";
+import { SAVED_CLOCK_PROBES } from "./saved-clocks.ts";
 import { replaceTimers } from "./timers.ts";
 
 const patches = new Patches();
+const probes = new Probes([...SAVED_CLOCK_PROBES, ...ID_LIBRARY_PROBES]);
 let runsCount = 0;
+
+replaceClocksForGood();
 
 export async function withSandbox<Result>(run: () => Promise<Result>): Promise<Result> {
   try {
@@ -23,9 +32,17 @@ function install(): void {
   // Named imports of built-in modules follow their module's object only after this call.
   patches.onRestore(nodeModule.syncBuiltinESMExports);
   patches.onRestore(stopTracking);
+  probes.activate(patches);
   replaceClocks(patches);
   replaceTimers(patches);
   replaceRandomness(patches);
+  replaceExits(patches);
+  guardContinuations(patches);
+  patches.replace(
+    HttpClient.prototype,
+    "request",
+    ({ guest }, ...request: Parameters<Guest["askRegistry"]>) => guest.askRegistry(...request),
+  );
   detectEscapes(patches);
   catchErrors();
   nodeModule.syncBuiltinESMExports();

@@ -12,6 +12,11 @@ type Kind = "Timeout" | "Interval" | "Immediate";
 const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Above zero, so that time passes for a loop that polls with `setImmediate`. */
 const IMMEDIATE_MS = 0.05;
+/**
+ * Marks Emscripten's SIGALRM, which never fires here. PGlite outlives a run, and remembers the alarm
+ * for its statistics, so it would set this timer in one run and not in the next.
+ */
+const WASM_ALARM = "_emscripten_timeout";
 
 /** The timers that each guest has converted to a number. The number is the index plus one. */
 const numbered = new WeakMap<Guest, VirtualTimer[]>();
@@ -24,6 +29,7 @@ export function replaceTimers(patches: Patches): void {
         `set${kind}`,
         ({ guest, original }, callback: unknown, ...args: unknown[]) => {
           if (typeof callback !== "function") return original();
+          if (Function.prototype.toString.call(callback).includes(WASM_ALARM)) return 0;
           const delayMs = kind === "Immediate" ? 0 : args.shift();
           const timer: VirtualTimer = new VirtualTimer(guest, kind, delayMs, () =>
             callback.apply(timer, args),

@@ -46,6 +46,8 @@ export interface RegistryOptions {
   readonly log: SchemaLog;
   readonly ports: Ports;
   readonly interBrokerListenerName: string;
+  /** Default: one with a thread of its own. */
+  readonly worker?: SchemaWorker;
 }
 
 export type { Operation };
@@ -87,7 +89,7 @@ export class Registry {
   constructor(options: RegistryOptions) {
     const { log, ports } = options;
     this.#options = options;
-    this.worker = new SchemaWorker(ports.timers);
+    this.worker = options.worker ?? new SchemaWorker(ports.timers);
     this.checks = new SchemaChecks(this.worker);
     this.#link = { ...options, serve: (caller, call) => this.#serve(caller, call) };
     this.#follower = new LogFollower(this.#link, log);

@@ -1,0 +1,132 @@
+/** How much of a run's work is done, as its traffic shows: the records written, and those finished in groups. */
+import { readBatchHeader } from "../../core/record/batch.ts";
+import type { Calls } from "../../gen/ottla.api.js";
+import type { CallNames } from "../report/call-text.ts";
+
+interface Position {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** End offsets, by `keyOf`. */
+export type Ends = ReadonlyMap<string, Position>;
+
+/** The instances of one program that joins groups. */
+interface Reader {
+  /** Empty until its first assignment. */
+  readonly topics: Set<string>;
+  /** By `keyOf`: the committed offset, or the number of settled jobs. */
+  readonly finished: Map<string, number>;
+}
+
+/** Accept and reject, in `ShareAcknowledgement.Type`. */
+const FINAL_OUTCOMES = [1, 3];
+
+const keyOf = ({ partition, topic }: Omit<Position, "offset">): string => `${topic}-${partition}`;
+
+export class Workload {
+  /** The records that processes have committed or settled. */
+  finishedCount = 0;
+  readonly #ends = new Map<string, Position>();
+  readonly #readers = new Map<string, Reader>();
+  readonly #settled = new Set<string>();
+  /** The sizes of each call's unanswered batches, by `keyOf`. */
+  readonly #inFlight = new WeakMap<CallNames, Map<string, number[]>>();
+
+  ends(): Ends {
+    return new Map(this.#ends);
+  }
+
+  /** The records before `ends` that groups have yet to finish. */
+  backlog(ends: Ends = this.#ends): number {
+    let count = 0;
+    for (const { finished, topics } of this.#readers.values()) {
+      for (const [key, { offset, topic }] of ends) {
+        if (topics.size === 0 || topics.has(topic))
+          count += Math.max(0, offset - (finished.get(key) ?? 0));
+      }
+    }
+    return count;
+  }
+
+  noteAssignment(machine: string, partitions: readonly { readonly topic: string }[]): void {
+    for (const { topic } of partitions) this.#readerOf(machine)?.topics.add(topic);
+  }
+
+  noteRequest(machine: string, call: CallNames, message: unknown): void {
+    const as = <Name extends keyof Calls>(name: Name): Calls[Name]["request"] | undefined =>
+      call.method === name ? (message as Calls[Name]["request"]) : undefined;
+    if (call.method === "ShareSession") this.#readerOf(machine);
+    for (const each of as("Produce")?.partitions ?? [])
+      this.#batchesOf(call, keyOf(each)).push(readBatchHeader(each.batch).recordsCount);
+    for (const each of as("Session")?.calls ?? [])
+      this.#commit(machine, ("commit" in each && each.commit?.offsets) || []);
+    const commit = as("OffsetCommit") ?? as("TransactionOffsetCommit")?.commit;
+    if (commit) this.#commit(machine, commit.offsets);
+    for (const each of as("ShareSession")?.calls ?? []) {
+      for (const { partition, ranges, topicId } of ("acknowledge" in each &&
+        each.acknowledge?.partitions) ||
+        []) {
+        const key = keyOf({ topic: call.topicOf(topicId), partition });
+        for (const { firstOffset, lastOffset } of ranges.filter(({ type }) =>
+          FINAL_OUTCOMES.includes(type),
+        ))
+          this.#settle(machine, key, firstOffset, lastOffset);
+      }
+    }
+  }
+
+  noteResponse(call: CallNames, message: unknown): void {
+    if (call.method !== "Produce") return;
+    for (const { baseOffset, error, partition, topic } of (message as Calls["Produce"]["response"])
+      .partitions) {
+      const key = keyOf({ topic, partition });
+      const offset = baseOffset + (this.#batchesOf(call, key).shift() ?? 1);
+      if (!error && baseOffset >= 0 && offset > (this.#ends.get(key)?.offset ?? 0))
+        this.#ends.set(key, { topic, partition, offset });
+    }
+  }
+
+  #commit(machine: string, offsets: readonly Position[]): void {
+    const reader = this.#readerOf(machine);
+    if (reader !== undefined)
+      for (const each of offsets) this.#advance(reader, keyOf(each), each.offset);
+  }
+
+  #settle(machine: string, key: string, first: number, last: number): void {
+    const reader = this.#readerOf(machine);
+    if (reader === undefined) return;
+    const { size } = this.#settled;
+    for (let offset = first; offset <= last; offset++)
+      this.#settled.add(`${programOf(machine)} ${key} ${offset}`);
+    this.#advance(reader, key, (reader.finished.get(key) ?? 0) + this.#settled.size - size);
+  }
+
+  #advance({ finished }: Reader, key: string, count: number): void {
+    const added = count - (finished.get(key) ?? 0);
+    if (added <= 0) return;
+    finished.set(key, count);
+    this.finishedCount += added;
+  }
+
+  /** The test function's own consumers only check results, so they are no readers. */
+  #readerOf(machine: string): Reader | undefined {
+    const program = programOf(machine);
+    if (program === machine) return undefined;
+    if (!this.#readers.has(program))
+      this.#readers.set(program, { topics: new Set(), finished: new Map() });
+    return this.#readers.get(program);
+  }
+
+  #batchesOf(call: CallNames, key: string): number[] {
+    const batches = this.#inFlight.get(call) ?? new Map<string, number[]>();
+    const sizes = batches.get(key) ?? [];
+    this.#inFlight.set(call, batches.set(key, sizes));
+    return sizes;
+  }
+}
+
+function programOf(machine: string): string {
+  return machine.replace(/-\d+$/, "");
+}

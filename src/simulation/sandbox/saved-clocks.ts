@@ -1,0 +1,35 @@
+/** Reports a guest that reads a real clock, through a function that was saved before this module loaded. */
+import { currentGuest, runOutside } from "./guest.ts";
+import type { CallProbe } from "./probes.ts";
+import { isApplication, placesOf } from "./stacks.ts";
+
+const CLOCKS = {
+  "Date.now": Date.now,
+  "performance.now": performance.now,
+  "process.hrtime": process.hrtime,
+  "process.hrtime.bigint": process.hrtime.bigint,
+};
+/** Node and the test runners mean to measure real time. */
+const EXEMPT = /^node:|[\\/]node_modules[\\/]@?(vitest|jest|mocha|sinon)/;
+
+const warnedPlaces = new Set<string>();
+
+export const SAVED_CLOCK_PROBES: readonly CallProbe[] = Object.entries(CLOCKS).map(
+  ([name, target]) => ({ target, onCall: () => report(name, target) }),
+);
+
+function report(name: string, clock: () => unknown): void {
+  const guest = currentGuest();
+  if (guest === undefined) return;
+  const problem = `read the real clock, through a saved ${name}. Import ottla/simulation before the module that saves it.`;
+  const error = new Error(`It ${problem}`);
+  Error.captureStackTrace(error, clock);
+  const [place] = placesOf(error);
+  if (place === undefined || EXEMPT.test(place) || warnedPlaces.has(place)) return;
+  if (isApplication(place)) guest.onEscape(error);
+  else {
+    // A library may only be stamping its log lines.
+    warnedPlaces.add(place);
+    runOutside(() => process.emitWarning(`${place} ${problem}`, "SimulationWarning"));
+  }
+}

@@ -1,0 +1,108 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { customAlphabet, nanoid } from "nanoid";
+import { Consumer, Producer } from "ottla";
+import {
+  avroSerializer,
+  jsonSchemaSerializer,
+  protobufSerializer,
+  SchemaRegistry,
+  schemaDeserializer,
+} from "ottla/schema";
+import { type Simulation, simulate } from "ottla/simulation";
+import { v1, v4, v6, v7 } from "uuid";
+import { expect, test } from "vitest";
+
+const small = { brokers: 1, topics: ["t"] };
+const url = "http://127.0.0.1:1";
+
+test("ids of nanoid and uuid depend only on the seed, although they were used before", async () => {
+  const makers: (() => string)[] = [nanoid, customAlphabet("abc", 30), v1, v4, v6, v7];
+  const draw = () => makers.map((make) => make());
+  const runs: string[][] = [];
+  const play = async (sim: Simulation) => {
+    const ids: string[] = [];
+    runs.push(ids);
+    const app = sim.process("app", () => ids.push(...draw(), ...draw()), { instances: 2 });
+    await sim.runFor(10);
+    app.crash({ downMs: 0 });
+    await sim.runFor(10);
+    const ordered = Array.from({ length: 10 }, () => v7());
+    expect(ordered.toSorted()).toEqual(ordered);
+    expect(Number.parseInt(v7().replace("-", "").slice(0, 12), 16)).toBe(Date.now());
+  };
+  draw();
+  await simulate({ brokers: 1, seeds: 2 }, play);
+  await simulate({ brokers: 1, seeds: [2] }, play);
+  expect(runs).toEqual([runs[0], runs[0], runs[2], runs[2], runs[2]]);
+  expect(new Set(runs.flat()).size).toBe(2 * 8 * makers.length);
+});
+
+test("other state in a module needs checkDeterminism: false", async () => {
+  let count = 0;
+  const play = (sim: Simulation) => sim.log(`${count++}`);
+  await expect(simulate(small, play)).rejects.toThrow("checkDeterminism: false");
+  await simulate({ ...small, checkDeterminism: false }, play);
+});
+
+test("a clock that was saved before the import fails with its line", async () => {
+  const script = `const clocks = [Date.now, performance.now.bind(performance), process.hrtime, process.hrtime.bigint];
+    const { simulate } = await import("ottla/simulation");
+    for (const now of clocks) await simulate({ brokers: 1 }, () => now()).catch((error) => console.log(error.message));`;
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    "--input-type=module",
+    "--eval",
+    script,
+  ]);
+  expect(stdout.match(/read the real clock, through a saved .*\nLine: .*:3:/g)).toHaveLength(4);
+});
+
+test("serializers of each format share a registry that is new in each run, and has the real rules", async () => {
+  const avro = (type: string, doc = "") => ({
+    type: "record",
+    name: "A",
+    doc,
+    fields: [{ name: "id", type }],
+  });
+  await simulate({ brokers: 1, topics: ["a", "j", "p"] }, async (sim) => {
+    const registry = new SchemaRegistry({ url });
+    expect(await registry.subjects()).toEqual([]);
+    const values: unknown[] = [];
+    sim.process("reader", async ({ clientOptions }) => {
+      const valueDeserializer = schemaDeserializer(new SchemaRegistry({ url }));
+      const consumer = new Consumer({
+        ...clientOptions,
+        groupId: "g",
+        autoOffsetReset: "earliest",
+        valueDeserializer,
+      });
+      await consumer.subscribe({ topics: ["a", "j", "p"] });
+      for await (const { value } of consumer) values.push(value);
+    });
+    for (const [topic, valueSerializer] of Object.entries({
+      a: avroSerializer(registry, { schema: avro("string", "long ".repeat(5_000)) }),
+      j: jsonSchemaSerializer(registry, { schema: { type: "object" } }),
+      p: protobufSerializer(registry, {
+        schema: 'syntax = "proto3"; message P { string id = 1; }',
+      }),
+    })) {
+      await new Producer({ ...sim.clientOptions, valueSerializer }).send({
+        topic,
+        value: { id: "1" },
+      });
+    }
+    await sim.until(() => values.length === 3);
+    expect(values).toEqual(Array(3).fill({ id: "1" }));
+    const changed = { schemaType: "AVRO", schema: JSON.stringify(avro("int")) } as const;
+    expect(await registry.checkCompatibility("a-value", changed)).toMatchObject({
+      isCompatible: false,
+    });
+    await expect(registry.register("a-value", changed)).rejects.toMatchObject({
+      code: "INCOMPATIBLE_SCHEMA",
+    });
+    await registry.setCompatibility("NONE", "a-value");
+    expect(await registry.register("a-value", changed)).toBe(4);
+    expect(await registry.deleteSubject("a-value")).toEqual([1, 2]);
+    await expect(registry.getById(9)).rejects.toMatchObject({ code: "SCHEMA_NOT_FOUND" });
+  });
+});

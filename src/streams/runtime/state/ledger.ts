@@ -16,6 +16,8 @@ const CONFIGS = {
   "cleanup.policy": "compact",
   "segment.bytes": 1024 * 1024,
   "min.compaction.lag.ms": 0,
+  // Compaction keeps transaction markers this long. A day of them would slow every start.
+  "delete.retention.ms": 300_000,
 };
 
 export class Ledger {
